@@ -98,7 +98,7 @@ class Deployment:
         self.supervisor: Supervisor | None = None
         self.processors: list[Processor] = []
         self.responses: list[OutgoingResponse] = []
-        """Those for the client `OUTSIDE`. The caller removes what it has read."""
+        """The responses for the client `OUTSIDE`. The caller removes what it has read."""
         self.clients |= {broker.number: broker.client for broker in self.cluster.brokers if broker.client is not None}
         if system.processors:
             if system.cluster.transactions is None:

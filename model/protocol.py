@@ -160,7 +160,7 @@ class Topic:
     replicas: tuple[int, ...] = ()
     """The brokers of each partition, if the controller does not place them."""
     delete_retention_ms: int | None = None
-    """So long compaction keeps tombstones, and markers without records. None: for ever."""
+    """How long compaction keeps tombstones, and markers without records. None: for ever."""
     configs: tuple[tuple[str, str], ...] = ()
     """What clients have set, by Kafka's names. Of these, brokers read max.message.bytes and message.timestamp.type."""
     min_compaction_lag_ms: int = 0

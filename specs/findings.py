@@ -32,7 +32,7 @@ class BugReport:
     """Markdown by its heading, in the order of the page."""
     system: str
     versions: tuple[str, ...]
-    """Those on which it was seen."""
+    """The versions on which the finding was seen."""
     clients: str
     feature: str
     needs: str
@@ -62,7 +62,7 @@ class BugReport:
 
     @property
     def is_bug(self) -> bool:
-        """Whether it breaks a documented promise."""
+        """Whether the finding breaks a documented promise."""
         return self.promise is not None
 
     @property

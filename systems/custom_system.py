@@ -65,7 +65,6 @@ class CustomSystem:
         call_if_there(self._system, "prepare", topics)
 
     def client(self, settings: ClientSettings) -> Client:
-        """Create a client."""
         return cast("Client", CustomClient(self._system.client(settings)))
 
     def inject(self, fault: str, key: str) -> str:

@@ -81,7 +81,7 @@ class ClientSettings:
     """The configuration of a client."""
 
     name: str
-    """The same after a client was replaced. It is also the transactional id, if the client has one."""
+    """A name that stays when the client is replaced. It is also the transactional id, if the client has one."""
     group: str
     acks: Acks
     idempotent: bool

@@ -98,7 +98,7 @@ def twin_topics(group: Group) -> list[tuple[Topic, Topic]]:
 
 
 def ends(rebalance: Rebalance) -> str:
-    """It returns an assignment, without an error, within its limits of time and memory."""
+    """The assignor returns an assignment, without an error, within its limits of time and memory."""
     _ = rebalance.rounds  # a failure is an exception, since any rule may meet it
     return ""
 
@@ -253,7 +253,10 @@ RULES: Final[Mapping[str, Rule]] = {
 }
 ALWAYS: Final = ("ends", "valid")
 BALANCES: Final = ("balanced-overall", "balanced-if-equal", "balanced-per-topic")
-"""Those of Kafka's sticky, round robin and range. An assignor is `balanced` if it keeps one of them in all groups."""
+"""The balance rules of Kafka's sticky, round robin and range.
+
+An assignor is `balanced` if it keeps one of them in all groups.
+"""
 
 
 def parse_promises(texts: str | Iterable[str]) -> tuple[str, ...]:

@@ -106,7 +106,6 @@ def fill_in(outline: Outline, random: np.random.Generator) -> Group:
 
 
 def draw_topic(outline: Outline, number: int, random: np.random.Generator) -> Topic:
-    """One of the topics of an outline."""
     name = TOPIC_NAMES[number] if "names" in outline.oddities else f"t{number}"
     count = outline.partitions[0 if "twins" in outline.oddities and number == 1 else number]
     if "racks" not in outline.oddities:

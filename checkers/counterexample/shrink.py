@@ -48,7 +48,6 @@ def shrink(instance: Instance, trace: Trace, property: str) -> Trace:  # noqa: A
 
 
 def steps_of(trace: Trace) -> Sequence[Step]:
-    """The steps of a trace."""
     return [entry.step for entry in trace.steps]
 
 

@@ -42,7 +42,7 @@ JOURNALED = tuple(
     replace(medium, journal=Journal.ORDERED, name_order=NameOrder.KEPT, flush_commits_names=True)
     for medium in MEDIA[:-1]
 )
-"""The same, with what journaling file systems such as ext4 and XFS do beyond POSIX."""
+"""The disks of `MEDIA`, with what journaling file systems such as ext4 and XFS do beyond POSIX."""
 OUTCOMES_MAX = 2_000
 """The maximum number of outcomes of all crashes, before equal ones are left out."""
 PROBES = 8

@@ -21,7 +21,6 @@ Stored = dict[int, tuple[BatchHeader, Record]]
 
 
 def stored_records(batches: Iterable[bytes]) -> Stored:
-    """The records of some batches."""
     return {record.offset: (peek_header(data), record) for data in batches for record in records(data)}
 
 
@@ -56,7 +55,6 @@ class Cleanings:
     """Compacts a log, and checks what that does."""
 
     def __init__(self, subject: FailingLog) -> None:
-        """Nothing is cleaned yet."""
         self.subject = subject
         self.end = 0
         self.first_seen_ms: dict[tuple[int, int], int] = {}

@@ -78,7 +78,7 @@ class FailingLog:
 
     @property
     def expected(self) -> ExpectedLog:
-        """What it must contain."""
+        """What the log must contain."""
         return self.writer.expected
 
     def do(self, step: PendingOperation, *, is_readable: bool = True) -> object:

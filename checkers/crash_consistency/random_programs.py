@@ -100,7 +100,6 @@ class Program:
         self.subject.writer.advance_high_watermark(self.subject.expected.end - lag)
 
     def flush(self) -> None:
-        """Flush."""
         self.subject.do(self.subject.writer.flush())
 
     def roll(self) -> None:

@@ -47,7 +47,6 @@ def restrict(graph: Graph, allowed: Array) -> Graph:
 
 
 def select_edges(graph: Graph, sources: Array, kept: Array) -> Graph:
-    """The graph with some of its edges."""
     indptr = np.concatenate([[0], np.cumsum(np.bincount(sources[kept], minlength=graph.nodes))])
     return Graph(indptr, graph.targets[kept], graph.labels[kept], graph.initial, graph.label_count)
 

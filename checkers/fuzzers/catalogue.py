@@ -67,9 +67,12 @@ class ReferenceFuzzer:
     seeds: Seeds
     run: Run
     guarantees: frozenset[str]
-    """Those of the properties in its code. They decide when it runs; evidence comes only from what its runs count."""
+    """The guarantees of the properties in the fuzzer's code.
+
+    They decide when it runs; evidence comes only from what its runs count.
+    """
     bugs: Collection[str]
-    """Those that it can inject."""
+    """The bugs that the fuzzer can inject."""
 
     def with_bug(self, bug: str | None = None) -> Fuzzer:
         """The fuzzer for the runner."""

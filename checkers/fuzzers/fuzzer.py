@@ -51,6 +51,6 @@ class Fuzzer:
 
     name: str
     run: Callable[[Choices], Outcome]
-    """It depends only on its choices, and ends for all of them, also if each takes its first alternative."""
+    """Performs one run, which depends only on its choices. It must end even if each takes its first alternative."""
     options: Mapping[str, object] = field(default_factory=dict)
-    """What it takes besides the name to build this fuzzer again, as JSON values. A saved run has it."""
+    """The JSON values needed besides the name to build this fuzzer again. A saved run stores them."""

@@ -148,7 +148,7 @@ class CheckResult:
     analysis: Analysis | None = field(default=None, repr=False, compare=False)
     """The analysis of the logs of one history, as far as it was checked."""
     final_reads: FinalReads | None = None
-    """Those of a counter."""
+    """The final reads of a counter."""
     examined: tuple[Examined, ...] = ()
     not_examined: tuple[NotExamined, ...] = ()
     """What `scope` has beside the limits of the account and of linearizability."""
@@ -417,7 +417,6 @@ def operation_starts(history: History) -> NDArray[np.intp]:
 
 
 def covered_functions(history: History, models: Sequence[str | OwnModel]) -> set[str]:
-    """The functions of a history that some of the models cover."""
     names = [str(name) for name in history.functions.names]
     found = set[str]()
     for model in models:

@@ -74,7 +74,7 @@ class UncoveredOperations:
     """Whether all of them are transactions on lists or registers."""
 
     def explanation(self) -> tuple[str, str]:
-        """Which they are, and what to do about them."""
+        """Which operations are not covered, and what to do about them."""
         functions = ", ".join(f"{name} ({count:,})" for name, count in self.counts.items())
         sentences = (
             f"No model has these operations, which may have changed the results of others: {functions}.",

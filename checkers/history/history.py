@@ -164,7 +164,7 @@ class History:
     notes: tuple[str, ...] = ()
     """What the reader of the file left out."""
     unread: tuple[NotExamined, ...] = ()
-    """The same, for the account of a verdict."""
+    """What the reader of the file left out, in the form that the scope of a verdict lists."""
     deleted: Mapping[int, int] = field(default_factory=dict)
     """Key -> the event at which the deletion of its topic began; see `checkers.history.restarts`."""
     payloads: NDArray[np.int64] | None = None
@@ -206,7 +206,6 @@ class History:
         )
 
     def function_name(self, event: int) -> str:
-        """The function of an event."""
         return str(self.functions.names[self.function[event]])
 
     def rows_of(self, event: int) -> range:

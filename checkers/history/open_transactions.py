@@ -43,7 +43,7 @@ class OpenTransaction:
     first_broker_ms: int = 0
     last_broker_ms: int = 0
     is_before_gap: bool = False
-    """Whether its marker may be in a part of the log that the dump lacks."""
+    """Whether the transaction's marker may be in a part of the log that the dump lacks."""
 
     def follow(self, time_ms: int, *, is_of_broker: bool) -> None:
         """Take in a later batch of another producer."""

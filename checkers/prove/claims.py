@@ -50,7 +50,6 @@ def numbers(name: str, count: int) -> list[SymbolicInt]:
 
 
 def unknown_bool(name: str) -> SymbolicBool:
-    """An unknown bool."""
     return SymbolicBool(z3.Bool(name))
 
 

@@ -66,7 +66,7 @@ class Proof:
     """The sizes for which it is proved, or "any" if there is no limit."""
     run: RunProof
     deep_only: bool = False
-    """Whether it takes too long to be done by default."""
+    """Whether the proof takes too long to be done by default."""
     bounds_deep: Mapping[str, int | str] = field(default_factory=dict)
     """The bounds that differ in a deep run."""
 

@@ -134,7 +134,6 @@ class ProgramInStep:
         self._enter(after)
 
     def end(self) -> None:
-        """End the program."""
         with self._awaiter:
             if callable(teardown := getattr(self.object, "teardown", None)):
                 self._call("teardown", teardown)

@@ -71,7 +71,7 @@ UNHEARD: Final = FollowerState()
 RECORDS: Final = 512
 """For how many batches and changes of a partition the spec has room at first."""
 ROOM_MAX: Final = 4096
-"""When that is used up, the same spec takes over with this much room, or with as much as a spec can have."""
+"""The room of the spec that takes over when `RECORDS` is used up, unless a spec can't have that much."""
 FAULTS: Final = 1 << 14
 """How many faults of each kind a run may have."""
 
@@ -149,10 +149,10 @@ class Crossing(NamedTuple):
 
     prefix: WholeLog
     batches: Sequence[EncodedBatch]
-    """Those that the leader had, and that were asked for."""
+    """The requested batches that the leader had."""
     log_start_offset: int
     begins_anew: bool = False
-    """Then its log is empty, and starts exactly there."""
+    """Whether the follower's log is empty afterwards, and starts exactly at its new end."""
 
 
 class PartitionStates(PartitionObserver, Journal):
@@ -197,7 +197,10 @@ class PartitionStates(PartitionObserver, Journal):
         self.flights: dict[int, Part] = dict.fromkeys(brokers, NO_FETCH)
         """The fetch of each follower or its response, as the spec has it."""
         self.high_watermarks = dict.fromkeys(brokers, 0)
-        """Those of leaders, in batches. In a journal that was resumed, also those that followers have fetched with."""
+        """The high watermarks of leaders, in batches.
+
+        In a journal that was resumed, also those that followers have fetched with.
+        """
         self.is_resumed = offset is not None
         if offset is None:
             self.create()

@@ -44,7 +44,7 @@ class Walks:
     removed: int
     """How many records the cleanings have removed."""
     tombstones_removed: int
-    """How many of them were tombstones or markers."""
+    """How many of the removed records were tombstones or markers."""
     difference: Difference | None = None
     seed: int | None = None
 

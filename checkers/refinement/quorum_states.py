@@ -241,7 +241,6 @@ class QuorumStates(Observer, Journal):
         self.write("observer_miss_leader", (node - CONTROLLER,), self.role_part(node))
 
     def resign(self, leader: int) -> None:
-        """A leader has resigned."""
         self.write("leader_resign", (leader - CONTROLLER,), *self.role_parts(leader))
 
     def leave_epoch(self, node: int) -> None:
@@ -249,7 +248,6 @@ class QuorumStates(Observer, Journal):
         self.write("resigned_leave_epoch", (node - CONTROLLER,), *self.role_parts(node))
 
     def restart(self, node: int, kept: int) -> None:
-        """A node has restarted."""
         ballots = [self.ballot_part(node)] if node in self.quorum.ballots else []
         parts = *self.role_parts(node), *self.blank_parts(node), *ballots, *self.leader_parts(node)
         self.write("voter_restart", (node - CONTROLLER, kept), *parts)

@@ -24,7 +24,7 @@ from logproof.specs.transactions import coordinator
 from logproof.specs.transactions import coordinator_rules as rules
 
 FIELDS: Final = "state", "producer_id", "epoch", "last_epoch", "previous_id", "next_id", "partitions"
-"""Those of `TransactionMetadata` that the spec's `Metadata` has."""
+"""The fields of `TransactionMetadata` that the spec's `Metadata` has."""
 PARTITIONS_MAX = 60
 PRODUCER_ID_MAX = 1 << 30
 ERRORS: Final = {

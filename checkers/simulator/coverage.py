@@ -22,7 +22,7 @@ class Coverage:
     """How often each action of the spec was taken, and each event performed."""
 
     steps: Counter[str] = field(default_factory=Counter)
-    """Also has the actions that were never taken."""
+    """The steps of each action, including the actions that were never taken."""
     events: Counter[str] = field(default_factory=Counter)
     changes: Counter[str] = field(default_factory=Counter)
     """The events that led to a step of the spec."""

@@ -134,9 +134,9 @@ AGREE = Property("QUO-6", "controllers_converge", "all nodes follow one leader, 
 LINK: Final = 1000
 """Among the missing nodes, `LINK * a + b` stands for a link between a and b that works nevertheless."""
 NEW_ENTRIES: Final = 3
-"""So much must be committed while only a majority is connected."""
+"""How many entries must be committed while only a majority is connected."""
 RESERVE: Final = 150
-"""So many entries and epochs are left for the time after the faults."""
+"""How many entries and epochs are left for the time after the faults."""
 LOST_DISK: Final = "a voter has lost its disk, and is needed for a majority"
 REMOVED: Final = "a leader has removed itself, and is needed for a majority, but does not vote"
 """The leader has restarted before others had the record that removes it. It is an observer by its own log, so it starts

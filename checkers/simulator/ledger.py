@@ -28,7 +28,6 @@ OF_COORDINATORS_AND_PROCESSORS = OFFSETS_TOPIC, TRANSACTIONS_TOPIC, SHARE_STATE_
 
 
 def records_of(batches: Iterable[EncodedBatch]) -> list[ConsumedRecord]:
-    """The records of some batches."""
     return [
         ConsumedRecord(r.offset, r.value, r.key, batch.header.leader_epoch)
         for batch in batches
@@ -52,7 +51,6 @@ class Ledger(Observer):
     """Watches all partitions. It keeps the records of those that producers write to."""
 
     def __init__(self) -> None:
-        """There are no topics yet."""
         self.places: dict[int, Place] = {}
         """Each partition that there has been. A topic t that was created for the second time is called t.2."""
         self.partitions: dict[int, Partition] = {}

@@ -31,7 +31,7 @@ class Messages:
 
     @property
     def lost(self) -> list[int]:
-        """Those that were acknowledged and are not stored, even if retention or compaction has removed them."""
+        """The messages that were acknowledged and are not stored, even if retention or compaction has removed them."""
         return sorted(set(self.acknowledged) - set(self.stored))
 
 

@@ -9,9 +9,9 @@ from logproof.checkers.simulator.bugs import NO_BUGS, Bugs, Profile
 from logproof.checkers.simulator.fault_recipes import FaultRecipe
 
 EVENTS: Final = 2000
-"""So many events a run has under its faults, unless it is told otherwise."""
+"""The default number of events that a run has under faults."""
 SHRINK_BUDGET: Final = 1_000_000
-"""About so many events are performed to shrink a failing run, unless another budget is given."""
+"""The default budget for shrinking a failing run, as an approximate number of events."""
 
 
 class Size(NamedTuple):
@@ -22,7 +22,7 @@ class Size(NamedTuple):
     groups: int | None = None
     brokers: int | None = None
     transactions: int | None = None
-    """Their version, or 0 for none."""
+    """The version of the transaction protocol, or 0 for no transactions."""
     share_groups: int | None = None
 
 

@@ -20,7 +20,7 @@ from logproof.model.events import Effect, Event, Message, TimedEvent
 from logproof.model.quorum.node import Settings as QuorumSettings
 
 SETTLING_EVENTS_MAX: Final = 400
-"""So many events may follow from one that settles. Nodes that repeat something without a pause never come to rest."""
+"""How many events may follow from one that settles. Nodes that repeat something without a pause never come to rest."""
 
 
 class Settles(IntEnum):
@@ -39,7 +39,7 @@ class Step(NamedTuple):
     at: int = 0
     settles: Settles = Settles.NOTHING
     api: str = ""
-    """That of the request which the event is about. If no request has its correlation id, another of this API does."""
+    """The API of the event's request. If no request has its correlation id, another request of this API is used."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,11 +67,11 @@ class Replay:
         self.perform = perform or run.scheduler.perform_at
         self.effects = run.scheduler.shell.effects
         self.steps: list[Step] = []
-        """Those that were possible, with the correlation ids that they have met."""
+        """The steps that were possible, with the correlation ids that they have met."""
         self.ends: list[int] = []
         """For each of them, how many events the run had after it."""
         self.effect_starts: list[int] = []
-        """And how many effects there were before it."""
+        """For each step, how many effects there were before it."""
 
     def take(self, step: Step) -> bool:
         """Take a step, if it is possible."""

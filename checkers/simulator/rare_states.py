@@ -115,13 +115,13 @@ BY_LATE_ERROR: Final[Mapping[tuple[type, Error], RareState]] = {
     **{(kind, Error.NOT_COORDINATOR): RareState.GROUPS_COORDINATOR_DEPOSED for kind in OF_GROUPS},
     **{(kind, Error.NOT_COORDINATOR): RareState.TRANSACTIONS_COORDINATOR_DEPOSED for kind in OF_TRANSACTIONS},
 }
-"""Those that it tells if its request has waited."""
+"""The states that the error of a response shows if its request has waited."""
 WATCHED: Final = frozenset(kind for kind, _ in BY_ERROR)
 IN_PARTS: Final = frozenset({protocol.ProduceResponse, protocol.FetchResponse, protocol.OffsetsResponse})
 
 
 def states_of_group(broker: Broker, request: protocol.GroupRequest) -> Iterator[RareState]:
-    """Those in which a request finds the coordinator of its group."""
+    """The rare states in which a request finds the coordinator of its group."""
     coordinator = broker.groups.coordinator_of(request.group_id)
     if coordinator is None or not coordinator.is_active or request.group_id not in coordinator.groups:
         return
@@ -142,7 +142,7 @@ def states_of_group(broker: Broker, request: protocol.GroupRequest) -> Iterator[
 
 
 def states_of_end(broker: Broker, request: protocol.EndTxnRequest) -> Iterator[RareState]:
-    """Those in which an EndTxn finds its transaction."""
+    """The rare states in which an EndTxn finds its transaction."""
     service = broker.transactions
     coordinator = None if service is None else service.coordinators.get(service.index_of(request.transactional_id))
     entry = None if coordinator is None else coordinator.entries.get(request.transactional_id)

@@ -13,9 +13,9 @@ from logproof.checkers.simulator.scenario import ALL_CHECKS, WITHOUT_SPECS, Chec
 from logproof.checkers.simulator.simulation import Simulation
 
 HEALING_EVENTS: Final = 3000
-"""So many events without faults must be enough for a system of which little has happened."""
+"""How many events without faults must suffice to heal a system in which little has happened."""
 HEALING_EVENTS_AT_ONCE: Final = 200
-"""It decides where healing ends, so saved runs depend on it."""
+"""The events between two checks of convergence. This decides where healing ends, so saved runs depend on it."""
 
 
 class Stage(IntEnum):

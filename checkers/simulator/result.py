@@ -22,7 +22,10 @@ IDLE: Final = "no broker has heard of a leader yet, or nothing was committed"
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """Its size does not grow with the number of runs. Of several violations, a sum has the first."""
+    """The sum of some runs.
+
+    Its size does not grow with the number of runs. Of several violations, a sum has the first.
+    """
 
     runs: int = 0
     events: int = 0
@@ -34,7 +37,7 @@ class Result:
     followed: int = 0
     """The events for which a part of the system had a spec, and those through which it has followed; for all parts."""
     followed_in_part: int = 0
-    """Those of `followed` in which the spec of a group has checked only its coordinators."""
+    """The events of `followed` in which the spec of a group has checked only its coordinators."""
     idle_runs: int = 0
     stalled_runs: int = 0
     stopped_runs: int = 0

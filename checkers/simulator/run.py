@@ -76,7 +76,7 @@ class Run:
         self.lasting: list[Callable[[], object]] = []
         """What ends each fault that lasts."""
         self.noted_faults = 0
-        """How many of those a history tells of. It shows the crashes of clients in their own events."""
+        """How many lasting faults a history shows. It shows the crashes of clients in their own events."""
         self._cuts: list[Links] = []
 
     @property

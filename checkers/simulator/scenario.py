@@ -58,7 +58,10 @@ class Scenario:
     """Unless this is None, a majority must converge first. The minority is chosen from all nodes but these."""
 
     is_drawn: bool = False
-    """Then its actions are only chances, which need not come. And in the end, a member of each larger group is lost."""
+    """Whether the scenario is random.
+
+    If so, its actions need not happen, and each larger group loses a member in the end.
+    """
 
     def describe(self) -> Iterator[tuple[str, str]]:
         """The system, the workload and the faults, for people."""

@@ -54,7 +54,7 @@ class Write(Action):
     target: Leader
     acks: int = ACKS_ALL
     limit: int | None = RECORDS
-    """So many records are written at most, for each partition of the cluster."""
+    """The most records that are written for each partition of the cluster."""
 
     def apply(self, run: Run) -> bool:
         partition = self.target.partition(run)

@@ -97,7 +97,7 @@ class Applications:
     effects: list[Effect]
     on_check: Callable[[Position], None]
     seen: list[Sent | Delivered | Polled] = field(default_factory=list)
-    """What they have done and seen, in order."""
+    """What the applications have done and seen, in order."""
     tickets: int = 0
     """How many records were sent. The value of each is its number."""
 
@@ -106,7 +106,6 @@ class Sender(NetworkClient):
     """An application with a producer."""
 
     def __init__(self, number: int, settings: ProducerSettings, shared: Applications) -> None:
-        """It has sent nothing yet."""
         super().__init__(
             number, shared.brokers, shared.effects, settings.request_timeout_ms, settings.metadata_max_age_ms
         )
@@ -208,7 +207,6 @@ class Consumer(NetworkClient):
     """An application with a consumer."""
 
     def __init__(self, number: int, settings: ConsumerSettings, shared: Applications, group: Membership | None) -> None:
-        """It has read nothing yet."""
         super().__init__(
             number, shared.brokers, shared.effects, settings.request_timeout_ms, settings.metadata_max_age_ms
         )
@@ -411,11 +409,9 @@ class Operator(NetworkClient):
         return self.request(self.next_broker(), CreatePartitionsRequest(((name, partitions),)), now)
 
     def delete_topic(self, name: str, now: int) -> bool:
-        """Delete a topic."""
         return self.request(self.next_broker(), DeleteTopicsRequest((name,)), now)
 
     def delete_offsets(self, group_id: str, broker: int, now: int) -> bool:
-        """Delete all offsets of a group."""
         return self.request(broker, OffsetDeleteRequest(-1, group_id=group_id), now)
 
     def alter_topic(self, topic: Topic, now: int) -> bool:

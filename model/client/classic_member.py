@@ -47,15 +47,15 @@ class Stage(Enum):
     """How far a consumer is. See AbstractCoordinator.MemberState."""
 
     ABSENT = auto()
-    """It has not asked for a place in the group yet."""
+    """The consumer has not asked for a place in the group yet."""
     UNJOINED = auto()
-    """It is in no generation any more."""
+    """The consumer is in no generation any more."""
     JOINING = auto()
-    """It is about to ask for the next generation, or waits for it."""
+    """The consumer is about to ask for the next generation, or waits for it."""
     SYNCING = auto()
-    """It has asked for its assignment."""
+    """The consumer has asked for its assignment."""
     ASSIGNED = auto()
-    """It has its assignment, and takes it with the next poll."""
+    """The consumer has its assignment, and takes it with the next poll."""
     STABLE = auto()
 
 
@@ -68,12 +68,12 @@ class ClassicMember(GroupMember):
         self.stage = Stage.ABSENT
         self.must_rejoin = True
         self.rejoin_needed = False
-        """Whether it has given up partitions that others get when all have joined again."""
+        """Whether the consumer has given up partitions that others get when all have joined again."""
         self.refusal: Error | None = None
-        """Why it is no member of the present generation. It gives up its partitions with the next poll."""
+        """Why the consumer is no member of the present generation. It gives up its partitions with the next poll."""
         self.assignment: PartitionSet = 0
         self.user_data = NO_USER_DATA
-        """What it remembers of its last assignment, as Kafka's StickyAssignor does."""
+        """What the consumer remembers of its last assignment, as Kafka's StickyAssignor does."""
         self.assigned: tuple[int, Topics] | None = None
         """If it is the leader: its generation, and the topics whose partitions it has assigned."""
         self.revocation_end = 0
@@ -114,7 +114,7 @@ class ClassicMember(GroupMember):
         return subscribed(self.fetcher.metadata.topics, self.settings.topics)
 
     def has_other_topics(self) -> bool:
-        """Whether it is the leader, and the topics have changed since it has assigned their partitions."""
+        """Whether the consumer is the leader, and the topics have changed since it has assigned their partitions."""
         return self.assigned is not None and self.assigned[1] != self.topics()
 
     def lose_membership(self, refusal: Error) -> None:

@@ -44,13 +44,13 @@ class ConsumerProtocolMember(GroupMember):
         self.member_id = identity.spare_ids[0]
         self.generation = JOINS
         self.assignment: PartitionSet = 0
-        """What it should have, as far as it has heard."""
+        """What the consumer should have, as far as it has heard."""
         self.named: PartitionSet = ALL if len(settings.topics) == 1 else 0
         """The partitions of the topics whose names it knows. Assignments have only the ids of topics."""
         self.unnamed: PartitionSet = 0
         """The partitions that it could not take with the others, since it did not know the names of their topics."""
         self.has_left = False
-        """Whether it has left the group. It joins again with the next poll, unless it is closed."""
+        """Whether the consumer has left the group. It joins again with the next poll, unless it is closed."""
         self.revocation_end = 0
 
     # -- the application

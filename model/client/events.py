@@ -70,7 +70,7 @@ class KeepBusy(ClientEvent, frozen=True):
 
 
 class SendMemberHeartbeat(ClientEvent, frozen=True):
-    """It is time for the heartbeat of a member."""
+    """The heartbeat of a member is due."""
 
 
 class Close(ClientEvent, frozen=True):

@@ -86,15 +86,15 @@ class ConsumerSettings:
     metadata_max_age_ms: int = 300_000
     """For so long, the consumer reads from a replica that the leader has named."""
     fetch_max_wait_ms: int = 50
-    """So long a broker holds a fetch back that finds no records. Apache Kafka's default is 500."""
+    """How long a broker holds a fetch back that finds no records. Apache Kafka's default is 500."""
     topics: tuple[str, ...] = ("t",)
-    """What it reads, unless it is a member of a group."""
+    """What the consumer reads, unless it is a member of a group."""
     group_id: str | None = None
     group_instance_id: int | None = None
     isolation_level: Literal["read_uncommitted", "read_committed"] = "read_uncommitted"
     switches: ConsumerSwitches = ConsumerSwitches()
     subscription: tuple[str, ...] | None = None
-    """What it reads as a member, if that is not all the topics of its group."""
+    """What the consumer reads as a member, if that is not all the topics of its group."""
 
 
 class FetchState(Enum):
@@ -163,7 +163,7 @@ class Position:
         self.preferred_read_replica: int | None = None
         self.preferred_until_ms = self.retry_ms = 0
         self.query: Query | None = None
-        """The one that is under way."""
+        """The query that is in flight."""
         self.fetches_from_follower = False
         """Whether that has gone to a read replica. News of a leader may come before its response."""
         self.uncertain_checks: list[tuple[int, int]] = []
@@ -324,7 +324,6 @@ class Fetcher:
     """The positions of a consumer, and the requests that serve them."""
 
     def __init__(self, settings: ConsumerSettings, metadata: ClientMetadata) -> None:
-        """It reads nothing yet."""
         self.settings = settings
         self.metadata = metadata
         self.observer = PositionObserver()

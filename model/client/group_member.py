@@ -121,7 +121,7 @@ class GroupMember(ABC):
         self.revoking: PartitionSet = 0
         """The partitions whose offsets are being committed before they are given up. Nothing is read from them."""
         self.positions = fetcher.positions
-        """Where it reads, for each partition whose committed offset it has heard."""
+        """Where the consumer reads, for each partition whose committed offset it has heard."""
         self.processed: dict[int, PartitionOffset] = {}
         """The offset up to which all records are processed."""
         self.committed: dict[int, int] = {}

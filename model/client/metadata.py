@@ -12,11 +12,10 @@ class ClientMetadata:
     """The topics and leaders that a client has heard of."""
 
     def __init__(self) -> None:
-        """It has heard of nothing yet."""
         self.topics: dict[str, tuple[PartitionId, ...]] = {}
         """The partitions of the topics that the last response had."""
         self.newest: dict[str, tuple[PartitionId, ...]] = {}
-        """The same for all topics that any response had."""
+        """The partitions of all topics that any response had."""
         self.leaders: dict[PartitionId, Leader] = {}
         self.last: MetadataResponse | None = None
         self.is_needed = True

@@ -128,7 +128,7 @@ class Processor(Consumer):
 
     @property
     def is_running(self) -> bool:
-        """Whether its process exists."""
+        """Whether the processor's process exists."""
         return self.member is not None and not self.member.is_closed
 
     def poll(self, now: int) -> bool:

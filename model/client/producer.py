@@ -50,7 +50,7 @@ OUTDATED_METADATA: Final = frozenset(
 )
 """After these errors, the producer asks who the leader is."""
 IN_FLIGHT_MAX: Final = 5
-"""So many batches of one partition can be unfinished, as a broker remembers no more."""
+"""How many batches of one partition can be in flight. A broker remembers no more."""
 NO_ID: Final = -1
 
 
@@ -122,7 +122,7 @@ class Producer:
         """Where records without a key go, by the first partition of their topic."""
         self.epoch = 0
         self.requests: dict[int, SentRequest] = {}
-        """Those under way, by their numbers, oldest first."""
+        """The requests in flight, by their numbers, oldest first."""
         self.requests_sent = 0
         self.disconnects: dict[int, int] = {}
         """How often the connection to each broker was lost."""

@@ -59,7 +59,7 @@ class ProducerBatch:
     tickets: list[int] = field(default_factory=list)
     size_bytes: int = HEADER_BYTES
     is_closed: bool = False
-    """Whether it takes no more records, because it is full or was sent."""
+    """Whether the batch takes no more records, because it is full or was sent."""
     producer_epoch: int = NO_SEQUENCE
     base_sequence: int = NO_SEQUENCE
     order: int = 0
@@ -67,17 +67,16 @@ class ProducerBatch:
     encoded: EncodedBatch | None = None
     failures: int = 0
     retry_ms: int = 0
-    """When it may be sent again."""
+    """When the batch may be sent again."""
     request: int | None = None
     """The number of the request that is under way."""
     is_doubtful: bool = False
-    """Whether it may have been appended by a request that has no clear response."""
+    """Whether the batch may have been appended by a request that has no clear response."""
     is_resequenced: bool = False
-    """Whether it got a new sequence number since it was last sent."""
+    """Whether the batch got a new sequence number since it was last sent."""
 
     @property
     def has_sequence(self) -> bool:
-        """Whether it has a sequence number."""
         return self.base_sequence != NO_SEQUENCE
 
     def has_room(self, size: int) -> bool:

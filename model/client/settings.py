@@ -60,10 +60,10 @@ class ProducerSettings:
     retry_backoff_max_ms: int = 1_000
     metadata_max_age_ms: int = 300_000
     is_transactional: bool = False
-    """Whether its batches are marked as parts of transactions; see `transactional_producer`."""
+    """Whether the producer's batches are marked as parts of transactions; see `transactional_producer`."""
     switches: ProducerSwitches = NO_BUGS
     first_sequence: int = 0
-    """That of the cluster's settings."""
+    """The first sequence number, as in the cluster's settings."""
 
     def __post_init__(self) -> None:
         """Refuse what Apache Kafka refuses."""

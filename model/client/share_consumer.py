@@ -42,7 +42,7 @@ class ShareConsumer(NetworkClient):
     def __init__(
         self, number: int, group_id: str, settings: ShareSettings, shared: Applications, reported: list[Shared]
     ) -> None:
-        """It has no records yet. All members of a system note what they see in `reported`."""
+        """All members of a system note what they see in `reported`."""
         self.group_id = group_id
         self.settings = settings
         self.reported = reported

@@ -83,7 +83,7 @@ class Transaction:
     outcome: SendOutcome | None = None
     """ACKNOWLEDGED if it is committed, and FAILED if it never will be."""
     keys: tuple[bytes, ...] = ()
-    """Those of the records, if they have any."""
+    """The keys of the records, if they have any."""
 
 
 class TransactionalProducer:
@@ -92,7 +92,7 @@ class TransactionalProducer:
     def __init__(
         self, transactional_id: str, settings: TransactionSettings, client: NetworkClient, observer: ProducerObserver
     ) -> None:
-        """It has no producer id yet. Its requests have the version of the settings."""
+        """The producer starts without an id. Its requests have the version of the settings."""
         self.transactional_id = transactional_id
         self.settings = settings
         self.client = client

@@ -89,7 +89,7 @@ class Broker:
         """How many batches of the metadata log it has read."""
         self.epoch = 0
         self.producer_ids = 0
-        """How many it has given out."""
+        """How many producer ids the broker has given out."""
         self.replicas: dict[PartitionId, Replica] = {}
         self.described: MetadataResponse | None = None
         is_client = self.settings.transactions is not None or self.settings.share is not None
@@ -252,7 +252,7 @@ class Broker:
     def stop(self) -> None:
         """Forget everything but the logs, and do nothing more until the next start."""
         self.has_stopped = True
-        """Its disk has failed, or it is not registered yet."""
+        """Whether the broker's disk has failed, or it is not registered yet."""
         self.described = None
         self.forwarded: dict[RequestId, Forwarded] = {}
         self.records = RecordService(self)

@@ -22,7 +22,7 @@ class BrokerContext(Protocol):
     observer: Observer
     effects: list[Effect]
     metadata: Metadata
-    """What it has read of the metadata log."""
+    """What the broker has read of the metadata log."""
     replicas: dict[PartitionId, Replica]
 
     def respond(self, request_id: RequestId, response: Response) -> None:

@@ -39,7 +39,7 @@ from logproof.model.protocol import NO_EPOCH, Error, PartitionId, Replicas, Topi
 
 TOPIC_NAME: Final = re.compile(r"(?!\.\.?$)[A-Za-z0-9._-]{1,249}")
 PARTITIONS_MAX: Final = 10_000
-"""So many partitions a topic may have."""
+"""How many partitions a topic may have."""
 
 
 @dataclass(slots=True)
@@ -89,7 +89,6 @@ class Controller:
         return self.add_partitions(first.topic, range(len(there), partitions), len(first.replicas), assignment)
 
     def delete_topic(self, name: str) -> Records | Error:
-        """Delete a topic."""
         if name not in self.metadata.topics:
             return Error.UNKNOWN_TOPIC_OR_PARTITION
         return (RemoveTopic(name, self.metadata.topics[name]),)

@@ -121,7 +121,7 @@ class ExpireRequests(BrokerEvent, frozen=True):
 
 
 class CheckLogs(BrokerEvent, frozen=True):
-    """It is time for retention and compaction."""
+    """Retention and compaction are due."""
 
 
 class CleanLog(BrokerEvent, frozen=True):

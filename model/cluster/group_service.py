@@ -53,7 +53,7 @@ class CoordinatorContext:
 
     coordinator: Coordinator
     wake_ms: int = 0
-    """When it looks at the time next, if that is already arranged."""
+    """When the coordinator next checks its timers, if that is already scheduled."""
     is_behind: bool = False
     """Whether the coordinator has yet to hear that the high watermark has moved."""
 

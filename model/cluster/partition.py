@@ -35,7 +35,7 @@ from logproof.model.protocol import ACKS_ALL, NO_EPOCH, Error, PartitionId, Topi
 ALL: Final = 1 << 60
 """More than there can be."""
 FETCH_BATCHES_MAX: Final = 20
-"""So many batches of one partition fit the response to a simulated consumer, so that it needs many fetches."""
+"""How many batches of one partition fit the response to a simulated consumer, so that it needs many fetches."""
 
 
 class LogObserver(ReplicaObserver):
@@ -62,7 +62,7 @@ class ClusterContext:
         self.observer = observer
         self.effects = effects
         self.partitions: dict[PartitionId, Partition] = {}
-        """Those that exist, or of which a broker still has a replica."""
+        """The partitions that exist, or of which a broker still has a replica."""
         self.controllers: list[int] = []
         """For each broker, the controller to which it sends its requests."""
         self.failed: list[int] = []

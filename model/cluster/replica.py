@@ -76,7 +76,7 @@ class Replica:
         self.epoch_start_offset = 0
         """If it leads: the end of its log when it became the leader."""
         self.leads = self.follows = False
-        """Whether it believes to be the leader, and whether it knows another one. This may be outdated."""
+        """Whether the replica believes that it leads, and whether it knows another leader. This may be outdated."""
         self.skips_lookup = False
         """Whether the next fetch leaves out the epoch of the last record. Only bugs cause this."""
         self.followers: dict[int, FollowerState] = {}
@@ -90,7 +90,7 @@ class Replica:
 
     @property
     def producers(self) -> ProducerStateManager:
-        """What its log knows of producers."""
+        """What the replica's log knows of producers."""
         return self.log.producers
 
     @property

@@ -33,9 +33,9 @@ class Settings:
     groups: tuple[GroupSettings, ...] = ()
     """The configuration of groups."""
     group_defaults: GroupSettings = GroupSettings()  # noqa: RUF009 - it is frozen
-    """That of any other group, as long as it has the classic protocol."""
+    """The configuration of any other group, as long as it has the classic protocol."""
     offsets_topic: Topic = Topic(OFFSETS_TOPIC, is_compacted=True)  # noqa: RUF009 - it is frozen
-    """It is there from the start if groups are configured, and is created whenever somebody needs it."""
+    """`__consumer_offsets`. It exists from the start if groups are configured, and is otherwise created on demand."""
     transactions: TransactionSettings | None = None
     """None if the cluster has none. Their topic is created when somebody needs it, unless `topics` has it."""
     share: ShareSettings | None = None
@@ -49,9 +49,9 @@ class Settings:
     replica_lag_time_max_ms: int = 200
     replica_fetch_backoff_ms: int = 10
     replica_fetch_wait_max_ms: int | None = None
-    """So long a leader holds a fetch back when it has no records for it. None: it responds at once."""
+    """How long a leader holds a fetch back when it has no records for it. None: it responds at once."""
     fetch_size: int = 1
-    """So many batches fit the response to a follower."""
+    """How many batches fit the response to a follower."""
     broker_heartbeat_interval_ms: int = 50
     broker_session_timeout_ms: int = 200
     log_cleanup_interval_ms: int = 300_000
@@ -59,7 +59,7 @@ class Settings:
     load_batches: int = 8
     """How many batches of its log a new coordinator reads at a time."""
     repair_ms: int = 300
-    """So long it takes to repair a broken disk."""
+    """How long it takes to repair a broken disk."""
     one_step_per_event: bool = False
     """Whether a leader raises its high watermark and extends the ISR only in events of their own.
 

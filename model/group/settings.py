@@ -28,17 +28,17 @@ class Settings:
     assignor: str = "range"
     group_id: str = "g"
     topics: tuple[str, ...] = ("t",)
-    """What its members subscribe to, unless they read only some of these."""
+    """What the group's members subscribe to, unless they read only some of these."""
     group_max_size: int = 2**31 - 1
     """How many members the group may have. Kafka has a setting for each protocol."""
     session_timeout_ms: int = 45_000
     heartbeat_interval_ms: int = 3_000
     max_poll_interval_ms: int = 300_000
-    """It is the rebalance timeout, too."""
+    """The longest time between two polls, which is also the rebalance timeout."""
     processing_ms: int = 100
     """How long an application takes for the records of a poll. Then it polls again."""
     enable_auto_commit: bool = True
-    """Otherwise a member commits nothing, not even when it gives partitions up."""
+    """If this is off, a member commits nothing, not even when it gives partitions up."""
     auto_commit_interval_ms: int = 5_000
     commits_old_positions: bool = True
     """Whether positions are committed again that have not changed, as Java's consumer does, but not librdkafka's."""

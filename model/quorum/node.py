@@ -23,14 +23,14 @@ class Role(Enum):
     """The states of org.apache.kafka.raft.QuorumState."""
 
     UNATTACHED = auto()
-    """It knows no leader that it could fetch from."""
+    """The node knows no leader that it could fetch from."""
     FOLLOWER = auto()
     PROSPECTIVE = auto()
-    """It asks whether it would be elected, without a new epoch (KIP-996)."""
+    """The node asks whether it would be elected, without a new epoch (KIP-996)."""
     CANDIDATE = auto()
     LEADER = auto()
     RESIGNED = auto()
-    """It was the leader of this epoch, and will not lead it again."""
+    """The node was the leader of this epoch, and will not lead it again."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,7 +60,7 @@ class Progress:
     """The offset of its last fetch; 0 if there was none."""
     fetched_ms: int = -1
     caught_up: bool = False
-    """Whether it has reached the end that the log had at its fetch before."""
+    """Whether the follower has reached the end that the log had at its fetch before."""
     leader_end_offset: int = NEVER
     """The end of the leader's log at its last fetch."""
 
@@ -77,7 +77,10 @@ class Node:
     leader: int | None = None
     voted: int | None = None
     has_lost_disk: bool = False
-    """Whether its disk is another one than the voter sets name. A voter is an id with the id of its disk (KIP-853)."""
+    """Whether the node's disk is another one than the voter sets name.
+
+    A voter is an id with the id of its disk (KIP-853).
+    """
     # in memory
     role: Role = Role.UNATTACHED
     high_watermark: int = 0
@@ -90,14 +93,14 @@ class Node:
     elections: int = 0
     """How many elections in a row it has lost."""
     has_fetched: bool = False
-    """Whether it has fetched from the leader that it follows."""
+    """Whether the node has fetched from the leader that it follows."""
     epoch_start_offset: int = 0
     """If it leads: the end of its log when it became the leader."""
     progress: dict[int, Progress] = field(default_factory=dict)
     heard: set[int] = field(default_factory=set)
     """If it leads: the voters that have fetched since the timer was set."""
     notice_ms: int = NEVER
-    """When it next announces itself as the leader to voters that do not fetch, or asks the voters for the leader."""
+    """When the node next announces its leadership to voters that do not fetch, or asks the voters for the leader."""
     successors: tuple[int, ...] = ()
     """If it has resigned: the voters by their progress."""
     applied: int = 0
@@ -108,17 +111,17 @@ class Node:
 
     @property
     def is_voter(self) -> bool:
-        """Whether it is one of the voters that its own log names."""
+        """Whether the node is one of the voters that its own log names."""
         return self.number in self.log.voters and not self.is_impostor
 
     @property
     def is_impostor(self) -> bool:
-        """Whether it has the id of a voter, but not the voter's disk."""
+        """Whether the node has the id of a voter, but not the voter's disk."""
         return self.has_lost_disk and not self.settings.switches.directory_id_ignored
 
     @property
     def leads(self) -> bool:
-        """Whether it believes to be the leader. This may be outdated."""
+        """Whether the node believes that it is the leader. This may be outdated."""
         return self.role is Role.LEADER
 
     def random_ms(self, limit: int) -> int:

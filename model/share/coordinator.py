@@ -61,7 +61,6 @@ class ShareCoordinator:
     """The states in one partition, for one leader epoch of it."""
 
     def __init__(self, epoch: int, log: CoordinatorLog, switches: ShareSwitches) -> None:
-        """It has read nothing yet."""
         self.epoch = epoch
         self.log = log
         self.switches = switches
@@ -74,7 +73,7 @@ class ShareCoordinator:
 
     @property
     def is_loaded(self) -> bool:
-        """Whether it has read all that earlier coordinators have written."""
+        """Whether the coordinator has read all that earlier coordinators have written."""
         return self.position >= self.load_end
 
     def load(self, count: int) -> None:

@@ -27,12 +27,12 @@ class ShareSettings:
 
     topic: Topic = Topic(SHARE_STATE_TOPIC)  # noqa: RUF009 - it is frozen
     record_lock_duration_ms: int = 30_000
-    """So long a record is its member's alone."""
+    """How long an acquired record is locked for its member."""
     session_timeout_ms: int = 45_000
     """A leader forgets a group from which it has had no request for so long."""
     max_poll_records: int = 500
     processing_ms: int = 20
-    """So long an application needs for the records of a poll."""
+    """How long an application needs for the records of a poll."""
     request_timeout_ms: int = 30_000
     metadata_max_age_ms: int = 300_000
     switches: ShareSwitches = NO_BUGS

@@ -37,11 +37,11 @@ class Replica(IntEnum):
     """What a replica is good for."""
 
     RUNNING = 0
-    """It runs and has all acknowledged records."""
+    """The replica runs and has all acknowledged records."""
     DOWN = 1
-    """It is down and has all acknowledged records."""
+    """The replica is down and has all acknowledged records."""
     BEHIND = 2
-    """It lacks acknowledged records, and may be down."""
+    """The replica lacks acknowledged records, and may be down."""
 
 
 State = tuple[Replica, ...]
@@ -54,7 +54,7 @@ class Failures:
     """How machines fail. All times are means of exponential distributions, in hours."""
 
     hours_between_failures: float
-    """Of one broker."""
+    """The mean time between failures of one broker."""
     hours_to_repair: float
     """Until the broker runs again and has caught up."""
     lost_share: float = 0.05
@@ -63,7 +63,7 @@ class Failures:
     racks: int = 3
     """The replicas are spread over so many racks."""
     hours_between_rack_failures: float = 5 * HOURS_PER_YEAR
-    """Of one rack, with all its brokers. The same share of them lose records, but all together."""
+    """The mean time between failures of a whole rack. The same share of them lose records, on all its brokers."""
 
     def __post_init__(self) -> None:
         """Refuse what can't be."""
@@ -82,7 +82,7 @@ class Scheme:
 
     replicas: int
     needed: int
-    """So many replicas must run for a record to be acknowledged: min.insync.replicas, or a majority."""
+    """How many replicas must run for a record to be acknowledged: min.insync.replicas, or a majority."""
     is_quorum: bool = False
     """Whether majorities elect leaders, instead of a controller that knows the ISR."""
     unclean_elections: bool = False

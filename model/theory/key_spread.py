@@ -21,7 +21,7 @@ PARTITIONERS: Final = {"murmur2": lambda key: to_positive(murmur2(key)), "crc32"
 """The number that is taken modulo the partitions."""
 STEPS_FOR_EACH_NODE: Final = frozenset({"rendezvous", "ring, 4 points, bounded loads"})
 STEPS_MAX: Final = 1_000_000
-"""These schemes are left out if keys times nodes is more."""
+"""The limit on keys times nodes for each slow scheme. Beyond it, the scheme is left out."""
 
 
 @dataclass(frozen=True, slots=True)

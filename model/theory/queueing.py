@@ -29,7 +29,7 @@ class Queue:
     """The long-run averages of a queue. The others follow from the waiting time by Little's law."""
 
     arrival_rate: float
-    """Of the customers that are let in."""
+    """The arrival rate of the customers that are let in."""
     utilisation: float
     """The share of time in which a server is busy."""
     waiting_time: float

@@ -88,7 +88,7 @@ class TransactionCoordinator:
                 is_forgotten = self.settings.switches.previous_id_not_stored
                 self.entries[name] = Entry(replace(found, previous_id=NO_PRODUCER_ID) if is_forgotten else found, now)
         self.responses: list[tuple[RequestId, TransactionResponse]] = []
-        """Those that are ready. The caller removes what it has sent."""
+        """The responses that are ready. The caller removes what it has sent."""
         self.active_offset = self.append(Record(0, max(now, 0), b"", b"%d" % self.epoch), acks=1)
 
     @property

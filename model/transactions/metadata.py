@@ -55,7 +55,7 @@ class TransactionMetadata(Struct, frozen=True):
     """The id that takes over once the transaction is complete, since the epochs have run out."""
     partitions: PartitionSet = 0
     version: int | UnsetType = UNSET
-    """That of the last transaction. Like the timeout, it is only written if it is not that of the cluster."""
+    """The version of the last transaction. Like the timeout, it is only written if it is not that of the cluster."""
     timeout_ms: int | UnsetType = UNSET
 
     @property
@@ -73,7 +73,7 @@ class TransactionMetadata(Struct, frozen=True):
         return self.state is not State.DEAD and producer == (self.producer_id, self.epoch)
 
     def was_of(self, producer: tuple[int, int]) -> bool:
-        """Whether they are those before the epoch was last raised on the producer's behalf."""
+        """Whether an id and an epoch are those before the epoch was last raised on the producer's behalf."""
         last = self.previous_id if self.epoch == 0 else self.producer_id, self.last_epoch
         return self.last_epoch != NO_EPOCH and producer == last
 

@@ -36,7 +36,7 @@ class Batch(Record):
     is_doubtful = Bool()
     """A request with it has had no clear response."""
     is_renumbered = Bool()
-    """It has got another number since it was last sent."""
+    """The batch has got another number since it was last sent."""
 
 
 class Partition(Record):

@@ -23,10 +23,10 @@ REPLICA, OFFSET = Id("replica", REPLICAS), Int(0, OFFSETS)
 NUMBER = TIME = Int(0, 1 << 30)
 
 AVAILABLE: Final = 0
-"""So is each record before the start offset."""
+"""The record can be acquired. Each record before the start offset also has this state."""
 ACQUIRED: Final = 1
 HELD: Final = 2
-"""Its acknowledgement is being written."""
+"""The record's acknowledgement is being written."""
 UNNAMED: Final = 0
 ACCEPTED: Final = 1
 RELEASED: Final = 2

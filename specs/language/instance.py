@@ -115,7 +115,6 @@ class BoundAction:
 
     @property
     def doc(self) -> str:
-        """Its docstring."""
         return inspect.getdoc(self.source) or ""
 
     def bindings(self) -> Iterator[tuple[int, ...]]:

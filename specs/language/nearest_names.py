@@ -13,7 +13,7 @@ PART_LENGTH_MIN: Final = 4
 
 
 def nearest_names(name: str, known: Collection[str]) -> list[str]:
-    """Those that differ only in case and punctuation; or else those that contain it; or else similar ones."""
+    """The names that differ from a text only in case and punctuation; else those that contain it; else similar ones."""
     wanted = letters_of(name)
     same = [candidate for candidate in known if letters_of(candidate) == wanted]
     longer = [candidate for candidate in known if len(wanted) >= PART_LENGTH_MIN and is_part_of(name, candidate)]

@@ -35,7 +35,7 @@ class Member:
         return replace(self, binding=binding)
 
     def __call__(self, *states: object) -> bool:
-        """Whether it holds in a state, or in a step between two states."""
+        """Whether the predicate holds in a state, or in a step between two states."""
         return bool(self.function(*states, *self.binding))
 
     @property
@@ -64,7 +64,7 @@ class BoundPredicate:
         return tuple(self.member(binding) for binding in bindings(self.parameters))
 
     def __call__(self, *states: object) -> bool:
-        """Whether it holds for all values of its parameters."""
+        """Whether the predicate holds for all values of its parameters."""
         return all(self.function(*states, *binding) for binding in bindings(self.parameters))
 
     def failing(self, *states: object) -> str:

@@ -106,7 +106,7 @@ class Client(Record):
 
 
 class State(Record):
-    """Of the transaction that is ending, `marked` have the marker, and the coordinator knows that of `confirmed`."""
+    """While a transaction ends, the partitions in `marked` have its marker, and those in `confirmed` have said so."""
 
     coordinator = Nested(rules.Coordinator)
     client = Nested(Client)

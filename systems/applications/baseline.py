@@ -29,7 +29,7 @@ LATER_ROUNDS_SECONDS, LATER_ROUNDS_STARTUPS = 6.0, 5.0
 COMMIT_PATIENCES: Final = 3.0
 """With the patience itself, the first commit has 69 s by default. Kafka Connect commits every 60 s."""
 LAST_COMMIT_SECONDS: Final = 6.0
-"""So long after a commit that leaves something out, another one may come. Clients commit by themselves every 5 s."""
+"""How long after a commit that leaves something out, another one may come. Clients commit by themselves every 5 s."""
 LEARNING_PATIENCES: Final = 10.0
 NO_COMMIT: Final = NotExamined(
     "faults at a commit", "no commit was seen without faults; if it comes later than after a minute, raise --patience"

@@ -72,13 +72,13 @@ PHRASES: Final[Mapping[Action, str]] = {
 LASTING: Final = ("stall", "refuse always", "outage", "slow leader")
 STALLS: Final = ("stall", "slow leader")
 SPLIT_INPUT: Final = ("late input", "idle partition", "restart")
-"""These hold back a part of their round's messages."""
+"""The faults that hold back a part of their round's messages."""
 OF_ROUNDS: Final = ("aborted input", "large batch", "two instances", *SPLIT_INPUT)
-"""These shape a whole round, and wait for no request."""
+"""The faults that shape a whole round, and wait for no request."""
 SIMULATED_ONLY: Final = ("two instances", "restart broker", "restart cluster", "pause", "kill later")
 """Only the search in virtual time plans these. They take long, or need many tries."""
 OUTAGE_SECONDS, LONG_OUTAGE_SECONDS = 32.0, 310.0
-"""They outlast request.timeout.ms, and the time-outs of transactions (60 s) and of delivery (120 s and 300 s)."""
+"""The outages outlast request.timeout.ms, and the time-outs of transactions (60 s) and delivery (120 s, 300 s)."""
 RARE_COMMIT_SECONDS: Final = 2.0
 """A commit that takes longer gets faults only at its first request, since each has to be waited for."""
 
@@ -134,7 +134,7 @@ class Script(NamedTuple):
 
     @property
     def spreads_outputs(self) -> bool:
-        """Whether its outputs need partitions with different leaders."""
+        """Whether the script's outputs need partitions with different leaders."""
         return any(fault.action == "slow leader" for scenario in self.rounds for fault in scenario)
 
     def shares_cluster_with(self, other: Script) -> bool:
@@ -153,7 +153,10 @@ def kind_of(scenario: Scenario) -> str:
 
 
 def simpler(script: Script) -> Iterator[Script]:
-    """Its last round has one fault less, or a hold at the first request. Holds stay, since they decide races."""
+    """Simpler scripts, whose last round has one fault less, or a hold at the first request.
+
+    Holds stay, since they decide races.
+    """
     *earlier, scenario = script.rounds
     for place, fault in enumerate(scenario):
         before = scenario[:place]

@@ -27,11 +27,11 @@ POLL_SECONDS: Final = 0.005
 REJOIN_SECONDS, REJOINED_SECONDS = 5.0, 0.3
 """A late response waits so long for its consumer to join again, and so long after that."""
 SHUTDOWN_SECONDS: Final = 3.0
-"""So long a request is delayed while its process shuts down."""
+"""How long a request is delayed while its process shuts down."""
 EXITS_MAX: Final = 2
 """A fault that lasts ends when the application has stopped at it so often."""
 REJECTIONS_MAX: Final = 4
-"""It also ends when the command of --feed has failed so often."""
+"""A lasting fault also ends when the command of --feed has failed so often."""
 AFTERWARDS: Final = ("kill after", "kill unnoticed", "lose answer", "late answer", "terminate after", "kill later")
 """The faults that come when the broker has responded."""
 
@@ -66,7 +66,7 @@ class FaultInjector:
         self.refused = Counter[str]()
         """How often each output was refused in this round."""
         self.victim_output = instances[0].output
-        """That of the process that has got the first fault of the latest round with faults."""
+        """The output of the process that has got the first fault of the latest round with faults."""
         self.latest_fault_at = self.fault_at = self.hold_seconds = 0.0
         self.holds = 0
         self.lasting: Lasting | None = None

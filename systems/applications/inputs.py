@@ -61,7 +61,7 @@ class Input(Protocol):
 
 
 def early_count(count: int) -> int:
-    """So many of some messages come before a fault."""
+    """How many of the messages come before a fault."""
     return max(2 * count // 3, 1)
 
 

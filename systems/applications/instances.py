@@ -81,7 +81,7 @@ class Instance:
 
     @property
     def is_terminating(self) -> bool:
-        """Whether its process has got SIGTERM, and still runs."""
+        """Whether the instance's process has got SIGTERM, and still runs."""
         return self._kill_at < inf
 
     @property

@@ -13,11 +13,11 @@ from logproof.systems.applications.instances import Instance
 from logproof.systems.applications.ledger import Due, Ledger
 
 IDLE_SECONDS: Final = 1.0
-"""So long an application that has committed all must be quiet before it counts as idle."""
+"""How long an application that has committed all must be quiet before it counts as idle."""
 STOPPED_SECONDS: Final = 5.0
 """A consumer has stopped if it has neither fetched nor sent a heartbeat for so long."""
 STARTS_TOLERATED: Final = 3
-"""So many start-ups in a row don't count against the patience."""
+"""How many start-ups in a row don't count against the patience."""
 CRASHES_MAX: Final = 6
 """After so many crashes at a message, without a fault or any progress, the patience is not waited for."""
 
@@ -32,7 +32,7 @@ class Habits:
     """From a message to its commit."""
     startup: float = 0.0
     rounds: int = 1
-    """So many rounds a trial can have."""
+    """How many rounds a trial can have."""
     due: Sequence[Sequence[Due]] = ()
     """The outputs of each round, unless they are like the input."""
     written: Collection[str] | None = None
@@ -44,7 +44,7 @@ class Habits:
     fetches_copies: bool = False
     """Whether a trial has only one round, but the application reads on if it gets the same messages again."""
     commits_copies: bool = False
-    """Whether it also commits them."""
+    """Whether the application also commits the copies that it fetches."""
 
 
 class Patience:
@@ -59,7 +59,7 @@ class Patience:
         self.traffic = injector.traffic
         self.first = injector.instances[0]
         self.time_outs = 0.0
-        """So many seconds more it gets for unfinished work, in which the time-outs of clients and brokers can end."""
+        """The extra seconds for unfinished work, in which the time-outs of clients and brokers can expire."""
         self._renewed_at = 0.0
         self._starts_at_renewal = 0
 

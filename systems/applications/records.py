@@ -36,7 +36,7 @@ LARGE_BATCH_FACTOR: Final = 5
 LIKE_JSON: Final = re.compile(rb"""\s*(\[\s*)?\{\s*(["']|$)""")
 KCAT_FIELDS: Final = frozenset({"topic", "partition", "offset", "payload"})
 Line = tuple[str, bytes]
-"""Where it stands, and its bytes."""
+"""The place of a line, and its bytes."""
 
 
 def with_input(

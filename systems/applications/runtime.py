@@ -34,7 +34,7 @@ class Runtime(Protocol):
     """Where the instances of a trial run."""
 
     unnoticed_seconds: float
-    """So long a process has been connected when the brokers are told that the one before it has died."""
+    """How long a process has been connected when the brokers are told that the one before it has died."""
     restart_seconds_max: float
     """The longest pause before a process that keeps ending is started again."""
     refusal_seconds: float

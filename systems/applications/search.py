@@ -40,7 +40,7 @@ from logproof.systems.applications.trial import NO_FAULTS, Trial, TrialResult, o
 T = TypeVar("T")
 REPEATS: Final = 4
 EXAMINED_MAX: Final = 3
-"""So many violations are repeated in search of one that repeats every time."""
+"""How many violations are repeated in search of one that repeats every time."""
 JOBS_PER_CORE = 6
 JOBS_MAX = 64
 LIGHT_SECONDS: Final = 1.0
@@ -62,7 +62,7 @@ class SearchOptions:
     keeps_going: bool = False
     keep: Path | None = None
     progress: Callable[[Search, str], None] = lambda _search, _text: None
-    """It is also called as soon as there is a violation, or a better one."""
+    """The progress callback is also called as soon as there is a violation, or a better one."""
 
 
 @dataclass(slots=True)
@@ -144,7 +144,7 @@ class Search:
 
     @property
     def verdict(self) -> VerdictName:
-        """It holds only if faults of each planned kind have happened, and nothing is in doubt."""
+        """The promise holds only if faults of each planned kind have happened, and nothing is in doubt."""
         return Conclusion(self.scope, is_violated=bool(self.findings)).verdict
 
 

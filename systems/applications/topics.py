@@ -38,7 +38,7 @@ class Topics:
         self.control = control
         self.codec = codec or Codec(task)
         self.messages: Sequence[Message] = ()
-        """Those of this round."""
+        """The messages of this round."""
         self.offsets: dict[Message, tuple[Place, int]] = {}
         self.ends, self.committed = Counter[Place](), Counter[Place]()
         """The offset after the last message, and the highest one that a group has committed."""

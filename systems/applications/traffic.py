@@ -50,12 +50,15 @@ class Traffic:
         self.task = task
         self._loop = asyncio.get_running_loop()
         self.zero = self._loop.time()
-        """It moves on while logproof itself is held up, which no application is to blame for."""
+        """The origin of the trial's clock.
+
+        It advances while logproof is held up, which is not the application's fault.
+        """
         self.active_at = 0.0
         """When the application has last done anything but wait."""
         self.events: list[Event] = []
         self.requests: list[tuple[float, Point]] = []
-        """Those of this round."""
+        """The requests of this round."""
         self.resumptions: list[tuple[float, Place, int]] = []
         """When each process has first fetched a partition of the input, and from which offset."""
         self.traits = set[Trait]()

@@ -47,9 +47,9 @@ from logproof.systems.wire.control import Control
 DYING_SECONDS = 0.01
 LAG_SECONDS = 0.4
 QUIET_SECONDS: Final = 0.3
-"""So long an application that has committed all must be quiet before the next round."""
+"""How long an application that has committed all must be quiet before the next round."""
 PARTITIONS_SECONDS: Final = 3.0
-"""So long after its first fetch, an application has asked for all partitions that it wants."""
+"""How long after its first fetch, an application has asked for all partitions that it wants."""
 SPREAD_PARTITIONS: Final = 3
 """One for each broker."""
 NO_FAULTS: Final = Script(())
@@ -64,7 +64,7 @@ class TrialResult:
     happened: Scenario
     violation: BrokenPromise | None
     messages: int
-    """So many outputs were due in the last round."""
+    """How many outputs were due in the last round."""
     requests: Sequence[Point]
     events: Sequence[Event]
     printed: str
@@ -76,9 +76,9 @@ class TrialResult:
     is_dropped: bool = False
     """Whether a later process has fetched a missing message again, and has not tried to write it."""
     directory: Path | None = None
-    """Where its logs and topics are kept."""
+    """Where the trial's logs and topics are kept."""
     symptom: Symptom | None = None
-    """What it was doing, if it is stuck."""
+    """What the application was doing, if it is stuck."""
 
 
 @asynccontextmanager

@@ -47,7 +47,10 @@ GROWTH_BYTES_MAX: Final = 1 << 30
 
 
 class ConsumerProcess:
-    """It must be created and used on a running event loop. `patience` is the time for one small group, in seconds."""
+    """A consumer in its own process.
+
+    It must be created and used on a running event loop. `patience` is the time for one small group, in seconds.
+    """
 
     def __init__(self, consumer: Consumer, folder: Path, patience: float) -> None:
         require_program(consumer.command)
@@ -62,9 +65,9 @@ class ConsumerProcess:
         self._start_seconds = 0.0
         self._backoffs_in_a_row = 0
         self._is_hasty = False
-        """Whether it assigns without waiting for the metadata of a new topic."""
+        """Whether the consumer assigns without waiting for the metadata of a new topic."""
         self._own_topics: Sequence[str] = ()
-        """Its subscription, if it assigns these topics whatever it is told."""
+        """The consumer's subscription, if it assigns these topics whatever it is told."""
 
     async def start(self) -> Traits:
         """Start the consumer, and learn how it writes subscriptions. Raises UserError if it does not join."""

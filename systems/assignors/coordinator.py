@@ -20,7 +20,7 @@ from logproof.systems.wire.control import Control
 from logproof.systems.wire.listeners import Listeners, Serve
 
 RACKS: Final = ("x", "y", "z")
-"""Those of the three brokers."""
+"""The racks of the three brokers."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,7 +37,7 @@ class Pending:
 
 
 class ScriptedCoordinator:
-    """It must be created and used on a running event loop."""
+    """A coordinator whose responses the caller chooses. It must be created and used on a running event loop."""
 
     def __init__(self) -> None:
         self.requests = asyncio.Queue[Pending]()
@@ -46,7 +46,7 @@ class ScriptedCoordinator:
         self.described: dict[str, Topic] = {}
         """What the consumer was last told of each."""
         self.current: list[str] = []
-        """Those that a request for all topics gets."""
+        """The topics that a request for all topics gets."""
         self.group_id: str | None = None
         """The first group that the consumer joins. Its other groups get the real coordinator."""
         self.heartbeat_error = ErrorCode.none

@@ -18,7 +18,7 @@ CLEANUP_PATIENCES: Final = 2.5
 
 
 class Admin:
-    """It has no state of its own."""
+    """The steps of an admin client."""
 
     def __init__(self, stage: Stage) -> None:
         self.stage = stage

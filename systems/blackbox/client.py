@@ -95,7 +95,7 @@ class Dialogue:
     """What all connections of one script share."""
 
     is_newest: bool = False
-    """Whether they send the newest versions, as Java's client does."""
+    """Whether the connections send the newest versions, as Java's client does."""
     refused: dict[tuple[str, int], int | None] = field(default_factory=dict)
     """For the APIs and versions whose last request in this step has failed, the error; None for a closed connection."""
 
@@ -333,7 +333,7 @@ class Client:
         return None
 
     def connection(self, address: Address) -> socket.socket:
-        """That to a broker. Raises OSError."""
+        """The connection to a broker. Raises OSError."""
         if address not in self._connections:
             self._connections[address] = self.cluster.connect(address, self.cluster.response_seconds)
         return self._connections[address]

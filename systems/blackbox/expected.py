@@ -36,7 +36,7 @@ class Entry(NamedTuple):
     """A property, `NOT_CHECKED`, or nothing for any property."""
     steps: Script = ()
     is_rare: bool = False
-    """Whether it need not happen in each run, since its script is random or has a race."""
+    """Whether the failure need not happen in each run, since its script is random or has a race."""
     place: str = ""
 
     def __str__(self) -> str:
@@ -47,7 +47,7 @@ class Entry(NamedTuple):
 
     @property
     def is_vague(self) -> bool:
-        """Whether it accepts a failure of a guarantee in any script."""
+        """Whether the entry accepts a failure of a guarantee in any script."""
         return not self.steps and self.guarantee in VISIBLE
 
     def is_about(self, script: Script) -> bool:

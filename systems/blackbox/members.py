@@ -32,7 +32,7 @@ from logproof.systems.wire.codec import (
 
 
 class Group:
-    """Its members use the protocol of the first one."""
+    """A consumer group. Its members use the protocol of the first one."""
 
     def __init__(self, stage: Stage) -> None:
         self.stage = stage
@@ -127,7 +127,7 @@ class Group:
         return self._change(name, Member(name, self.stage.client.sibling()))
 
     def crash(self, name: str) -> str:
-        """It ends without a word. The other member must get its partitions once its session is over."""
+        """A member ends without leaving. The other member must get its partitions once its session is over."""
         if name not in self.members or len(self.members) != 2:
             raise Skipped("the group must have this member and another one")
         protocol = self._protocol_of(name)
@@ -144,7 +144,7 @@ class Group:
         raise Violated("never_expired", found, GROUP)
 
     def respawn(self, name: str) -> str:
-        """It crashes, and a new process joins at once. The rebalance must not wait for the old one for ever."""
+        """A member crashes, and a new process joins at once. The rebalance must not wait for the old one for ever."""
         self.heartbeat(name)
         new = Member(name, self.stage.client.sibling())
         for member in (new, *self.members.values()):
@@ -161,7 +161,7 @@ class Group:
         return "the group is as it was"
 
     def rejoin(self, name: str) -> str:
-        """It joins again with other metadata, as cooperative consumers do."""
+        """A member joins again with other metadata, as cooperative consumers do."""
         member = self._member(name)
         generation = member.generation
         member.generation = None
@@ -173,7 +173,7 @@ class Group:
         return f"generation {member.generation} begins"
 
     def switch(self, name: str) -> str:
-        """It joins again with only its second assignor, as in the move to cooperative rebalances."""
+        """A member joins again with only its second assignor, as in the move to cooperative rebalances."""
         member = self._member(name)
         member.assignors = member.assignors[-1:]
         try:
@@ -206,7 +206,7 @@ class Group:
         return self.restart_in_join(name, is_late=True)
 
     def leave(self, name: str) -> str:
-        """It leaves, and then sends another heartbeat."""
+        """A member leaves, and then sends another heartbeat."""
         protocol = self._protocol_of(name)
         member = self._member(name)
         if (error := protocol.leave(member)) not in (0, *GONE):
@@ -239,7 +239,7 @@ class Group:
             raise Violated("fenced_member_accepted", f"the heartbeat of the former {member.name} succeeds", GROUP)
 
     def commit(self, name: str) -> str:
-        """It commits an offset of one of its partitions."""
+        """A member commits an offset of one of its partitions."""
         member = self._member(name)
         return self.stage.commit(min(member.owned & {0, 1}, default=0), member.fields(self.stage.coordinator()[1]))
 

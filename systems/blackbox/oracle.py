@@ -97,7 +97,7 @@ class Violated(Exception):
 
 @dataclass(eq=False, slots=True)
 class Transaction:
-    """Its state is unknown if a commit may have taken effect. The first read decides it."""
+    """A transaction. Its state is unknown if a commit may have taken effect. The first read decides it."""
 
     faults: int
     """How many there were before it."""
@@ -121,7 +121,7 @@ class Write:
     faults: int
     """How many there were before it."""
     copies: int = 1
-    """How often it was sent."""
+    """How often the write was sent."""
     offset: int | None = None
     is_acknowledged: bool = False
     is_read: bool = False
@@ -307,7 +307,10 @@ class Oracle:
         return self.transactions[-1]
 
     def end(self, transaction: Transaction, state: Literal["committed", "aborted", "unknown"]) -> None:
-        """Of two commits that overlap, Apache Kafka keeps the one that was sent last. Either is allowed here."""
+        """End a transaction.
+
+        Of two commits that overlap, Apache Kafka keeps the one that was sent last. Either is allowed here.
+        """
         transaction.state = state
         if state == "committed" and transaction.passed_over:
             found = f"the commit succeeds, and read_committed has gone past {transaction.passed_over} before"

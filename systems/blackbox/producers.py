@@ -23,12 +23,12 @@ from logproof.systems.blackbox.stage import Skipped, Stage, Unsupported
 from logproof.systems.wire.codec import ErrorCode, Fields
 
 TIMEOUTS_MS: Final = 300_000, 60_000
-"""That of a transaction, and the one for a broker that refuses it."""
+"""The transaction timeout, and the fallback for a broker that refuses it."""
 RACE_PRODUCERS = 5
 RACE_BATCHES = 30
 LARGE_BYTES: Final = 100_000
 BULK_RECORDS: Final = 300
-"""So many need offset deltas and a count of more than one byte."""
+"""Enough records that their offset deltas and their count need more than one byte."""
 ODD: Final[Sequence[Mapping[str, Any]]] = (
     {"value": b""}, {"value": None}, {"key": b""}, {"key": None}, {"headers": ()}, {"key": bytes(range(256))},
     {"headers": (("h", None), ("h", b""), ("", b"v"), ("\xe9", b"\xff"))},

@@ -47,7 +47,7 @@ BY_SETTINGS: Final = re.compile(
 )
 EMPTY_NAME: Final = re.compile(r'"(name|group_id|transactional_id)": ""|"groups_names": \[[^]]*""')
 TWO_GROUPS: Final = re.compile(r'"groups_names": \[("[^"]*"), (?!\1)|"groups": \[""')
-"""They may have different coordinators."""
+"""Matches a request that names two groups, which may have different coordinators."""
 TRANSIENT: Final[frozenset[int]] = frozenset(
     {
         ErrorCode.leader_not_available,
@@ -65,7 +65,7 @@ UNVERIFIED: Final = frozenset((48, 120))
 LATE_PATIENCE: Final = 0.03
 """A read that differs is repeated for this part of the patience, since a change may not have arrived yet."""
 CHANGE_PATIENCE: Final = 0.3
-"""The same after a request to the controller, until the sequence has its first difference."""
+"""The share of the patience for repeating a read after a request to the controller, until the first difference."""
 Compared = list[tuple[str, list[str]]]
 """For each response that is compared, its API and its differences."""
 

@@ -30,7 +30,7 @@ FETCH_BYTES: Final = 1 << 20
 FETCH_BY_ID: Final = 13
 """From this version on, Fetch names a topic by its id."""
 OFFSETS_BY_ID: Final = 10
-"""The same for OffsetFetch."""
+"""From this version on, OffsetFetch names a topic by its id."""
 UNKNOWN_TOPIC: Final = ErrorCode.unknown_topic_or_partition, ErrorCode.unknown_topic_id
 ABORT_MARKER: Final = bytes(4)
 
@@ -49,7 +49,7 @@ def offset_in(entries: Mapping[int, Fields] | None, partition: int) -> int | Non
 
 
 class Reader:
-    """It has no state of its own. Without a `version` of Fetch, it takes that of its client."""
+    """Reads records and offsets. Without a `version` of Fetch, it takes that of its client."""
 
     def __init__(self, stage: Stage, version: int | None = None, fetch_bytes: int = FETCH_BYTES) -> None:
         self.stage = stage

@@ -25,7 +25,7 @@ from logproof.systems.kafka_client.library import Endpoint, Foreign, library
 from logproof.systems.wire.codec import versions_of
 
 RECORDS: Final = 20
-"""So many are written to each partition at a time, in five batches."""
+"""How many records are written to each partition at a time, in five batches."""
 USED_APIS: Final = {**LOG_APIS, **CLASSIC_APIS, **TRANSACTION_APIS}
 OF_ALL: Final = {"enable.metrics.push": False, "reconnect.backoff.max.ms": 500}
 OF_PRODUCERS: Final = {"batch.num.messages": RECORDS // 5, "compression.type": "lz4"}

@@ -42,7 +42,7 @@ SILENCE_SECONDS: Final = 30.0
 """A member that was silent for longer may have expired: with KIP-848, the broker chooses the timeout, 45 s."""
 REVOCATION_SECONDS: Final = 0.3
 RESTART_SECONDS: Final = 3.0
-"""So long a member holds up a rebalance, for the JoinGroup of a restarted one to arrive. No response tells that."""
+"""How long a member holds up a rebalance, for the JoinGroup of a restarted one to arrive. No response tells that."""
 GONE: Final = ErrorCode.unknown_member_id, ErrorCode.illegal_generation, ErrorCode.fenced_member_epoch, 69
 GROUP: Final = Place(group="g")
 

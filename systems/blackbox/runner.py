@@ -70,7 +70,7 @@ FETCH_SECONDS: Final = 0.5
 """Before and after a cut, the replicas that can fetch get so long for it."""
 SCRIPTS_AT_ONCE: Final = 100
 OPEN_FILES: Final = 4096
-"""So many connections they may need. macOS allows 256, unless a program asks for more."""
+"""How many connections the scripts may need."""
 NOT_IMPLEMENTED: Final = (
     ErrorCode.unsupported_version,
     ErrorCode.unsupported_compression_type,
@@ -109,11 +109,11 @@ class Played:
     """What has happened in each step that was reached."""
     violation: Violation | None = None
     stuck: str = ""
-    """Why it has not come to its end."""
+    """Why the script has not come to its end."""
     skipped: str = ""
     """Why the first step that has not done what it is for has not."""
     untried: Collection[str] = ()
-    """What its steps have left out, since this broker's layout does not allow it."""
+    """What the script's steps have left out, since this broker's layout does not allow it."""
     lacks: str = ""
     """The feature that the broker has turned out not to have, if that is why the script is stuck or has skipped."""
     refused: dict[str, str] = field(default_factory=dict)
@@ -385,9 +385,9 @@ class Runner:
         self._given = patience
         self.cluster = Cluster([], target.connect, patience or PATIENCE_SECONDS, now() + (seconds_max or math.inf))
         self.topics, self.groups = set[str](), set[str]()
-        """Those that may exist."""
+        """The topics and groups that may exist."""
         self.left: list[str] = []
-        """Those that could not be removed, each with the reason."""
+        """The topics and groups that could not be removed, each with the reason."""
         self.is_disturbed = False
         """Whether a fault has not ended yet."""
         self.numbers = count()

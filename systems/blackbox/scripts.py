@@ -265,7 +265,7 @@ def has_real_client(script: Script) -> bool:
 
 
 def is_long(script: Script) -> bool:
-    """Whether it waits for a session of KIP-848, which the broker chooses."""
+    """Whether the script waits for a session of KIP-848, which the broker chooses."""
     return any(step.kind == "consumer" and step.action == "crash" for step in script)
 
 

@@ -38,7 +38,7 @@ CLEANUPS: Final[Mapping[str, Mapping[str, object]]] = {
 }
 """The settings of the topic if the script has such a step. Records before the first two are two hours old."""
 OPTIONAL_SETTINGS: Final = "segment.ms", "min.cleanable.dirty.ratio"
-"""They only bring a cleanup forward, and a broker without Kafka's segments may refuse them."""
+"""Settings that only bring a cleanup forward. A broker without Kafka's segments may refuse them."""
 GROUP = 0
 TRANSACTION = 1
 NAMES_TRIED: Final = 24
@@ -72,7 +72,7 @@ class Stage:
         self.oracle = Oracle(is_cluster=home is not None, cleanup=cleanup)
         self.time_ms = epoch_ms() - (2 * HOUR_MS if CLEANUPS.get(cleanup) else 0)
         self.fault: str | Strike = ""
-        """That of the present step, until a request has taken it."""
+        """The fault of the present step, until a request has taken it."""
         self.described: Fields = {}
         """The metadata of the topic when it was new."""
         self.is_cut = False
@@ -151,7 +151,7 @@ class Stage:
         return fault
 
     def next_offset(self) -> int:
-        """One that was not committed before. They don't only grow: 20, 10, 40, 30, and so on."""
+        """An offset that was not committed before. The offsets don't only grow: 20, 10, 40, 30, and so on."""
         return 10 * (1 + (next(self._offsets) ^ 1))
 
     def offset_fields(self, partition: int, offset: int) -> Fields:

@@ -21,15 +21,15 @@ RESTARTS: Final = "kill", "stop"
 LAGS: Final = {"lag-0": (0,), "lag-1": (1,), "lag-2": (2,), "stall": (0, 1, 2)}
 """The replicas of t-0 whose requests to other brokers are held back. Each lag ends the one before it."""
 ISOLATIONS: Final = {"isolate-1": (1,), "isolate-2": (2,)}
-"""Those that are cut off from all nodes, including the controller."""
+"""The replicas that are cut off from all nodes, including the controller."""
 REPLICA_CUTS: Final = LAGS | ISOLATIONS
-"""They last until `heal`, or until the leader is hit."""
+"""The faults that last until `heal`, or until the leader is hit."""
 CUTS: Final = ("isolate", *REPLICA_CUTS, "heal")
 BROKER_FAULTS: Final = (*RESTARTS, "pause", *CUTS)
 WITHOUT_FOLLOWERS: Final = "acks", "attempt", "elect", "read", "commit", "repeat", "abort-empty"
 """The actions that make sense while a replica is cut off. Others would only wait for it."""
 REQUEST_FAULTS: Final = (*RESTARTS, "pause", "lose-response", "delay-response")
-"""They strike while the last request of a step is under way."""
+"""The faults that strike while the last request of a step is under way."""
 
 NONE = range(0)
 PARTITION = range(2)
@@ -131,12 +131,12 @@ def text_of(script: Script) -> str:
 
 
 def faults_of(script: Script) -> tuple[str, ...]:
-    """Those that hit a broker, and so all scripts that run at that time."""
+    """The faults that hit a broker, and so all scripts that run at that time."""
     return tuple(step.fault for step in script if step.fault in BROKER_FAULTS)
 
 
 def needs_cluster(script: Script) -> bool:
-    """Whether it cuts links or moves a leader."""
+    """Whether the script cuts links or moves a leader."""
     return any(step.fault in CUTS or step.action == "elect" for step in script)
 
 

@@ -63,7 +63,7 @@ class Verdict:
     reason: str
     failures: tuple[Failure, ...] = ()
     is_skipped: bool = False
-    """Whether it was not checked because of the user's options, a missing feature, or another violation."""
+    """Whether the guarantee was not checked because of the user's options, a missing feature, or another violation."""
     entries: tuple[Entry, ...] = ()
     """One for each script that has violated it, or is stuck."""
     passed: tuple[Script, ...] = ()

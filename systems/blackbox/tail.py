@@ -28,7 +28,7 @@ NEW_SESSION: Final = RETRIABLE | {ErrorCode.fetch_session_id_not_found, ErrorCod
 
 
 class Tail:
-    """It reads both partitions if they have one leader, and otherwise t-0."""
+    """A consumer that follows the log. It reads both partitions if they have one leader, and otherwise t-0."""
 
     def __init__(self, stage: Stage) -> None:
         self.stage = stage

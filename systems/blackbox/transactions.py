@@ -37,7 +37,7 @@ class TransactionalProducer:
         self.ended: Session | None = None
         """The present one, as it was in its last transaction."""
         self._threatened: Transaction | None = None
-        """The one that was open when the zombie has asked the coordinator."""
+        """The transaction that was open when the zombie sent its request to the coordinator."""
         self._successor: Session | None = None
         """The instance that has taken over when the broker aborted a transaction after a fault."""
 
@@ -295,11 +295,11 @@ class TransactionalProducer:
         return self.producer.expect_refusal(self.producer.build(zombie, partition), "zombie_accepted")
 
     def zombie_commit(self) -> str:
-        """It commits its transaction."""
+        """The zombie commits its transaction."""
         return self._expect_fenced("EndTxn", self._interrupted(), {"committed": True})
 
     def zombie_init(self) -> str:
-        """It asks for its next epoch, as after an error."""
+        """The zombie asks for its next epoch, as after an error."""
         if self.zombie is None or self.session is None:
             raise Skipped("there is no earlier instance")
         return self._expect_fenced("InitProducerId", self.zombie, {"transaction_timeout": TIMEOUTS_MS[-1]})

@@ -28,7 +28,7 @@ SUPERVISOR = Path(__file__).with_name("supervisor.py")
 
 
 class Process:
-    """It runs from its creation on, and appends what it prints to a file. That keeps its last bytes, or (0) all."""
+    """A process that starts at once, and appends its output to a file. The file keeps its last bytes, or all (0)."""
 
     def __init__(
         self,
@@ -61,7 +61,7 @@ class Process:
 
     @cached_property
     def pid(self) -> int:
-        """Its id, which is also that of its group. Ask before it is killed. 0 if it could not be started."""
+        """The id of the process and its group; 0 if it could not be started. Read it before the process is killed."""
         return int.from_bytes(self._control.recv(4))
 
     def send_signal(self, number: int) -> None:

@@ -24,7 +24,6 @@ class Committers:
     """The members of a group, and since which epoch they have their partitions."""
 
     def __init__(self, names: GroupNames) -> None:
-        """The group has no members yet."""
         self.names = names
         self.reader = GroupLogReader(names)
         self.since: dict[int, dict[int, int]] = {}

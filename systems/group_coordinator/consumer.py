@@ -14,7 +14,7 @@ from typing import Any, Final
 from logproof.model.group.coordinator.encoding.messages import ASSIGNMENT
 
 OLD_REQUESTS: Final = 4
-"""So many requests of each consumer may arrive once more."""
+"""How many requests of each consumer may arrive once more."""
 UNKNOWN_MEMBER_ID: Final = 25
 """The error code for a member that the coordinator does not know any more."""
 MEMBER_ID_REQUIRED: Final = 79
@@ -30,7 +30,7 @@ class Consumer:
     is_modern: bool
     member: str = ""
     epoch: int = 0
-    """Its member epoch, or its generation."""
+    """The consumer's member epoch, or its generation."""
     assigned: list[int] = field(default_factory=list)
     """The partitions that it was told to have last."""
     owned: list[int] = field(default_factory=list)
@@ -40,11 +40,11 @@ class Consumer:
     others: list[str] = field(default_factory=list)
     """The member ids of a generation, if the consumer leads it."""
     awaited: str | None = None
-    """Its last request, if that has no response yet."""
+    """The consumer's last request, if that has no response yet."""
     sent: deque[tuple[str, int, Mapping[str, Any]]] = field(default_factory=lambda: deque(maxlen=OLD_REQUESTS))
-    """Its last requests, also those of earlier processes."""
+    """The consumer's last requests, also those of earlier processes."""
     must_send_all_fields: bool = True
-    """Whether its next heartbeat has all fields (KIP-848), so that the response does, too."""
+    """Whether the consumer's next heartbeat has all fields (KIP-848), so that the response does, too."""
 
     def restart(self) -> None:
         """Begin anew as another process."""

@@ -34,9 +34,9 @@ SESSION_MS: Final = 45_000
 REBALANCE_MS: Final = 60_000
 HEARTBEAT_MS: Final = 3_000
 ROUNDS: Final = 120
-"""So many heartbeats are enough to settle a group: six minutes, in which all timeouts of Apache Kafka have passed."""
+"""How many heartbeats are enough to settle a group: six minutes, in which all timeouts of Apache Kafka have passed."""
 ROUNDS_OF_REST: Final = 6
-"""So long a consumer is down that has ended with an error."""
+"""How long a consumer is down that has ended with an error."""
 
 Step = tuple[str, int]
 """What happens, and to which consumer, or how much."""
@@ -59,7 +59,6 @@ class Consumers:
     """The consumers of a group, and the log that its coordinator writes for them."""
 
     def __init__(self, coordinator: KafkaCoordinator, *, static: Sequence[bool], modern: Sequence[bool]) -> None:
-        """Nobody has joined yet."""
         self.coordinator = coordinator
         self.consumers = [
             Consumer(number, f"i{number}" if static[number] else None, modern[number]) for number in range(MEMBERS)

@@ -50,7 +50,7 @@ class CoordinatorCrash(Exception):
         self.responses = reply.responses
         """The responses that others got before."""
         self.has_written = bool(reply.written)
-        """Whether it came after something was written. Then the state is not what the log says."""
+        """Whether the crash came after something was written. Then the state is not what the log says."""
 
 
 class Loaded(NamedTuple):

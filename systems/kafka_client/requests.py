@@ -120,7 +120,6 @@ def create_topic(
 
 
 def delete_topic(port: int, topic: str) -> None:
-    """Delete a topic."""
     require_success(send_request(port, "DeleteTopics", 1, topic_names=[topic]), f"deletion of {topic}")
 
 

@@ -28,7 +28,7 @@ NUMBERS: Final[Mapping[str, str]] = {
 BLANKS: Final[Mapping[str, object]] = {"string": "", "bytes": b"", "records": b"", "uuid": None, "datetime_i64": -1}
 """What a field has if nobody sets it, and the protocol has no default. For other types, it is 0."""
 ELEMENTS_MAX: Final = 1_000_000
-"""So many elements all arrays of a message may have together. One that takes two bytes becomes a dict of 200."""
+"""How many elements all arrays of a message may have together. One that takes two bytes becomes a dict of 200."""
 UNREADABLE: Final = ValueError, IndexError, struct.error
 """The last two mean that the frame ends too soon."""
 
@@ -215,7 +215,7 @@ def varint(value: int) -> bytes:
 
 
 def read_varint(frame: bytes, at: int) -> tuple[int, int]:
-    """Such a number, and the position behind it."""
+    """An unsigned varint, and the position after it."""
     value = 0
     for place in range(5):
         value |= (frame[at + place] & 0x7F) << 7 * place

@@ -38,11 +38,11 @@ from logproof.systems.wire.security import Login, credentials_of, new_certificat
 
 CHUNK_BYTES: Final = 1 << 18
 SMALL_BYTES: Final = 1 << 16
-"""So much of an unfinished frame does not count against `queued.max.request.bytes`."""
+"""How much of an unfinished frame does not count against `queued.max.request.bytes`."""
 TOGETHER_MAX: Final = 64
 PORT_MAX: Final = 65_533
 OLD_OFFSET_COMMIT: Final = (8, 1)
-"""Its API key and its version."""
+"""The API key and the version of the old OffsetCommit."""
 TLS_HANDSHAKE: Final = b"\x16\x03"
 BEFORE_LOGIN: Final = "ApiVersions", "SaslHandshake", "SaslAuthenticate"
 

@@ -59,7 +59,7 @@ class PartitionChecker:
     checked: int = 0
     steps: int = 0
     earlier_steps: int = 0
-    """Those of the journals before this one."""
+    """The steps of the journals before this one."""
     lapse: str = ""
     """Why steps between two journals were not checked."""
     has_failed: bool = False

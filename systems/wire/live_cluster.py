@@ -77,7 +77,7 @@ MAY_SLEEP: Final = events.CheckParked, events.CheckIsr
 
 
 def settings_of_model(transaction_version: int, given: BrokerSettings) -> Settings:
-    """Those that the brokers of the model read themselves."""
+    """The settings that the brokers of the model read themselves."""
     number = given.number
     log = Topic(TRANSACTIONS_TOPIC, is_compacted=True, configs=OF_TRANSACTIONS)
     offsets = replace(

@@ -155,5 +155,5 @@ class Recording:
 
 
 def responses_in(response: Fields, key: str) -> Iterator[Fields]:
-    """Those for the partitions of a Produce or a Fetch, in the order of the request."""
+    """The responses for the partitions of a Produce or a Fetch, in the order of the request."""
     return (reply for topic in response["responses"] for reply in topic[key])

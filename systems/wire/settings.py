@@ -26,7 +26,7 @@ LONG_MAX = 2**63 - 1
 
 
 class Setting(NamedTuple):
-    """Its default and type, the numbers or the pattern of its values, and the setting of brokers that it falls to."""
+    """A setting: its default and type, its valid values, and the broker setting that it falls back to."""
 
     default: str
     kind: int

@@ -39,7 +39,6 @@ class RecordedClient:
         self._client = self._connect(self._settings)
 
     def close(self) -> None:
-        """Close the client."""
         self._client.close()
 
     def send(self, key: str, values: Sequence[int]) -> Outcome:

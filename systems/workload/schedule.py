@@ -65,7 +65,6 @@ class Plan:
 
 
 def draw_plan(workload: Workload) -> Plan:
-    """Draw the plan for a workload."""
     rng = np.random.default_rng([1, workload.seed])
     generator = _OperationGenerator(workload, rng)
     count = workload.clients

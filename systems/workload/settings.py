@@ -54,7 +54,6 @@ class Workload:
 
     @property
     def topic_names(self) -> tuple[str, ...]:
-        """The names of all topics."""
         return tuple(f"t{number}" for number in range(self.topics))
 
     @property

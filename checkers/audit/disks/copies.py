@@ -44,7 +44,7 @@ class Copy:
 
     @property
     def is_metadata(self) -> bool:
-        """Whether it is KRaft's log, which no checkpoint of its directory has."""
+        """Whether the copy is KRaft's log, which no checkpoint of its directory has."""
         return self.partition.topic == METADATA_TOPIC
 
     @property
@@ -62,7 +62,7 @@ class Copy:
 
     @property
     def has_changed(self) -> bool:
-        """Whether it has other segments by now. Then its broker may have compacted what was read."""
+        """Whether the copy has other segments by now. Then its broker may have compacted what was read."""
         return {self.file(base_offset) for base_offset in self.segments} != set(self.path.glob(f"{'[0-9]' * 20}.log"))
 
     @property

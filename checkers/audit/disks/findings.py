@@ -64,7 +64,7 @@ class DiskFinding:
 
     @property
     def severity(self) -> Severity:
-        """Whether it is damage, leaves the verdict open, or is no fault."""
+        """Whether the finding is damage, leaves the verdict open, or is no fault."""
         return KINDS[self.kind]
 
     @property

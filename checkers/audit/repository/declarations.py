@@ -42,7 +42,7 @@ class DeclaredCluster:
     has_unread_settings: bool = False
     """If so, a setting that is missing need not have Kafka's default."""
     prefix: str = ""
-    """What its file puts before the name of a setting. One that ends with _ is that of a variable."""
+    """What the declaration's file puts before the name of a setting. One that ends with _ is that of a variable."""
     services: Sequence[str] = ()
     """The names of its nodes, if it is in a Compose file."""
     values_prefix: str | None = None

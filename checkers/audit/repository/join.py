@@ -72,7 +72,7 @@ def with_only(cluster: ClusterFacts, names: Sequence[str]) -> ClusterFacts:
 
 
 def _clusters_of(topic: DeclaredTopic, clusters: Sequence[DeclaredCluster]) -> Sequence[DeclaredCluster | None]:
-    """Of the clusters that a topic may be in, those whose files are nearest to its own; or only None."""
+    """The candidate clusters of a topic whose files are nearest to the topic's own file, or only None."""
     file = Path(split_place(topic.place)[0])
 
     def nearness(cluster: DeclaredCluster) -> int:

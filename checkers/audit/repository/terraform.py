@@ -42,11 +42,11 @@ class Node(NamedTuple):
 
     @property
     def place(self) -> str:
-        """Its file and line."""
+        """The node's file and line."""
         return f"{self.path}, line {self.tree.meta.line}"
 
     def parts(self) -> list[Node]:
-        """Its children, without punctuation and comments."""
+        """The node's children, without punctuation and comments."""
         trees = (
             child for child in self.tree.children if isinstance(child, Tree) and child.data != "new_line_or_comment"
         )

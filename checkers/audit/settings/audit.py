@@ -37,9 +37,9 @@ class Assessment(NamedTuple):
     brokers: int
     """How many brokers may fail while writes are still acknowledged, if all replicas were in sync."""
     brokers_now: int
-    """The same with the replicas that are in sync now. It is -1 if writes are refused."""
+    """How many brokers may fail with the replicas that are in sync now. It is -1 if writes are refused."""
     racks: int | None
-    """The same for racks. None unless the rack of every replica is known."""
+    """How many racks may fail while writes are still acknowledged. None unless the rack of every replica is known."""
     is_topic_known: bool = True
     """If not, `setup` has the best values for what the broker does not tell, and the numbers mean nothing."""
     cluster_size: int | None = None
@@ -159,7 +159,7 @@ def not_examined(
 
 
 def has_replicas(topic: TopicFacts) -> bool:
-    """Whether they are known for all its partitions."""
+    """Whether the replicas of all partitions of a topic are known."""
     return bool(topic.partitions) and all(partition.replicas for partition in topic.partitions)
 
 
@@ -177,7 +177,7 @@ def problem_of(topic: TopicFacts, cluster: ClusterFacts) -> str:
 
 
 def min_isr_of(topic: TopicFacts) -> int | None:
-    """Its min.insync.replicas, if the broker tells that."""
+    """The topic's min.insync.replicas, if the broker reports it."""
     text = topic.config.get(MIN_ISR, "")
     return int(text) if text.isdecimal() and len(text) < 11 and int(text) > 0 else None
 

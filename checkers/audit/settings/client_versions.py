@@ -68,7 +68,7 @@ def _java_in(text: str) -> str | None:
 
 
 def framework_in(manifest: Path) -> str | None:
-    """The one of `FRAMEWORKS` that a build file names. Raises UserError if it can't be read."""
+    """The entry of `FRAMEWORKS` that a build file names. Raises UserError if it can't be read."""
     text = UNUSED.sub("", read_text(manifest))
     return next((framework for pattern, framework in FRAMEWORKS.items() if re.search(pattern, text)), None)
 

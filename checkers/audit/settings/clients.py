@@ -41,9 +41,9 @@ class Library:
     retries: Literal["always", "by default", "if asked"] = "by default"
     """librdkafka does not count a retry after NOT_LEADER_OR_FOLLOWER, though the batch may have been written."""
     gives_up_idempotence: bool = True
-    """Whether it starts without the idempotence that it has by default if too many requests may be in flight."""
+    """Whether the library turns its default idempotence off if too many requests may be in flight."""
     in_flight: int = IN_FLIGHT_MAX
-    """Its default limit on requests in flight without idempotence; 5 stands for any higher one, too."""
+    """The library's default limit on requests in flight without idempotence; 5 stands for any higher one, too."""
 
 
 JAVA_NAMES: Final = {name: name for name in AUDITED}
@@ -114,9 +114,9 @@ class Client:
     prefix: str = ""
     """What stands before the names of its library in the file of its framework."""
     has_no_retries: bool = False
-    """Whether it has retries=0, with which it can't be idempotent."""
+    """Whether the client has retries=0, with which it can't be idempotent."""
     resends: bool = False
-    """Whether its framework sends a failed record anew, which has the effects of a retry without idempotence."""
+    """Whether the client's framework sends a failed record again, which acts like a retry without idempotence."""
     notes: tuple[str, ...] = ()
     """What was assumed of it, each with the option or setting that settles it."""
     file: str = ""
@@ -127,7 +127,7 @@ class Client:
         return "" if found is None else found.value.lower()
 
     def own_name(self, name: str) -> str:
-        """What its library or its framework calls a setting of producers."""
+        """What the client's library or its framework calls a setting of producers."""
         return self.prefix + next((own for own, java in LIBRARIES[self.library].names.items() if java == name), name)
 
 
@@ -170,7 +170,7 @@ def looks_audited(name: str) -> bool:
 
 
 def retries_of(given: Properties, library: Library) -> int:
-    """How often it sends a batch again; 1 stands for any default above 0."""
+    """How often the client sends a batch again; 1 stands for any default above 0."""
     return count_of(given.get(RETRIES), least=0, default=int(library.retries != "if asked"))
 
 

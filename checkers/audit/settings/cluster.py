@@ -53,7 +53,7 @@ class ClusterFacts:
     features_problem: str = ""
     """Why the features could not be read."""
     is_declared: bool = False
-    """Whether this is what the files of a repository say, perhaps of several clusters."""
+    """Whether these facts are what the files of a repository say, perhaps of several clusters."""
     notes: Sequence[str] = ()
     """How these files were understood, and what was assumed."""
     commits: int = 0
@@ -72,5 +72,5 @@ class ClusterFacts:
 
     @property
     def has_elr(self) -> bool | None:
-        """Whether it has eligible leader replicas (KIP-966)."""
+        """Whether the cluster has eligible leader replicas (KIP-966)."""
         return None if self.features is None or not self.is_kafka else self.features.get(ELR_FEATURE, 0) > 0

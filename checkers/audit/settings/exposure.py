@@ -37,7 +37,7 @@ class Usage(NamedTuple):
         return any(client.producer is not None and client.producer.is_idempotent for client in java)
 
     def clients_of(self, library: str) -> list[Client]:
-        """Those that use a library."""
+        """The clients that use a library."""
         return [client for client in self.clients if client.library == library]
 
     def has_old_transactions(self) -> bool:

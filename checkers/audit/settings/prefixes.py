@@ -25,12 +25,12 @@ class Program:
     marks: str
     """A pattern for the names that give its file away."""
     prefixes: tuple[str, ...]
-    """Those for all its producers, the weakest first."""
+    """The prefixes that apply to all producers of the framework, the weakest first."""
     own_prefix: str = "(?!)"
     """A pattern for the prefixes of single producers."""
     defaults: Mapping[str, str] = field(default_factory=dict)
     aliases: Mapping[str, str] = field(default_factory=dict)
-    """Its own names for settings of the producer, the weakest first. Prefixes override them."""
+    """The framework's own names for settings of the producer, the weakest first. Prefixes override them."""
     library: str = "java"
 
 

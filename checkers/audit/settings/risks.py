@@ -28,7 +28,7 @@ class Producer:
     is_idempotent: bool = True
     does_retry: bool = True
     is_pipelined: bool = True
-    """Whether it sends a batch to a partition while the one before has no response."""
+    """Whether the producer sends a batch to a partition while the one before has no response."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -73,7 +73,7 @@ class NameTree:
         self._inode_changes: dict[Node, NameChange] = {}
         """For each file and directory, the last change of a name up to the last change of its inode."""
         self._length_changes: dict[Node, NameChange] = {}
-        """The same, up to its creation or the last change of its length."""
+        """For each file and directory, the last change of a name up to its creation or its last change of length."""
 
     def change(self, change: NameChange) -> None:
         """Make a change, which programs see immediately."""

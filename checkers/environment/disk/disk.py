@@ -46,7 +46,7 @@ class SimulatedDisk:
     def __init__(self, medium: Medium | None = None, choices: Choices | None = None) -> None:
         self.medium = medium or Medium()
         self.choices = choices or first_alternatives()
-        """They decide how much a failing write has written, and where a misdirected one lands."""
+        """The choices decide how much a failing write has written, and where a misdirected one lands."""
         self.capacity: int | None = None
         """The number of bytes that all files together may have."""
         self.crash_at: int | None = None

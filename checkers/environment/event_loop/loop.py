@@ -43,7 +43,10 @@ PAUSES: Final = (0.0,) * 7 + SHARES[1:]
 WAKING_SECONDS: Final = 1e-6
 """Without it, a loop that waits for the rest of a time-out would never end, because of rounding."""
 BUSY_TURNS, BUSY_SECONDS = 100, 0.001
-"""So many turns in a row take so long. Otherwise a task that polls with `sleep(0)` would stop time."""
+"""A number of consecutive turns of the loop, and the virtual time that they take.
+
+Otherwise a task that polls with `sleep(0)` would stop time.
+"""
 DEFAULT_WORKERS: Final = 32
 FIRST_FREE_PORT: Final = 49_152
 
@@ -109,7 +112,7 @@ class VirtualLoop(asyncio.BaseEventLoop):
 
     @property
     def deadline(self) -> float:
-        """When it has something to do next."""
+        """When the loop has something to do next."""
         if self._ready:
             return self.world.now
         timers = self._timers

@@ -34,7 +34,7 @@ class Network:
 
     ports: dict[int, Accept] = field(default_factory=dict)
     closed: set[int] = field(default_factory=set)
-    """Those of `ports` that refuse connections now."""
+    """The members of `ports` that refuse connections now."""
     on_write: Callable[[bytes], None] = lambda _data: None
 
 

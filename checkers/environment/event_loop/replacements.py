@@ -37,7 +37,7 @@ from logproof.checkers.environment.event_loop.loop import DEFAULT_WORKERS, Virtu
 from logproof.checkers.environment.event_loop.world import EPOCH_SECONDS, World
 
 REAL_TIME_MODULES: Final = ("threading", "queue", "subprocess", "selectors", "_pytest.", __name__)
-"""They measure real waits."""
+"""The modules that keep the real clock, because they measure real waits."""
 
 
 def sleep(world: World, seconds: float) -> None:
@@ -84,7 +84,7 @@ SIMULATED: Final[dict[Callable[..., Any], Callable[..., Any]]] = {
 
 
 class Replacement:
-    """It is no function, so that it does not become a method where a class keeps it, just like a built-in."""
+    """A callable that stands in for a built-in. A function would become a method where a class keeps it."""
 
     def __init__(self, real: Callable[..., Any], simulated: Callable[..., Any]) -> None:
         self._real = real
@@ -156,7 +156,7 @@ def refuse_threads(stack: ExitStack, owner: type, name: str) -> None:
 
 
 def replace_threads_of_anyio(stack: ExitStack) -> None:
-    """It has threads of its own, in which FastStream runs each handler that is no coroutine."""
+    """Replace the worker threads of anyio, in which FastStream runs each handler that is not a coroutine."""
     backend = getattr(importlib.import_module("anyio._backends._asyncio"), "AsyncIOBackend", None)
     if backend is None:  # before version 4, whose threads then count as an escape
         return
@@ -198,7 +198,10 @@ def enter(world: World) -> Iterator[None]:
 
 
 def make_aiokafka_repeat(stack: ExitStack, aiokafka: ModuleType) -> None:
-    """It numbers its producers. Its brokers are in a set, and before Python 3.12, `hash(None)` is an address."""
+    """Make aiokafka deterministic.
+
+    It numbers its producers. Its brokers are in a set, and before Python 3.12, `hash(None)` is an address.
+    """
     aiokafka.AIOKafkaProducer._PRODUCER_CLIENT_ID_SEQUENCE = 0
     broker = aiokafka.structs.BrokerMetadata
     stack.callback(setattr, broker, "__hash__", broker.__hash__)

@@ -37,7 +37,7 @@ class Change:
 
     @property
     def is_flush(self) -> bool:
-        """Whether it makes other changes durable."""
+        """Whether the change makes other changes durable."""
         return self.method in {"flush", "flush_data", "flush_directory"}
 
     def repeat(self, disk: SimulatedDisk) -> None:

@@ -80,7 +80,7 @@ class Fairness:
     """Fairness conditions over a graph, as bit masks."""
 
     def __init__(self, graph: Graph, groups: Sequence[Group]) -> None:
-        """It uses 8 bytes per node for every 64 groups."""
+        """The masks take 8 bytes per node for every 64 groups."""
         self.groups = tuple(groups)
         words = max((len(groups) + WORD_BITS - 1) // WORD_BITS, 1)
         self.masks = np.zeros((max(graph.label_count, 1), words), np.uint64)

@@ -248,7 +248,6 @@ def groups_of(graph: StateGraph, promise: Eventually) -> list[Group]:
 
 
 def trace_of(graph: StateGraph, lasso: Lasso) -> Trace:
-    """The trace of a lasso."""
     steps = tuple(graph.entry(e) for e in (*lasso.prefix, *lasso.cycle))
     return Trace(graph.state(lasso.initial), steps, loop=len(lasso.prefix))
 

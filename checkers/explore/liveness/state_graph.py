@@ -56,7 +56,6 @@ class StateGraph:
     predicates: tuple[Member, ...]
 
     def state(self, node: int) -> Record:
-        """The state of a node."""
         return self.instance.packing.decode(tuple(int(word) for word in self.states[node]))
 
     def entry(self, edge: int) -> TraceStep:

@@ -85,7 +85,7 @@ class Counters:
     counts: Any
     """How often each action was taken, and then how many states were outside the constraints."""
     before_level: Any
-    """The same, when the current level began."""
+    """The value of `counts` when the current level began."""
     depth: int = 0
     met: dict[int, int] = field(default_factory=dict)
     last_level: int = 0
@@ -373,7 +373,10 @@ class Search:
 
 
 def chunks_per_round(program: Program, options: SearchOptions) -> int:
-    """It depends neither on the workers nor on the machine, since it may decide between shortest counterexamples."""
+    """How many chunks a round expands.
+
+    The number depends neither on the workers nor on the machine, since it may decide between shortest counterexamples.
+    """
     rows = buffer_rows(program, is_collapsed=collapses(program.words, options.hash_bits // 64))
     room = ROUND_BYTES_MAX if options.memory_bytes is None else options.memory_bytes // ROUND_SHARE
     fitting = min(room, ROUND_BYTES_MAX) // (PARTITIONS * rows * 8 * (program.words + 2))

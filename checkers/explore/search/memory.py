@@ -19,7 +19,10 @@ MAP_NORESERVE = 0x4000 if sys.platform == "linux" else 0
 HUGE_PAGE_BYTES = 2 << 20
 HUGE_PAGES_MIN = 4 << 20
 GROWING_HUGE_PAGES_MIN = 32 << 20
-"""The same for an array that is filled from its start. The rest of its last huge page takes memory, too."""
+"""The size from which an array that is filled from its start gets huge pages.
+
+The rest of its last huge page takes memory, too.
+"""
 LINE_BYTES = 64
 KEEP_FREE = 0.15
 """The share of the available memory that a search does not use."""

@@ -26,7 +26,6 @@ class Properties:
 
     @property
     def names(self) -> tuple[str, ...]:
-        """The names of all properties."""
         return (*self.invariants, *self.step_properties, *self.refinements)
 
     def control(self, *, deadlock: bool) -> list[int]:

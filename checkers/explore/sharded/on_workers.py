@@ -147,7 +147,7 @@ class Report:
 
     new: States
     findings: Findings
-    """Of the whole level so far."""
+    """The findings of the whole level so far."""
     is_done: bool
     sent_bytes: int
 

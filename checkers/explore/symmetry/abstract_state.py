@@ -79,7 +79,7 @@ class Variable:
     name: str
     role: Role
     since: int
-    """When it was bound, on the clock of the check."""
+    """When the variable was bound, on the clock of the check."""
 
 
 @dataclass(eq=False, slots=True)
@@ -147,7 +147,7 @@ class Binding:
     left_by: frozenset[Variable] = frozenset()
     """The variables of the loops whose last iteration may have assigned the value."""
     may_have_moved: bool = False
-    """Whether it names a slot of a bag, or is its index, and the messages may have moved since."""
+    """Whether the value names a slot of a bag, or is its index, and the messages may have moved since."""
 
 
 @dataclass(slots=True)
@@ -160,7 +160,7 @@ class Flow:
     messages: frozenset[tuple[Hashable, Path]] = frozenset()
     """The terms that are known to be the index of a message, each with the path of its bag."""
     version: int = 0
-    """It changes whenever the state may have changed."""
+    """A counter that changes whenever the state may have changed."""
     wide: frozenset[str] = frozenset()
     """The names of fields that may be out of their declared range before the step has ended."""
     unset: frozenset[UnsetId] = frozenset()

@@ -42,7 +42,10 @@ class Loop:
     container: Path | None = None
     """The sequence or bag that it goes over."""
     ends_at_violation: bool = False
-    """Whether it ends early only if a property is violated. It makes no difference then if it meets a fault first."""
+    """Whether the loop ends early only if a property is violated.
+
+    It makes no difference then if it meets a fault first.
+    """
     exits: list[Hashable] = field(default_factory=list)
     """The value of each return in the loop, or None if it may differ between iterations."""
     rolled_back: bool = False

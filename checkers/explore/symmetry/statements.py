@@ -105,7 +105,6 @@ def do_assert(walk: Walk, node: ast.Assert) -> None:
 
 
 def do_return(walk: Walk, node: ast.Return) -> None:
-    """A return."""
     is_bare = node.value is None or (isinstance(node.value, ast.Constant) and node.value.value is None)
     if walk.frame.is_verdict and node.value is not None:
         note_violating(walk, node.value, value=False)

@@ -58,7 +58,7 @@ WITH_TRANSACTIONS: Final = Size(topics=1, partitions=1, groups=0, brokers=3, tra
 WITH_GROUPS: Final = Size(topics=1, partitions=2, groups=2, brokers=3, transactions=0, share_groups=0)
 WITH_SHARE_GROUPS: Final = Size(topics=1, partitions=1, groups=0, brokers=3, transactions=2, share_groups=1)
 WITH_OPERATOR: Final = Size(topics=2, partitions=1, groups=1, brokers=3, transactions=0, share_groups=0)
-"""These runs also have a quorum of controllers."""
+"""Runs of this size also have a quorum of controllers."""
 SIZES_IN_TURN: Final = WITH_TRANSACTIONS, WITH_GROUPS, WITH_SHARE_GROUPS, WITH_OPERATOR
 STRIKES_OF_ONE_PAIR: Final = 3
 ONCE_IN: Final[Mapping[str, int]] = {

@@ -32,7 +32,7 @@ ONE_RESPONSE = Property("REP-8", "requests_are_answered", "a running broker resp
 REFUSED = Property("LOG-1", "wrong_batches_are_refused", "a leader refuses what no producer may send", "service")
 ENDED = Property("TXN-6", "decided_transactions_end", "without faults, a decided transaction completes", "service")
 MAY_WAIT: Final = protocol.JoinGroupRequest, protocol.SyncGroupRequest
-"""These wait for other members, and a later request of the same member takes their place."""
+"""The requests that wait for other members. A later request of the same member takes their place."""
 FOR_ANY_BATCH: Final = (
     Error.NOT_LEADER_OR_FOLLOWER,
     Error.UNKNOWN_TOPIC_ID,
@@ -60,7 +60,7 @@ class SentRequest(NamedTuple):
 
 
 class OutsideClient:
-    """Its correlation ids are the positions in `sent`."""
+    """A client that sends arbitrary requests. Its correlation ids are the positions in `sent`."""
 
     def __init__(self, simulation: Simulation) -> None:
         self.simulation = simulation

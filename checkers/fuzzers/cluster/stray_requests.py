@@ -106,7 +106,7 @@ class StrayRequests:
             self.client.send(leader, protocol.ProduceRequest(1, 50, ((partition, ONE_RECORD),)))
 
     def administer(self, broker: Broker) -> None:
-        """Its own topics get records, so that a wrong change has something to lose."""
+        """Send an admin request. The fuzzer's own topics get records, so that a wrong change has something to lose."""
         name = self.choices.one_of("x", "x", "x", "y", "y", "no name")
         self.client.send(broker.number, self.odd.administration(name))
         for partition in self.cluster.metadata.topics.get(name, ()):

@@ -36,7 +36,6 @@ class ConsumerDriver:
     """The methods without parameters are steps."""
 
     def __init__(self, harness: Harness) -> None:
-        """The consumer reads no partition yet."""
         self.choices = choices = harness.choices
         self.announce = harness.announce
         settings = ConsumerSettings(

@@ -70,7 +70,7 @@ class MemberRules(MemberObserver):
         self.last_taken = protocol.NO_USER_DATA
         self.committed: dict[int, int] = {}
         self.assignments: Mapping[int, PartitionSet] | None = None
-        """What it has assigned as the leader of the present generation."""
+        """What the member has assigned as the leader of the present generation."""
 
     def grant(self, partitions: PartitionSet) -> None:
         self.granted = partitions

@@ -36,7 +36,6 @@ class Driver(Protocol):
 
 
 def run_driver(create: Callable[[Harness], Driver], choices: Choices, bug: str | None) -> Outcome:
-    """One run."""
     steps: list[object] = []
     with count_examined() as examined:
         try:
@@ -49,7 +48,7 @@ def run_driver(create: Callable[[Harness], Driver], choices: Choices, bug: str |
 
 @dataclass(frozen=True, slots=True)
 class FailedDriver:
-    """What it takes to repeat a run with a violation."""
+    """The data needed to repeat a run with a violation."""
 
     create: Callable[[Harness], Driver]
     record: Record

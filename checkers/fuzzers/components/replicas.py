@@ -120,7 +120,7 @@ class ReplicasDriver:
         self.history: list[EncodedBatch] = []
         """The leader's batches as they were appended."""
         self.received: dict[int, list[EncodedBatch]] = {number: [] for number in BROKERS}
-        """Those of them that each replica has got, even if it has removed them since."""
+        """The leader's batches that each replica has received, even if it has removed them since."""
         self.compacted_to = 0
         self.has_paused_follower = False
         self.folded: dict[tuple[int, bytes], Producers] = {}

@@ -261,7 +261,7 @@ class DamagedLogDriver:
         return f"the first batch of {segment.log_path} begins one offset later"
 
     def move_an_epoch(self, files: Files) -> str | None:
-        """It begins a whole batch too late."""
+        """Make a leader epoch begin a whole batch too late."""
         entries = self.log.epochs.entries
         if len(entries) < 2:
             return None

@@ -1,4 +1,4 @@
-"""The same calls on a real directory, on a staged disk and on the simulated disk, on which all other runs rely."""
+"""Compares a real directory and a staged disk with the simulated disk, on which all other runs rely."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ class Call(NamedTuple):
         return f"{self.method}({', '.join(map(repr, self.arguments))})"
 
     def result_on(self, disk: Disk) -> object:
-        """What it returns, or the kind of its error."""
+        """What the call returns, or the kind of its error."""
         try:
             return getattr(disk, self.method)(*self.arguments)
         except (OSError, ValueError) as error:

@@ -37,7 +37,6 @@ class GroupLogWriter:
     """Translates the log of a simulated group, from its beginning on."""
 
     def __init__(self, names: GroupNames, settings: Settings) -> None:
-        """Nothing is translated yet."""
         self.names = names
         self.settings = settings
         self._targets: dict[int, PartitionSet] = {}

@@ -47,7 +47,7 @@ class Account:
     never_read: int
     """The acknowledged messages that nobody has read, and that are not known to be gone."""
     removable: int
-    """Those of them that the broker may have removed on purpose."""
+    """The unread messages that the broker may have removed on purpose."""
     unknown_sends: int
     """The sends whose outcome is unknown."""
     sources: tuple[Source, ...]

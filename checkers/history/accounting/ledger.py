@@ -101,7 +101,7 @@ class Group:
     names_members: bool = field(default=True, compare=False)
     """False if only its commits name it. Then any reader without a group may be a member."""
     is_assumed: bool = False
-    """Whether it is only assumed that its members are one group."""
+    """Whether it is only assumed that the members are one group."""
     topic: str = ""
     """What tells groups apart that have no names."""
 
@@ -114,14 +114,14 @@ class Client:
     file: int
     group: int
     shows_order: bool = False
-    """Whether its file shows in which order it sent, or each assignment that may have moved its position."""
+    """Whether the client's file shows in which order it sent, or each assignment that may have moved its position."""
     has_start: bool = False
     has_end: bool = False
-    """Whether its file shows how it starts, and how it stops reading."""
+    """Whether the client's file shows how it starts, and how it stops reading."""
     summarises: bool = False
     """Whether a line of its file may give only the first and the last of several offsets."""
     is_share_consumer: bool = False
-    """Whether it is given single messages in any order, and the other members of its share group the rest."""
+    """Whether the client is given single messages in any order, and the other members of its share group the rest."""
     is_subscribed: bool | None = None
     """Whether the settings say that it subscribed, if they contradict its file."""
 

@@ -82,7 +82,7 @@ class OtherFiles:
     topics: frozenset[str]
     """The topics to which they send."""
     commit: bool
-    """Whether they may commit offsets."""
+    """Whether the processes may commit offsets."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -186,7 +186,6 @@ class Analysis:
         return self.history.decode_key(int(code))
 
     def value(self, message: int) -> Json:
-        """The value of a message."""
         return self.history.decode_value(int(self.messages.minor[message]))
 
 

@@ -84,7 +84,6 @@ def find_cycles(name: str, analysis: Analysis) -> Findings:
 
 
 def cycle_edges(evidence: Evidence) -> Sequence[object]:
-    """The edges in the evidence of a cycle."""
     edges = evidence["edges"]
     assert isinstance(edges, list)
     return edges

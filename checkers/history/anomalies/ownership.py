@@ -104,7 +104,6 @@ class Owners:
                 self.revoke(member, [key])
 
     def revoke(self, member: Member, keys: Sequence[int]) -> None:
-        """Revoke keys from a member."""
         for key in keys:
             holders = self.holders.setdefault((member[0], key), Holders())
             holders.drop(member)

@@ -22,7 +22,7 @@ from logproof.checkers.results.verdict import UserError
 from logproof.model.theory.clocks import Event, vector_table
 
 CLOCK_ENTRIES_MAX: Final = 500_000_000
-"""So many entries all vector clocks together may have."""
+"""The limit on the total number of entries in all vector clocks."""
 
 
 class Message(NamedTuple):
@@ -111,5 +111,4 @@ def early_effects(history: History, events: list[Event], reads: list[Read]) -> I
 
 
 def message_at(history: History, row: int) -> Message:
-    """The message of a row."""
     return Message(history.decode_key(int(history.key[row])), history.decode_value(int(history.value[row])))

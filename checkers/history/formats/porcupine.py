@@ -51,7 +51,6 @@ class Operations:
         self._events: list[tuple[Instant, int, dict[str, Json]]] = []
 
     def add(self, text: bytes, line: int) -> None:
-        """Add an operation from a line."""
         self._line = line
         try:
             operation = self._normalise_fields(msgspec.json.decode(text), None, "the operation")

@@ -55,7 +55,7 @@ class Calls:
         return Calls(**{name: kept[id(column)] for name, column in columns.items()})
 
     def merge(self, others: Calls) -> Calls:
-        """These calls and others, in the order of invocation."""
+        """Merge with other calls, in the order of invocation."""
         pairs = {c.name: (getattr(self, c.name), getattr(others, c.name)) for c in fields(self)}
         both = Calls(**{name: np.concatenate(pair) for name, pair in pairs.items()})
         return both.select(np.argsort(both.invoke, kind="stable"))

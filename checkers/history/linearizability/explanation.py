@@ -42,7 +42,7 @@ STATES_MAX = 4
 STATES_STEPS_MAX = 1_000_000
 """The limit for a search that finds the states in which a call fails."""
 FEW_STEPS_MAX = 10_000
-"""The same if another reason is known already."""
+"""The limit on the steps of a search for failing states if another reason is known already."""
 FIRST_WINDOW = 4
 SEARCH_BYTES_MAX = 1 << 30
 NO_ORDER = "no order of these operations allows it"

@@ -141,7 +141,6 @@ class PartitionChecker:
         return fine | wrong
 
     def _set_verdicts(self, objects: Bools, wrong: Bools, algorithm: str) -> None:
-        """Set the verdict of some objects."""
         self.algorithm[objects] = algorithm
         self.verdict[objects] = np.where(wrong[objects], "violated", "holds")
 

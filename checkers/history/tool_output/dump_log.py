@@ -108,7 +108,7 @@ class DumpReader:
         self._next: int | None = None
         """The offset with which the segment must go on."""
         self._ends: dict[bytes, int | None] = {}
-        """The same for the last segment of each folder."""
+        """For each folder, the offset with which its last segment must go on."""
         self._logs: dict[tuple[str, int], int] = {}
         self._unmarked: dict[bytes, dict[int, OpenTransaction]] = {}
         """The transactions without a marker, by folder and producer."""

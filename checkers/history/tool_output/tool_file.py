@@ -142,7 +142,6 @@ class ToolFile:
         self._skipped.add(line, text, "unknown" if kind == "cut" and not self.options.is_partial else kind)
 
     def place(self, line: int) -> int:
-        """The place of a line."""
         return self._number << LINE_BITS | line
 
     def join_share_group(self, client: int) -> None:

@@ -18,7 +18,7 @@ from logproof.model.group.assignors.assignment import Group
 
 WITNESS: Final = "the partition"
 PAIRS_MAX: Final = 64
-"""Of one member. Z3 must compare each with the witness."""
+"""The limit on the pairs of one member. Z3 must compare each with the witness."""
 
 
 class Unsupported(BaseException):

@@ -49,7 +49,7 @@ PATHS: Final = 700
 INDEX_MAX: Final = 16
 """An unknown index has a path for each value. This many suffice to choose a member."""
 PARTITIONS_MAX: Final = 200_000
-"""Of a topic in a counterexample, which must be run."""
+"""The limit on the partitions of a topic in a counterexample, since the counterexample must be run."""
 
 
 class OutOfPaths(Exception):

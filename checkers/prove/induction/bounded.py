@@ -37,7 +37,7 @@ from logproof.specs.language.instance import FAULT_ERRORS, BoundAction, Instance
 RLIMIT = 100_000_000
 """The cost at which Z3 gives up a query; the result is then unknown."""
 RLIMIT_INDUCTION = 10_000_000
-"""The same for a step of the induction, which often fails and is asked again with one state more."""
+"""The cost at which Z3 gives up an induction step. A step often fails, and is retried with one more state."""
 CHANGE = "a step that changes the state"
 
 

@@ -123,7 +123,7 @@ class Induction:
 
     @cached_property
     def short_conjuncts(self) -> frozenset[Predicate]:
-        """Those that every first attempt assumes."""
+        """The conjuncts that every first attempt assumes."""
         return frozenset(predicate for predicate, term in self.conjuncts.items() if is_short(term))
 
     @cached_property

@@ -172,7 +172,6 @@ def where(*, is_sent: bool) -> str:
 
 
 def make_producer(settings: ProducerSettings) -> Producer:
-    """The producer as it is."""
     return Producer(0, settings)
 
 

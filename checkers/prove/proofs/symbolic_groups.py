@@ -71,7 +71,6 @@ class UnknownGroup:
 
     @property
     def all_partitions(self) -> tuple[TopicPartition, ...]:
-        """All partitions."""
         return tuple(TopicPartition(t, p) for t, n in zip(self.topics, self.partitions, strict=True) for p in range(n))
 
     @property

@@ -43,7 +43,7 @@ class QuantifierRound:
     """For each loop that it has entered, a number that grows with the rounds, and how many faults there were before."""
 
     def precedes(self, condition: z3.BoolRef, place: list[Any]) -> z3.BoolRef:
-        """That its element meets a condition, for values of its loops that come before those of a place."""
+        """The formula that its element meets a condition, for values of its loops that come before those of a place."""
         fresh = [(variable, z3.FreshInt("any")) for variable in self.bound]
         is_before: Any = truth(value=False)
         for (own, _), other in reversed(list(zip(self.loops, place, strict=False))):

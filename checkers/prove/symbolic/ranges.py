@@ -70,7 +70,6 @@ def highest(declared: Any, scalar: Scalar, bounds: Bounds) -> Any:
 
 
 def array_length(declared: Any, bounds: Bounds) -> Any:
-    """The length of an array."""
     length = getattr(declared, "length", 0)
     return evaluate(length.count if isinstance(length, Id) else length, bounds)
 

@@ -29,7 +29,7 @@ from logproof.specs.clients import consumer as spec
 from logproof.specs.language import NONE
 
 POSITIONS: Final = 32
-"""So many partitions a consumer may read at once."""
+"""How many partitions a consumer may read at once."""
 CANNOT_SERVE: Final = frozenset(
     (Error.NETWORK_EXCEPTION, Error.NOT_LEADER_OR_FOLLOWER, Error.FENCED_LEADER_EPOCH, Error.OFFSET_OUT_OF_RANGE)
 )
@@ -75,7 +75,6 @@ class ConsumerStates(PositionObserver, Journal):
     """Writes the journal of the consumers of one application."""
 
     def __init__(self, events: Sized = ()) -> None:
-        """The consumer reads nothing yet."""
         Journal.__init__(self, consumer_oracle(), events)
         self.columns = [self.oracle.places["positions", p, "stage"] for p in range(POSITIONS)]
         self.numbers: dict[int, int] = {}

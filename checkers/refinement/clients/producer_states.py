@@ -16,7 +16,7 @@ from logproof.specs.clients import producer as spec
 from logproof.specs.language import NONE
 
 PARTITIONS: Final = 24
-"""So many partitions a producer may write to."""
+"""How many partitions a producer may write to."""
 ERRORS: Final = {
     Error.OUT_OF_ORDER_SEQUENCE_NUMBER: spec.OUT_OF_ORDER,
     Error.NOT_ENOUGH_REPLICAS: spec.NOT_WRITTEN,

@@ -49,7 +49,6 @@ class ClassicGroupStates(GroupStates):
     """Writes the journal of a group."""
 
     def __init__(self, oracle: Oracle, events: Sized = ()) -> None:
-        """Nothing has happened yet."""
         super().__init__(oracle, events)
         place = oracle.places
         self.count = oracle.instance.bounds["members"]

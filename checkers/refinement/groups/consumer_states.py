@@ -48,7 +48,6 @@ class ConsumerGroupStates(GroupStates):
     """Writes the journal of a group."""
 
     def __init__(self, oracle: Oracle, events: Sized = ()) -> None:
-        """Nothing has happened yet."""
         super().__init__(oracle, events)
         self.partitions = oracle.instance.bounds["partitions"]
         self.ever_assigned: PartitionSet = 0
@@ -153,7 +152,6 @@ class ConsumerGroupStates(GroupStates):
         )  # fmt: skip
 
     def start(self, consumer: GroupMember) -> None:
-        """A consumer has started."""
         self.consume(
             "consumer_start", (consumer.member_id, instance_id_of(consumer.instance)), self.consumer_part(consumer)
         )

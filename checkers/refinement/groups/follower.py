@@ -50,7 +50,6 @@ class GroupFollower(GroupObserver):
     """Follows one group. The group must tell `observers`."""
 
     def __init__(self, settings: Settings, events: Sized) -> None:
-        """Nothing has happened yet."""
         self.settings = settings
         self.events = events
         self.journal = journal_of(settings, events)

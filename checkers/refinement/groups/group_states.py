@@ -24,7 +24,6 @@ class GroupStates(GroupObserver, Journal):
     """Writes the journal of a group."""
 
     def __init__(self, oracle: Oracle, events: Sized = ()) -> None:
-        """Nothing has happened yet."""
         Journal.__init__(self, oracle, events)
         self.consumers_now: Callable[[], Iterable[GroupMember]] = tuple
         self.group_now: Callable[[], Group | None] = lambda: None

@@ -13,7 +13,7 @@ class ObserverList(GroupObserver):
     """Several observers, each of which is told only what it wants to know."""
 
     def __init__(self, *observers: GroupObserver) -> None:
-        """They are told in this order."""
+        """The observers are notified in the given order."""
         self.listeners = {name: list[Callable[..., None]]() for name in dir(GroupObserver) if not name.startswith("_")}
         for name, listeners in self.listeners.items():
             setattr(self, name, partial(notify, listeners))

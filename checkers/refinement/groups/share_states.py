@@ -20,11 +20,11 @@ from logproof.specs.groups import share_partition as spec
 from logproof.specs.language import NONE
 
 OFFSETS: Final = 1024
-"""So many records a partition may have."""
+"""How many records a partition may have."""
 EARLIEST_MS: Final = -(1 << 29)
 """The spec counts time from here, since clocks may jump back."""
 FIELDS: Final = 4
-"""Those of a record in a leader's memory."""
+"""The fields of a record in a leader's memory."""
 
 
 @cache
@@ -46,7 +46,6 @@ class ShareStates(ShareObserver, Journal):
     """Writes the journal of a group in a partition."""
 
     def __init__(self, partition: Partition, events: Sized = ()) -> None:
-        """No leader has heard of the group yet."""
         Journal.__init__(self, share_oracle(max(len(partition.replicas), 3)), events)
         assert partition.settings.share is not None
         self.partition = partition

@@ -31,7 +31,7 @@ NO_COMMIT: Final = CommittedOffset(NO_OFFSET, 0)
 ELSEWHERE: Final = frozenset(
     {Error.NOT_COORDINATOR, Error.COORDINATOR_LOAD_IN_PROGRESS, Error.COORDINATOR_NOT_AVAILABLE}
 )
-"""These errors say nothing about a group."""
+"""The errors that say nothing about a group."""
 
 FENCED = Property("OFF-1", "commits_are_fenced", "only a current member commits offsets", "service")
 ZOMBIES = Property("TXN-4", "staged_offsets_are_fenced", "only a current member stages offsets", "service")
@@ -259,7 +259,6 @@ class GroupRules:
     """Follows the requests for group coordinators."""
 
     def __init__(self, logs: Logs, report: Report) -> None:
-        """Nothing has happened yet."""
         self.logs = logs
         self.report = report
         self.groups = Fold(Groups(), Groups.after)

@@ -119,9 +119,9 @@ class Call(Generic[T]):
     end_before: int = 0
     """The end of that log when the request arrived."""
     end_after: int | None = None
-    """Its end when the broker had handled the request. None until then."""
+    """The log's end when the broker had handled the request. None until then."""
     is_right: bool | None = None
-    """Whether it must be accepted or refused, if a rule knows that."""
+    """Whether the request must be accepted or refused, if a rule knows that."""
     due: Sequence[tuple[FoundOffset, int] | None] = ()
     """For each part of a DeleteRecords that can be checked: its error or its offset, and where the log must start."""
 

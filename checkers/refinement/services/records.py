@@ -149,12 +149,11 @@ class RecordRules:
     """Follows the requests about records."""
 
     def __init__(self, logs: Logs, report: Report) -> None:
-        """Nothing has happened yet."""
         self.logs = logs
         self.report = report
         self.producers = Fold(Producers(), Producers.after)
         self.partition: int | None = None
-        """That of the response which is being checked."""
+        """The partition of the response that is being checked."""
 
     def log_at(self, broker: int, partition: int) -> ReplicaLog | None:
         """The log that the next part of a response is about."""

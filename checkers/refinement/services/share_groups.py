@@ -59,7 +59,6 @@ class ShareRules:
     """Follows the requests of members and of leaders."""
 
     def __init__(self, logs: Logs, producers: Fold[Producers], report: Report) -> None:
-        """Nothing has happened yet."""
         self.logs = logs
         self.producers = producers
         self.report = report

@@ -50,7 +50,7 @@ class Change(NamedTuple):
     created: Topic | None = None
     config: Topic | None = None
     replicas: tuple[Replicas | None, ...] = ()
-    """Those of the new partitions if somebody has chosen them, or those that a partition is reassigned to."""
+    """The replicas of the new partitions if somebody has chosen them, or those that a partition is reassigned to."""
 
 
 def config_of(topic: Topic) -> Topic:
@@ -199,7 +199,7 @@ class TopicRules:
                 self.unfenced[record.broker] = len(self.done)
 
     def add_partitions(self, new: list[PartitionRecord]) -> None:
-        """They have as many replicas as the first one of their topic, on different brokers."""
+        """New partitions must have as many replicas as the first one of their topic, on different brokers."""
         name = new[0].state.topic.name
         there = self.topics.setdefault(name, [])
         placed = tuple(record.state.replicas for record in new)

@@ -66,7 +66,6 @@ class TransactionRules:
     """Follows the requests for transaction coordinators, and their markers."""
 
     def __init__(self, logs: Logs, report: Report) -> None:
-        """Nothing has happened yet."""
         self.logs = logs
         self.report = report
         self.transactions = Fold[Transactions]({}, after)

@@ -51,9 +51,9 @@ ORPHANED: Final = "a static member has restarted before it could join again, so 
 hears of new partitions. If that is a static member which restarts instead, the new process gets the old assignment
 without a rebalance, and knows nothing of the partition. This is how Apache Kafka 4.4 works."""
 ELECTIONS: Final = 10
-"""So many elections of the quorum may fail in a row, by chance."""
+"""How many elections of the quorum may fail in a row, by chance."""
 REBALANCES: Final = 4
-"""So many rebalances it may take until all who are gone are expelled, and the others have handed partitions over."""
+"""How many rebalances it may take until all who are gone are expelled, and the others have handed partitions over."""
 
 
 def find_pending(run: Run, missing: Collection[int] = (), stalled: Collection[int] = ()) -> Violation | None:

@@ -48,14 +48,14 @@ RESUMES = Property("OFF-2", "members_resume_at_committed_offsets", "a member beg
 POLLED = Property("OFF-2", "unseen", "a group polls every record", "clients")
 DELETED = Property("OFF-5", "offsets_go_with_their_topic", "a deleted partition has no committed offset", "convergence")
 CLOCK_ERROR_MS = 500
-"""So much wrong is a clock after a jump."""
+"""The error of a clock after a jump."""
 ABOUT_OFFSETS = frozenset({"committed_offset_regression", "offsets_are_linearizable"})
 """The properties of committed offsets. Those of a deleted partition may go at any time."""
 LATE_COMMIT = "a commit of KIP-848 has arrived after its member had joined again"
 RESET_AGAIN = "a former leader has told a consumer that the log ends earlier than it was told before"
 """After a reset, a position has no epoch. If a former leader lacks its offset, the next owner resets it again."""
 ABOUT_SKIPS = frozenset({"lost_write", "unseen", "missed_by_group"})
-"""Those that auto.offset.reset=latest breaks. `find_missed` knows which records it may skip."""
+"""The properties that auto.offset.reset=latest breaks. `find_missed` knows which records it may skip."""
 
 
 class GroupRules(GroupObserver):
@@ -78,7 +78,7 @@ class GroupRules(GroupObserver):
         self.without_position = set[tuple[int, int]]()
         """The clients that have yet to begin reading a partition, each with that."""
         self.polled = set[tuple[int, int]]()
-        """Those that have known their position at a poll since then."""
+        """The clients that have known their position at a poll since they began to read."""
         self.revoked: dict[tuple[int, int], int] = {}
         """The generation of the last ownership of a partition that the coordinator has ended, for each client."""
         self.late_commits = set[int]()

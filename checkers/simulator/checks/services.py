@@ -19,7 +19,7 @@ from logproof.model.protocol import Request, RequestId, Response
 
 
 class Services(Check):
-    """It reads the logs as `PartitionSpecs` has checked them, and must come after that."""
+    """Checks requests and responses. It reads the logs that `PartitionSpecs` has checked, so it must run later."""
 
     def __init__(self, run: Run) -> None:
         super().__init__(run)

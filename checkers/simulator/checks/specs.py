@@ -202,7 +202,7 @@ class GroupSpecs(Check):
             group.show(self.run.cluster, broker, request)
 
     def finish_request(self, broker: int, request_id: RequestId) -> None:
-        """That spec has checked the steps of the request, and those of timers before it."""
+        """The group's spec has checked the steps of the request, and those of timers before it."""
         del request_id
         if (group := self.shown) is not None:
             self.shown = None

@@ -74,7 +74,6 @@ class GroupHistory(GroupObserver):
         """The events that each request for offsets has begun with."""
 
     def add(self, event: Event) -> Event:
-        """Add an event."""
         self.recorder.add(event, self.clock())
         return event
 

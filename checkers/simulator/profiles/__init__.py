@@ -34,7 +34,6 @@ TRANSACTION_FACTOR: Final = 3
 
 
 def draw_scenario(seed: int, options: RunOptions = DEFAULTS, checks: Checks = ALL_CHECKS) -> Scenario:
-    """The scenario of a seed."""
     choices = choices_from_seed(SCENARIO_SEEDS + seed)
     if options.profile == "controllers":
         quorum = draw_quorum(choices, options.bugs)

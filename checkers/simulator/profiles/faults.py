@@ -55,7 +55,7 @@ LONG = range(1, 2001)
 LATE_APIS: Final = "Produce", "TxnOffsetCommit", "EndTxn", "WriteTxnMarkers", "InitProducerId"
 """The requests of transactions that are worth delivering long after they were lost."""
 AIMED_MAX: Final = 4
-"""So many rare states of each part of a system may have a fault of their own."""
+"""How many rare states of each part of a system may have a fault of their own."""
 
 
 class Swarm:

@@ -36,7 +36,7 @@ from logproof.model.transactions.settings import TransactionSettings
 QUORUM_SIZES: Final = (1, 1), (3, 3), (4, 2), (4, 3), (4, 4), (5, 5)
 """How many nodes a quorum without brokers may have, and how many of them are voters from the start."""
 ODDS: Final = {"groups": 2, "transactions": 4, "share_groups": 4}
-"""Of so many large systems of the profile `cluster`, one has each feature."""
+"""For each feature, n such that one in n large systems of the profile `cluster` has it."""
 MANY: Final = 60
 """More members than any group here has."""
 SEQUENCES: Final = 1 << 31

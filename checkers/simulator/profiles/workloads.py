@@ -24,7 +24,7 @@ from logproof.model.deployment import System
 from logproof.model.protocol import ACKS_ALL, OUTPUT_TOPIC, Topic
 
 RECORDS_AT_ONCE_MAX = 20
-"""So many records an application sends at most before it waits for their outcome."""
+"""How many records an application sends at most before it waits for their outcome."""
 
 
 def draw_quorum_workload(choices: Choices) -> tuple[Action, ...]:

@@ -76,7 +76,7 @@ class FailureResult:
 
     acknowledged: int
     harmed: Mapping[Harm, list[int]]
-    """Those that are not in the log, those that are there twice, and those whose first copy follows a later one's."""
+    """The messages that are not in the log, that are there twice, and whose first copy follows a later message's."""
 
 
 class FailureRun:

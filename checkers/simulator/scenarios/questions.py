@@ -134,7 +134,7 @@ SCENARIOS: Final[Mapping[str, GroupRecipe]] = {
 }
 """The recipes of `logproof simulate rebalance`."""
 COMPARISON: Final = "protocols"
-"""One more recipe: it compares the protocols in all others."""
+"""The recipe that compares the protocols in all other recipes."""
 QUESTIONS: Final[Mapping[str, tuple[str, str]]] = {
     **{name: (scenario.question, scenario.explanation) for name, scenario in SCENARIOS.items()},
     COMPARISON: (

@@ -48,7 +48,6 @@ class Stretch(NamedTuple):
 
     @property
     def duration_ms(self) -> int:
-        """How long it is."""
         return self.end - self.start
 
 

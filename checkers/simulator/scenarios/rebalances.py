@@ -36,7 +36,7 @@ from logproof.model.protocol import OFFSETS_TOPIC, Topic
 STORE: Final = 3
 """The broker that has the topic. Nothing happens to it."""
 GOLDEN_RATIO: Final = 0.618
-"""Its multiples spread the heartbeats of consumers evenly, as those of a group that has run for long."""
+"""Multiples of this ratio spread the heartbeats of consumers evenly, as in a group that has run for long."""
 WRITING_MS: Final = 12 * SECOND
 """Records come from so long before the first event on, which is longer than the time between two commits."""
 RECORD_INTERVAL_MS: Final = 200

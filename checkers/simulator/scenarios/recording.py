@@ -121,7 +121,7 @@ class Members(GroupObserver):
         self.run.polls += bool(records)
 
     def stop(self, consumer: GroupMember) -> None:
-        """It is about to start again."""
+        """An application stops, and is about to start again."""
         self.history.add(Event("info", name_of(consumer.client), "crash"))
 
 

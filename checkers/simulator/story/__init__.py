@@ -26,7 +26,7 @@ class Line:
     """Something that happens, and what has changed by the next line."""
 
     number: int | None
-    """That of the step in the plan, from 1. None if it only follows from the step before."""
+    """The number of the step in the plan, from 1. None if it only follows from the step before."""
     at: int
     text: str
     node: int | None
@@ -72,7 +72,7 @@ class Narrator:
         self.has_settled = False
         """Whether the last line has events that are not told."""
         self.number: int | None = None
-        """That of the step that is being taken, until its own event is told."""
+        """The number of the step that is being taken, until its own event is told."""
 
     def perform(self, event: Event, now: int) -> bool:
         """See `Replay`. The routine that follows from a step shows only in what it changes."""

@@ -46,12 +46,12 @@ def listed(items: Sequence[object]) -> str:
 
 
 def describe_request(run: Run, request: Request) -> str:
-    """Such as `Produce(acks=all, orders-0: messages [0, 1], producer 0/0, sequence 0)`."""
+    """A request as text, such as `Produce(acks=all, orders-0: messages [0, 1], producer 0/0, sequence 0)`."""
     return f"{api_of(request)}({', '.join(fields_of(run, request))})"
 
 
 def describe_response(run: Run, request: Request, response: Response) -> str:
-    """Such as `Produce response: orders-0: base_offset=0`."""
+    """A response as text, such as `Produce response: orders-0: base_offset=0`."""
     if isinstance(response, protocol.MetadataResponse):
         parts = (part for topic in response.topics if not topic.name.startswith("__") for part in topic.partitions)
         fields = [

@@ -47,7 +47,7 @@ def changes_between(before: States, after: States) -> Iterator[tuple[int, str, s
 
 
 def of_controller(node: Node) -> Iterator[Facts]:
-    """Its part in the quorum."""
+    """A controller's part in the quorum."""
     role = f"{node.role.name.lower()} in epoch {node.epoch}"
     log = f"log ends at {node.log.end_offset}", f"high watermark {node.high_watermark}"
     vote = "" if node.voted is None else f"voted for {node.voted} in epoch {node.epoch}"
@@ -67,7 +67,7 @@ def of_metadata(run: Run) -> Iterator[Facts]:
 
 
 def of_broker(run: Run, broker: Broker) -> Iterator[Facts]:
-    """Its replicas, and the groups and transactions that it coordinates."""
+    """A broker's replicas, and the groups and transactions that it coordinates."""
     for number, replica in broker.replicas.items():
         yield name_partition(run, number), of_replica(replica)
     for context in broker.groups.contexts.values():
@@ -90,7 +90,7 @@ def of_broker(run: Run, broker: Broker) -> Iterator[Facts]:
 
 
 def of_replica(replica: Replica) -> tuple[str, ...]:
-    """Its role and its log, by leader epochs."""
+    """A replica's role and its log, by leader epochs."""
     state = replica.state
     stretches = list[str]()
     for epoch, batches in groupby(replica.log.batches, lambda batch: batch.header.leader_epoch):
@@ -126,7 +126,7 @@ def of_group(run: Run, hosted: HostedGroup) -> tuple[str, ...]:
 
 
 def of_consumer(run: Run, consumer: Consumer) -> Iterator[Facts]:
-    """Its membership and its positions."""
+    """A consumer's membership and its positions."""
     if (member := consumer.member) is not None:
         identity = f"member {member.member_id} in generation {member.generation}" if member.generation > 0 else ""
         yield f"group {member.settings.group_id}", (identity, f"owns {name_partitions(run, member.owned)}")

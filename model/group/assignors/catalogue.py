@@ -29,7 +29,7 @@ class Entry(NamedTuple):
     protocol: Protocol
     promises: tuple[str, ...]
     is_sticky: bool = False
-    """Whether it goes by the former owners of partitions."""
+    """Whether the assignor takes the former owners of partitions into account."""
 
 
 BY_TOPIC: Final = ("one_owner", "even_by_topic", "any_order")

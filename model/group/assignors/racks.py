@@ -30,7 +30,6 @@ class Racks:
 
     @staticmethod
     def of(group: Group) -> Racks:
-        """The racks of a group."""
         members = {member.id: member.rack for member in group.members if member.rack}
         if not members:
             return Racks({}, {}, {})

@@ -38,7 +38,7 @@ from logproof.model.protocol import (
 )
 
 FIRST_EPOCH: Final = 1
-"""That of a group before its first member. The log has no record for it."""
+"""The epoch of a group before its first member. The log has no record for it."""
 
 
 class ConsumerGroupObserver:

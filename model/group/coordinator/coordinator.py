@@ -60,7 +60,7 @@ RETRY_MS: Final = 500
 IS_OF_CONSUMER_GROUP: Final[Mapping[type, bool]] = {ConsumerGroupHeartbeatRequest: True, JoinGroupRequest: False}
 """The requests that tell the protocol of a group."""
 TOMBSTONES: Final = tuple(Record(Key(kind), None) for kind in OF_WHOLE_GROUPS)
-"""Those of a group without members, of either protocol."""
+"""The tombstones of a group without members, of either protocol."""
 
 Group = ClassicGroup | ConsumerGroup
 
@@ -94,7 +94,6 @@ class HostedGroup:
     """A group with its offsets."""
 
     def __init__(self, settings: Settings, metadata: Metadata, observer: GroupCoordinatorObserver) -> None:
-        """Nothing is known of the group yet."""
         self.settings = settings
         self.observer = observer
         self.outbox = Outbox()

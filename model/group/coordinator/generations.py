@@ -55,17 +55,17 @@ class Member:
     assignment: PartitionSet = 0
     session_end: int = NEVER
     join: RequestId | None = None
-    """Its JoinGroup, which gets a response when all have joined."""
+    """The member's JoinGroup, which gets a response when all have joined."""
     user_data: UserData = NO_USER_DATA
-    """What it says of its last assignment. The log does not have it."""
+    """What the member says of its last assignment. The log does not have it."""
     must_sync: bool = False
-    """Whether it has yet to ask for its assignment of this generation."""
+    """Whether the member has yet to ask for its assignment of this generation."""
     sync: RequestId | None = None
-    """Its SyncGroup, which gets a response when the leader has assigned the partitions."""
+    """The member's SyncGroup, which gets a response when the leader has assigned the partitions."""
     timeouts_ms: tuple[int, int] | None = None
-    """Those of its session and of rebalances, if they are not those of the group's settings."""
+    """The member's session and rebalance timeouts, if they differ from the group's settings."""
     topics: tuple[str, ...] | None = None
-    """The same for its subscription."""
+    """The member's subscription, if it differs from the group's settings."""
 
 
 class ClassicGroupObserver:

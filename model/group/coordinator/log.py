@@ -42,7 +42,7 @@ class GroupBatch(NamedTuple):
     group_id: str
     records: Records
     producer_id: int | None = None
-    """That of the transaction which the batch is a part of."""
+    """The producer id of the transaction that the batch belongs to."""
     commits: bool | None = None
     """What the batch says if it is a marker."""
 

@@ -21,7 +21,6 @@ class Offsets:
     """The offsets as the log has them, and those that followers have yet to copy."""
 
     def __init__(self) -> None:
-        """There are no offsets yet."""
         self.latest: dict[int, CommittedOffset] = {}
         """All that was appended."""
         self.committed: dict[int, PartitionOffset] = {}

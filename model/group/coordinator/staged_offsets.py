@@ -32,7 +32,7 @@ class StagedOffsets:
     def __init__(self) -> None:
         self.by_producer: dict[int, list[Staged]] = {}
         self.ended = deque[tuple[int, list[Staged]]]()
-        """Those whose markers may not be replicated yet, with the end offset of each marker."""
+        """The transactions whose markers may not be replicated yet, with the end offset of each marker."""
 
     def stage(self, producer_id: int, group_id: str, records: Iterable[Record], end_offset: int) -> None:
         """Note the records of a transactional batch."""

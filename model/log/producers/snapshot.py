@@ -91,7 +91,6 @@ def decode_snapshot(data: bytes, path: str) -> ProducerStates:
 
 
 def snapshot_path(directory: str, offset: int) -> str:
-    """The path of the snapshot at an offset."""
     return join_path(directory, LogFile(offset, SNAPSHOT).name)
 
 

@@ -75,7 +75,7 @@ class Consumer(Record):
     generation = GENERATION
     owned = OWNED
     rejoin_needed = Bool()
-    """It has given up partitions, which others get when all have joined again."""
+    """The consumer has given up partitions, which others get when all have joined again."""
     instance_id = INSTANCE
 
 
@@ -104,7 +104,7 @@ class State(Record):
     awaiting_join = SetOf(MEMBER)
     """The members whose JoinGroup the coordinator completes when all have joined."""
     late_joins = SetOf(MEMBER)
-    """Those of them that do not wait for the response, because they have sent another JoinGroup since."""
+    """The members of `awaiting_join` that do not wait for the response, since they have sent another JoinGroup."""
     awaiting_sync = SetOf(MEMBER)
     """The members whose SyncGroup the coordinator completes when it has the leader's."""
     listed_members = SetOf(MEMBER)

@@ -38,7 +38,10 @@ LIBRARIES: Final = frozenset({
     "aiohttp", "aiokafka", "anyio", "click", "fast_depends", "fastapi", "faststream", "httpx", "pydantic",
     "pydantic_core", "rich", "sqlalchemy", "starlette", "typer", *sys.stdlib_module_names,
 })  # fmt: skip
-"""These are imported once for all processes. Any other module may read its instance's environment when it is loaded."""
+"""The libraries that are imported once for all processes.
+
+Any other module may read its instance's environment when it is loaded.
+"""
 
 
 def serve(descriptor: int) -> None:

@@ -44,13 +44,13 @@ def split_command(command: Sequence[str]) -> tuple[list[str], int]:
 
 
 class Launcher:
-    """It and its copies end when their sockets close, so none outlives logproof."""
+    """The process that forks the instances. All end when their sockets close, so none outlives logproof."""
 
     def __init__(self, application: Application) -> None:
         python, self._start = split_command(application.command)
         environment = {**os.environ, **application.environment, "PYTHONUNBUFFERED": "1", "PYTHONHASHSEED": "0"}
         self.is_warm = False
-        """Whether it has imported the libraries of the application."""
+        """Whether the launcher has imported the libraries of the application."""
         self._requests, theirs = socket.socketpair()
         with theirs:
             command = [*python, str(BOOTSTRAP), str(theirs.fileno())]

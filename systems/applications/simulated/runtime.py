@@ -135,7 +135,7 @@ class SimulatedProcess:
         self._end(128 + signal.SIGKILL)
 
     def places(self) -> list[str]:
-        """Where its tasks wait."""
+        """Where the process's tasks wait."""
         with suppress(OSError):
             self._channel.send_alone(Kind.PLACES)
             _, items = self._channel.receive()

@@ -99,7 +99,7 @@ class Schedules:
 
 
 def timed_scenarios(baseline: Baseline) -> Iterator[Scenario]:
-    """Those that take too long in real time, or that depend on the very moment."""
+    """The scenarios that take too long in real time, or that depend on the very moment."""
     for point in baseline.requests:
         for seconds in AWAY_SECONDS:
             yield (Fault("restart broker", point, seconds=seconds),)

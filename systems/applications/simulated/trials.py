@@ -37,7 +37,7 @@ class Run:
 
 
 class Trials:
-    """Its methods raise NoVerdict if the application leaves the simulation."""
+    """Runs schedules. The methods raise NoVerdict if the application leaves the simulation."""
 
     def __init__(self, application: Application, task: Task, keep: Path | None) -> None:
         self._application = application

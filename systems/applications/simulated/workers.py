@@ -15,7 +15,7 @@ from logproof.systems.applications.simulated.trials import Run, Trials
 AHEAD_PER_JOB: Final = 4
 """A run with a long outage takes as long as several others."""
 OWN_TRIALS: Final[list[Trials]] = []
-"""Those of a worker. Their processes end when it does."""
+"""The trials of a worker. Their processes end when it does."""
 
 
 def play_ahead(trials: Trials, schedules: Iterable[Schedule], jobs: int) -> Generator[Run, None, None]:

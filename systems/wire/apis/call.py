@@ -92,7 +92,6 @@ class Numbering(Generic[T]):
         self._numbers = {value: number for number, value in enumerate(first)}
 
     def number(self, value: T) -> int:
-        """The number of a value."""
         if value not in self._numbers:
             self._numbers[value] = len(self.values)
             self.values.append(value)
@@ -137,7 +136,6 @@ class Registry:
         return self.members.number(member_id) if member_id else NO_MEMBER
 
     def member_id(self, number: int | None) -> str:
-        """The member id of a number."""
         return "" if number is None or number == NO_MEMBER else self.members.values[number]
 
     def new_member(self, prefix: str) -> int:
@@ -149,7 +147,6 @@ class Registry:
         return None if instance_id is None else self.instances.number(instance_id)
 
     def instance_id(self, number: int | None) -> str | None:
-        """The instance id of a number."""
         return None if number is None else self.instances.values[number]
 
 
@@ -165,7 +162,7 @@ class Endpoints:
     transactional_ids: set[str] = field(default_factory=set)
     security_protocol: str = "PLAINTEXT"
     fetch_bytes_max: int = 1 << 30
-    """So much of a partition a fetch gets at most, but always one batch."""
+    """The most bytes that a fetch gets of a partition. It always gets one batch."""
 
 
 class RequestedPartition(NamedTuple):
@@ -204,7 +201,7 @@ class Call:
     refused_partitions: dict[tuple[str, int], int] = field(default_factory=dict)
     """The error codes for single batches of a write, by their topics and the indexes of their partitions."""
     login: Login | None = None
-    """That of its connection."""
+    """The login of the request's connection."""
 
     @property
     def settings(self) -> BrokerSettings:

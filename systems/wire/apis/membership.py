@@ -91,7 +91,7 @@ def offers_in(call: Call, group_id: str) -> dict[int, Offer]:
 
 
 def elected(offers: Sequence[Offer]) -> str | None:
-    """Of the protocols that all members have, the one that most of them prefer. None if they have none in common."""
+    """The protocol that most members prefer among those that all support. None if they have none in common."""
     if len({offer.protocol_type for offer in offers}) != 1 or not offers[0].protocol_type:
         return None
     common = set.intersection(*({name for name, _ in offer.protocols} for offer in offers))

@@ -55,7 +55,6 @@ def committed(call: Call, named: Sequence[RequestedPartition], error: int) -> Fi
 
 
 async def offset_commit(call: Call) -> Fields:
-    """Commit offsets."""
     body = call.body
     named = call.partitions(call.body["topics"])
     generation = max(body["generation_id_or_member_epoch"], NO_GENERATION)

@@ -31,7 +31,7 @@ REFUSABLE: Final = (
 
 
 class Api(NamedTuple):
-    """Its name, its lowest and highest version, and who responds to it."""
+    """An API: its name, its lowest and highest version, and its handler."""
 
     name: str
     lowest: int

@@ -29,9 +29,9 @@ from logproof.systems.wire.codec import ErrorCode, Fields
 from logproof.systems.wire.settings import config_error, topic_of, warnings_about
 
 PARTITIONS_MAX: Final = 20_000
-"""So many partitions the cluster may have."""
+"""How many partitions the cluster may have."""
 PAGE_MAX: Final = 2_000
-"""So many partitions a response to DescribeTopicPartitions has at most."""
+"""How many partitions a response to DescribeTopicPartitions has at most."""
 TOPIC_OPERATIONS, CLUSTER_OPERATIONS = 3576, 8096
 """All that an ACL could allow, as bits."""
 
@@ -174,7 +174,6 @@ async def carry_out(call: Call, request: TopicsRequest, dry_run: Records | Error
 
 
 async def create_topics(call: Call) -> Fields:
-    """Create topics."""
     counts = Counter(topic["name"] for topic in call.body["topics"])
 
     async def create_one(requested: Fields) -> Fields:
@@ -213,7 +212,6 @@ async def create_partitions(call: Call) -> Fields:
 
 
 async def delete_topics(call: Call) -> Fields:
-    """Delete topics."""
     requested = call.body.get("topics") or [{"name": name} for name in call.body.get("topic_names", ())]
     counts = Counter((topic["name"], topic.get("topic_id")) for topic in requested)
 

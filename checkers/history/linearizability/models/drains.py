@@ -37,7 +37,6 @@ class Drain:
 
 
 def find_drains(history: History) -> Iterator[Drain]:
-    """The drains of a history."""
     enqueued = int(np.count_nonzero((history.kind == Kind.ENQUEUE) & (history.type[history.event] == EventType.INVOKE)))
     for row in np.flatnonzero(history.kind == Kind.DRAIN).tolist():
         event = int(history.event[row])

@@ -35,7 +35,7 @@ class ClassModel:
 
     @property
     def place(self) -> str:
-        """Its name, with its file and line if they are known."""
+        """The class's name, with its file and line if they are known."""
         try:
             return f"{self.name} ({inspect.getsourcefile(self.kind)}:{inspect.getsourcelines(self.kind)[1]})"
         except (OSError, TypeError):

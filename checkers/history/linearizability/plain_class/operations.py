@@ -31,7 +31,7 @@ class Operation:
     results: tuple[Any, ...]
     """The method must return one of these. If there are none, it may return anything."""
     is_optional: bool = False
-    """Whether it may also have had no effect, although it has completed."""
+    """Whether the operation may also have had no effect, although it has completed."""
     seen_from: float = -inf
     seen_at: float = inf
     """For a call that returns nothing, the events between which another one first returns its argument."""

@@ -167,7 +167,7 @@ class OrderSearch:
             yield SKIP
 
     def _next_open_calls(self, configuration: Configuration) -> Iterator[int]:
-        """Of equal calls, only the first one that is left is tried."""
+        """The open calls to try next. Of equal calls, only the first one that is left is tried."""
         now = self._operations[configuration.first].complete
         tried = set[str]()
         for index, text in enumerate(self._open_calls):

@@ -68,7 +68,6 @@ class Stepper:
         return max(1, *(len(action.parameters) for action in self.instance.actions))
 
     def number_of(self, action: str) -> int:
-        """The number of an action."""
         return [a.name for a in self.instance.actions].index(action)
 
     @cached_property

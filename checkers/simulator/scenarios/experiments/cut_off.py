@@ -80,7 +80,7 @@ class EndRead(NamedTuple):
     place: int
     """How much the applications had seen."""
     since: int
-    """The same when it asked."""
+    """How much the applications had seen when the request was sent."""
     since_ms: int
     now: int
     client: int

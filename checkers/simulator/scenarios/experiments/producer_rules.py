@@ -30,7 +30,6 @@ RECORDS: Final = 40
 
 
 def make_producer(settings: ProducerSettings) -> Producer:
-    """The producer as it is."""
     return Producer(0, settings)
 
 

@@ -29,7 +29,7 @@ NEVER: Final = 10**12
 """In µs, longer than any run."""
 PAUSE_US: Final = 10**9
 WAIT_US: Final = 500_000
-"""So long a broker holds a fetch back that finds nothing."""
+"""How long a broker holds a fetch back that finds nothing."""
 SMALLEST_RECORD: Final = size_of(None, b"0")
 PRODUCER = CLIENT
 CONSUMER = CLIENT + 1

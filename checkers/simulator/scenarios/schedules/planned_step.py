@@ -69,7 +69,7 @@ def settings_of(bounds: Mapping[str, int], switches: Switches) -> System:
 
 
 def begin(bounds: Mapping[str, int], switches: Switches) -> Simulation:
-    """Such a cluster with its spec, before its first event."""
+    """A cluster with its spec, before its first event."""
     return Simulation(Scenario(settings_of(bounds, switches), checks=(PartitionSpecs,)))
 
 

@@ -38,7 +38,6 @@ class GroupLogReader:
     """Translates the log of a group of Apache Kafka, and numbers its members and partitions."""
 
     def __init__(self, names: GroupNames) -> None:
-        """Nothing is translated yet."""
         self.names = names
 
     def translate(self, record: StoredRecord) -> Record | None:

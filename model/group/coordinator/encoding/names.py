@@ -30,7 +30,6 @@ class GroupNames:
     instances: list[str]
 
     def topic_id(self, topic: str) -> UUID:
-        """The id of a topic."""
         return next(topic_id for topic_id, name in self.topic_ids.items() if name == topic)
 
     def by_topic(self, partitions: PartitionSet) -> dict[str, list[int]]:
