@@ -2,32 +2,25 @@
 
 A node has a block of ports of its own. They lie below those that the system gives to outgoing connections, so that
 none of those takes a port while its node is down.
-
-To be cut off, a node must reach each peer at an address that only it uses: node i finds node j at 127.1.i.j, where a
-proxy listens. Only Linux has these addresses.
 """
 
 from __future__ import annotations
 
 import os
-import platform
 import re
 import shlex
-import shutil
 import socket
-import tempfile
 from collections.abc import Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
-from itertools import permutations
 from pathlib import Path
-from typing import Final, NamedTuple, Protocol
+from typing import Final, Protocol
 
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.blackbox.client import Address
 from logproof.systems.blackbox.steps import BROKER_FAULTS, CUTS, LAGS, RESTARTS
+from logproof.systems.faults.nodes import Link, LocalNodes, can_cut_links
 from logproof.systems.faults.process import LOOPBACK, Service, require_free_port
-from logproof.systems.faults.proxy import Proxy
 from logproof.systems.kafka_client.features import connect, log_in
 
 PLACEHOLDER: Final = re.compile(r"(?<!\$)\{([a-z_]+\d*)\}")
@@ -37,14 +30,6 @@ PORTS: Final = {"port": 0, "peer_port": 5, "controller_port": 6}
 NODES_MAX: Final = 9
 STOP_SECONDS: Final = 60.0
 HAS_ENDED: Final = "has ended"
-
-
-class Link(NamedTuple):
-    """The connections that a node opens to a port of a peer."""
-
-    node: int
-    peer: int
-    port: str
 
 
 class Target(Protocol):
@@ -158,17 +143,15 @@ class StartedNodes:
         self._command = command
         self.security = security
         self._first = 0
-        self._folder = Path()
-        self._services: list[Service] = []
-        self._proxies: dict[Link, Proxy] = {}
+        self._local = LocalNodes[Service]("broker")
         used = set(PLACEHOLDER.findall(command))
-        known = self._values(0)
+        known = self._values(0, directory=Path(), hosts=Path())
         if unknown := sorted(used - set(known)):
             names = ", ".join(f"{{{name}}}" for name in known if not name[-1].isdigit() or name.endswith("_0"))
             raise UserError(f"--start: {{{unknown[0]}}} is no placeholder for --nodes {nodes}; there are {names}")
         if "port" not in used:
             raise UserError(f"--start {command!r}: must have {{port}}, where the broker is to listen for clients")
-        self._can_cut = platform.system() == "Linux" and any(re.match("peers|host", name) for name in used)
+        self._can_cut = can_cut_links() and any(re.match("peers|host", name) for name in used)
         skip_reasons = dict.fromkeys(RESTARTS if in_memory else (), "--in-memory promises no durability")
         if not any(name.startswith("controller_port") for name in used):
             skip_reasons |= dict.fromkeys(LAGS, "lags need {controller_port} in --start")
@@ -177,49 +160,45 @@ class StartedNodes:
             skip_reasons |= dict.fromkeys(CUTS, f"cuts need {needs}")
         self.skip_reasons: Mapping[str, str] = skip_reasons
 
-    def _host(self, node: int, peer: int) -> str:
-        return f"127.1.{node + 1}.{peer + 1}" if self._first and self._can_cut and node != peer else LOOPBACK
+    def _port(self, node: int, name: str) -> int:
+        return self._first + BLOCK * node + PORTS[name]
 
-    def _values(self, node: int) -> dict[str, object]:
-        nodes = range(self.nodes)
-        ports = {f"{name}_{n}": self._first + BLOCK * n + at for name, at in PORTS.items() for n in nodes}
+    def _values(self, node: int, directory: Path, hosts: Path) -> dict[str, object]:
+        peers = range(self.nodes)
         return {
-            "directory": self._folder / f"data-{node}",
+            "directory": directory,
             "node": node,
-            **{name: ports[f"{name}_{node}"] for name in PORTS},
-            "peers": ",".join(f"{self._host(node, n)}:{ports[f'peer_port_{n}']}" for n in nodes),
-            "hosts": self._folder / f"hosts-{node}",
-            **{f"host_{n}": self._host(node, n) for n in nodes},
-            **ports,
+            **{name: self._port(node, name) for name in PORTS},
+            "peers": ",".join(f"{self._local.host(node, peer)}:{self._port(peer, 'peer_port')}" for peer in peers),
+            "hosts": hosts,
+            **{f"host_{peer}": self._local.host(node, peer) for peer in peers},
+            **{f"{name}_{peer}": self._port(peer, name) for name in PORTS for peer in peers},
         }
 
     def _prepare(self) -> None:
-        self._first, self._folder = free_block(BLOCK * self.nodes), Path(tempfile.mkdtemp(prefix="logproof-broker-"))
-        for node in range(self.nodes):
-            values = {name: str(value) for name, value in self._values(node).items()}
-            Path(values["directory"]).mkdir()
-            hosts = {f"node-{n}": self._host(node, n) for n in range(self.nodes)}
-            hosts |= dict.fromkeys(("localhost", socket.gethostname()), LOOPBACK)
-            Path(values["hosts"]).write_text("".join(f"{ip} {name}\n" for name, ip in hosts.items()), encoding="utf-8")
-            command = PLACEHOLDER.sub(lambda match: shlex.quote(values[match[1]]), self._command)  # noqa: B023
-            log = self._folder / f"node-{node}.log"
-            self._services.append(Service(f"node {node}", ["sh", "-c", command], [int(values["port"])], log))
-        if not self._can_cut:
-            return
-        for node, peer in permutations(range(self.nodes), 2):
-            for name in ("peer_port", "controller_port"):
-                port = self._first + BLOCK * peer + PORTS[name]
-                self._proxies[Link(node, peer, name)] = Proxy(port, port, self._host(node, peer), is_kafka=False)
+        self._first = free_block(BLOCK * self.nodes)
+        nodes = range(self.nodes)
+        if self._can_cut:
+            listeners = ("peer_port", "controller_port")
+            self._local.link({node: {name: self._port(node, name) for name in listeners} for node in nodes})
+        for node in nodes:
+            self._local.services[node] = self._create_service(node)
+
+    def _create_service(self, node: int) -> Service:
+        directory = self._local.folder / f"data-{node}"
+        directory.mkdir()
+        values = self._values(node, directory, self._local.write_hosts_file(node, range(self.nodes)))
+        command = PLACEHOLDER.sub(lambda match: shlex.quote(str(values[match[1]])), self._command)
+        log = self._local.folder / f"node-{node}.log"
+        return Service(f"node {node}", ["sh", "-c", command], [self._port(node, "port")], log)
 
     def start(self) -> list[Address]:
         """Start all nodes that don't run, on the data that they have."""
-        if not self._services:
+        if not self._local.services:
             self._prepare()
-        self.cut((), ())
-        for service in self._services:
-            service.resume()
-            service.start()
-        return [(LOOPBACK, self._first + BLOCK * node) for node in range(self.nodes)]
+        self._local.heal()
+        self._local.start()
+        return [(LOOPBACK, self._port(node, "port")) for node in range(self.nodes)]
 
     def _node_of(self, address: Address) -> int:
         node = (address[1] - self._first) // BLOCK
@@ -234,7 +213,7 @@ class StartedNodes:
 
     def inject(self, fault: str, address: Address) -> None:
         """By a signal."""
-        service = self._services[self._node_of(address)]
+        service = self._local.services[self._node_of(address)]
         if fault == "stop":
             service.stop(STOP_SECONDS)
         elif fault == "kill":
@@ -244,33 +223,26 @@ class StartedNodes:
 
     def cut(self, lagging: Collection[Address], isolated: Collection[Address]) -> None:
         """The new cuts begin before the old ones end."""
-        slow, alone = ({self._node_of(address) for address in addresses} for addresses in (lagging, isolated))
-        links = {link for link in self._proxies if link.node in slow and link.port == "peer_port"}
-        links |= {link for link in self._proxies if alone & {link.node, link.peer}}
-        for link in links:
-            self._proxies[link].cut()
-        for link in self._proxies.keys() - links:
-            self._proxies[link].heal()
+        slow = set(map(self._node_of, lagging))
+        alone = set(map(self._node_of, isolated))
+
+        def is_cut(link: Link) -> bool:
+            lags = link.node in slow and link.listener == "peer_port"
+            return lags or link.node in alone or link.peer in alone
+
+        self._local.cut(is_cut)
+        self._local.heal(stays_cut=is_cut)
 
     def failure(self) -> str:
         """The first node that does not run."""
-        return next(
-            (
-                f"{service.name} {HAS_ENDED}; {service.log.tail()}"
-                for service in self._services
-                if not service.is_running
-            ),
-            "",
-        )
+        for service in self._local.services.values():
+            if not service.is_running:
+                return f"{service.name} {HAS_ENDED}; {service.log.tail()}"
+        return ""
 
     def close(self) -> None:
         """Kill the nodes."""
-        for service in self._services:
-            service.kill()
-        for proxy in self._proxies.values():
-            proxy.close()
-        if self._first:
-            shutil.rmtree(self._folder, ignore_errors=True)
+        self._local.close()
 
 
 def free_block(size: int) -> int:

@@ -1,23 +1,20 @@
 """Apache Kafka: three local nodes, each of which is a broker and a controller (KRaft).
 
-Clients reach a node through a proxy at its advertised listener. Nodes address each other by name, and the Java process
-of each node has its own hosts file, in which node-j has the address 127.1.i.j. A proxy listens there that carries only
-what node i sends to node j. So a node can be cut off from the others in both directions, both as broker and as
-controller, while clients still reach it.
+Clients reach a node through a proxy at its advertised listener, and nodes reach each other through the links of
+`LocalNodes`. So a node can be cut off from the others in both directions, both as broker and as controller, while
+clients still reach it.
 
-Source: Apache Kafka's documentation, KRaft; the property jdk.net.hosts.file of Java's networking.
-Left out: cutting off nodes on machines whose loopback interface doesn't have the addresses 127.0.0.0/8 (all but Linux).
+Source: Apache Kafka's documentation, KRaft.
 """
 
 from __future__ import annotations
 
-import platform
-import socket
 from collections.abc import Sequence
 from threading import Event
 
 from logproof.systems.brokers.kafka_cluster import START_SECONDS, KafkaCluster, Node
 from logproof.systems.brokers.kafka_install import VERSION
+from logproof.systems.faults.nodes import can_cut_links
 from logproof.systems.faults.process import LOOPBACK, free_ports
 from logproof.systems.faults.proxy import Proxy
 from logproof.systems.kafka_client.client import connect
@@ -64,19 +61,16 @@ class ApacheKafka:
     """A cluster of three nodes; see `systems.system.System`."""
 
     name = "kafka"
-    faults: Sequence[str] = ("kill", "pause", "cut_clients", *(CUTS_OF_PEERS if platform.system() == "Linux" else ()))
+    faults: Sequence[str] = ("kill", "pause", "cut_clients", *(CUTS_OF_PEERS if can_cut_links() else ()))
 
     def __init__(self) -> None:
         self._cluster = KafkaCluster(VERSION)
-        self._clients: dict[int, Proxy] = {}
-        """The proxy for the clients of each node."""
-        self._peers: dict[tuple[int, int, str], Proxy] = {}
-        """Those that carry what one node sends to a listener of another."""
+        self._nodes = self._cluster.nodes
 
     @property
     def endpoint(self) -> Endpoint:
         """The address for clients, which may connect to any node."""
-        return Endpoint(",".join(f"{LOOPBACK}:{proxy.port}" for proxy in self._clients.values()))
+        return Endpoint(",".join(f"{LOOPBACK}:{proxy.port}" for proxy in self._cluster.proxies))
 
     def start(self) -> None:
         """Format and start the nodes and their proxies, and wait for all of them."""
@@ -87,22 +81,17 @@ class ApacheKafka:
         free = iter(free_ports(4 * len(NODES)))
         nodes = list[Node]()
         ports = {n: {name: next(free) for name in ("CLIENT", *PEER_LISTENERS)} for n in NODES}
+        if can_cut_links():
+            self._nodes.link({number: {name: ports[number][name] for name in PEER_LISTENERS} for number in NODES})
         for number, own in ports.items():
-            self._clients[number] = Proxy(next(free), own["CLIENT"])
-            hosts = {f"node-{other}": LOOPBACK for other in NODES}
-            for other in NODES:
-                if other != number and "cut_peers" in self.faults:
-                    host = hosts[f"node-{other}"] = f"127.1.{number}.{other}"
-                    for name in PEER_LISTENERS:
-                        self._peers[number, other, name] = Proxy(ports[other][name], ports[other][name], host)
-            hosts |= dict.fromkeys(("localhost", socket.gethostname()), LOOPBACK)
-            path = self._cluster.folder / f"hosts-{number}"
-            path.write_text("".join(f"{address} {name}\n" for name, address in hosts.items()), encoding="utf-8")
+            proxy = Proxy(next(free), own["CLIENT"])
+            self._nodes.client_proxies[number] = proxy
+            path = self._nodes.write_hosts_file(number, NODES)
             advertised = (f"{name}://node-{number}:{own[name]}" for name in PEER_LISTENERS)
             settings = dict(line.split("=") for line in SETTINGS.split()) | {
                 "controller.quorum.voters": ",".join(f"{n}@node-{n}:{ports[n]['CONTROLLER']}" for n in NODES),
                 "listeners": ",".join(f"{name}://{LOOPBACK}:{port}" for name, port in own.items()),
-                "advertised.listeners": ",".join((f"CLIENT://{LOOPBACK}:{self._clients[number].port}", *advertised)),
+                "advertised.listeners": ",".join((f"CLIENT://{LOOPBACK}:{proxy.port}", *advertised)),
             }
             nodes.append(Node(number, own["CLIENT"], settings, (*OPTIONS, f"-Djdk.net.hosts.file={path}")))
         return nodes
@@ -110,10 +99,6 @@ class ApacheKafka:
     def stop(self) -> None:
         """Stop the nodes and the proxies, and remove their data."""
         self._cluster.stop()
-        for proxy in (*self._clients.values(), *self._peers.values()):
-            proxy.close()
-        self._clients = {}
-        self._peers = {}
 
     def prepare(self, topics: Topics) -> None:
         make_topics(self.endpoint, topics)
@@ -125,7 +110,7 @@ class ApacheKafka:
     def inject(self, fault: str, key: str) -> str:
         """Kill, pause or cut off the node that leads a key."""
         leader = leader_of(self.endpoint, key)
-        node = self._cluster.brokers[NODES.index(leader)]
+        node = self._nodes.services[leader]
         if fault == "kill":
             node.kill()
             return f"killed node {leader}, the leader of {key}"
@@ -133,24 +118,19 @@ class ApacheKafka:
             node.pause()
             return f"paused node {leader}, the leader of {key}"
         if fault == "cut_clients":
-            self._clients[leader].cut()
+            self._nodes.client_proxies[leader].cut()
             return f"cut node {leader}, the leader of {key}, off from clients"
-        for (sender, receiver, listener), proxy in self._peers.items():
-            if leader in (sender, receiver) if fault == "cut_peers" else (receiver, listener) == (leader, "INTERNAL"):
-                proxy.cut()
         if fault == "cut_peers":
+            self._nodes.cut(lambda link: leader in (link.node, link.peer))
             return f"cut node {leader}, the leader of {key}, off from the other nodes"
+        self._nodes.cut(lambda link: link.peer == leader and link.listener == "INTERNAL")
         wait_for_isr(self.endpoint, key, {leader}, START_SECONDS)
         Event().wait(ALONE_SECONDS)
         node.pause()
-        self._reconnect()
+        self._nodes.heal()
         return f"stopped replication until only node {leader}, the leader of {key}, was in sync, and paused it"
 
     def heal(self) -> None:
         """Restart killed nodes, resume paused ones, reconnect everything, and wait for all nodes."""
-        self._reconnect()
+        self._nodes.heal()
         self._cluster.wait_until_up()
-
-    def _reconnect(self) -> None:
-        for proxy in (*self._clients.values(), *self._peers.values()):
-            proxy.heal()

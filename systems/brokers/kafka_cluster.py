@@ -7,9 +7,7 @@ Source: Apache Kafka's documentation, KRaft.
 
 from __future__ import annotations
 
-import shutil
 import subprocess
-import tempfile
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -20,6 +18,7 @@ from typing import NamedTuple, Self
 from logproof.checkers.host.clock import now
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.brokers.kafka_install import compile_java, installed_jars, java
+from logproof.systems.faults.nodes import LocalNodes
 from logproof.systems.faults.process import LOOPBACK, Service, free_ports
 from logproof.systems.faults.proxy import Proxy
 from logproof.systems.kafka_client import requests
@@ -104,28 +103,29 @@ class KafkaCluster:
     ) -> None:
         self.version = version
         self.settings = {**SETTINGS, **(settings or {})}
-        self.proxies: tuple[Proxy, ...] = ()
-        """The proxies in front of the brokers, in the order of the brokers' numbers."""
         self._with_proxies = with_proxies
         self._plugin = plugin
-        self._folder: Path | None = None
-        self._nodes: tuple[Broker, ...] = ()
+        self.nodes = LocalNodes[Broker]("kafka")
+
+    @property
+    def proxies(self) -> tuple[Proxy, ...]:
+        """The proxies in front of the brokers, in the order of the brokers' numbers."""
+        return tuple(self.nodes.client_proxies.values())
 
     @property
     def brokers(self) -> tuple[Broker, ...]:
         """All brokers, in the order of their numbers."""
-        return tuple(node for node in self._nodes if node.number != CONTROLLER)
+        return tuple(node for node in self.nodes.services.values() if node.number != CONTROLLER)
 
     @property
     def controller(self) -> Broker:
         """The controller."""
-        return next(node for node in self._nodes if node.number == CONTROLLER)
+        return self.nodes.services[CONTROLLER]
 
     @property
     def folder(self) -> Path:
         """The folder with the data and logs of the running cluster. Callers may put their own files there."""
-        assert self._folder is not None
-        return self._folder
+        return self.nodes.folder
 
     @property
     def endpoint(self) -> Endpoint:
@@ -145,7 +145,7 @@ class KafkaCluster:
         jars = installed_jars(self.version)
         program = java()
         library()
-        self._folder = folder = Path(tempfile.mkdtemp(prefix="logproof-kafka-"))
+        folder = self.folder
         tool = [program, "-cp", f"{jars}/*", "kafka.tools.StorageTool"]
         classes = folder / "classes"
         try:
@@ -159,7 +159,7 @@ class KafkaCluster:
                 path.write_text(text.replace("{folder}", str(folder)), encoding="utf-8")
                 run_tool([*tool, "format", "--cluster-id", CLUSTER_ID, "--config", str(path)])
                 command = [program, *options, "-cp", f"{jars}/*:{classes}", "kafka.Kafka", str(path)]
-                self._nodes += (Broker(number, port, command, folder / f"node-{number}.log"),)
+                self.nodes.services[number] = Broker(number, port, command, folder / f"node-{number}.log")
             self.wait_until_up()
         except BaseException:
             self.stop()
@@ -173,22 +173,15 @@ class KafkaCluster:
 
     def stop(self) -> None:
         """Kill all nodes and remove their data."""
-        for node in self._nodes:
-            node.kill()
-        for proxy in self.proxies:
-            proxy.close()
-        if self._folder is not None:
-            shutil.rmtree(self._folder, ignore_errors=True)
-        self._nodes = ()
-        self.proxies = ()
-        self._folder = None
+        self.nodes.close()
 
     def _production_nodes(self) -> list[Node]:
         controller, *free = free_ports(1 + 2 * len(BROKERS))
         ports = free[: len(BROKERS)]
         advertised = free[len(BROKERS) :] if self._with_proxies else free
         if self._with_proxies:
-            self.proxies = tuple(Proxy(advertised[number], ports[number]) for number in BROKERS)
+            for number in BROKERS:
+                self.nodes.client_proxies[number] = Proxy(advertised[number], ports[number])
         shared = {**LISTENERS, **self.settings, "controller.quorum.voters": f"{CONTROLLER}@{LOOPBACK}:{controller}"}
         options = (*HEAP, *(f"-Dorg.slf4j.simpleLogger.{name}={value}" for name, value in LOGGED.items()))
         own = {"process.roles": "controller", "listeners": f"CONTROLLER://{LOOPBACK}:{controller}"}
@@ -201,9 +194,7 @@ class KafkaCluster:
 
     def wait_until_up(self) -> None:
         """Resume and start all nodes, and wait until every broker responds and knows all others."""
-        for node in self._nodes:
-            node.resume()
-            node.start()
+        self.nodes.start()
         end = now() + START_SECONDS
         for broker in self.brokers:
             while not self._is_up(broker):

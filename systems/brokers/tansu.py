@@ -10,12 +10,12 @@ from __future__ import annotations
 
 import os
 import shutil
-import tempfile
 from collections.abc import Sequence
 from importlib import import_module
 from pathlib import Path
 
 from logproof.checkers.results.verdict import UserError
+from logproof.systems.faults.nodes import LocalNodes
 from logproof.systems.faults.process import LOOPBACK, Service, free_ports
 from logproof.systems.faults.proxy import Proxy
 from logproof.systems.kafka_client.client import connect
@@ -23,6 +23,10 @@ from logproof.systems.kafka_client.library import Endpoint, library, make_topics
 from logproof.systems.system import Client, ClientSettings, Topics
 
 START_SECONDS = 20.0
+ARGUMENTS = (
+    "broker --storage-engine memory://tansu/ --listener-url tcp://127.0.0.1:{port} "
+    "--advertised-listener-url tcp://127.0.0.1:{advertised_port}"
+)
 
 
 def binary() -> Path:
@@ -49,9 +53,7 @@ class Tansu:
     faults: Sequence[str] = ("pause", "cut_clients")
 
     def __init__(self) -> None:
-        self._folder: Path | None = None
-        self._service: Service | None = None
-        self._proxy: Proxy | None = None
+        self._nodes = LocalNodes[Service]("tansu")
         self._port = 0
 
     @property
@@ -63,41 +65,26 @@ class Tansu:
         """Start the broker and its proxy, and wait until it responds."""
         library()
         program = binary()
-        self._folder = Path(tempfile.mkdtemp(prefix="logproof-tansu-"))
         if not os.access(program, os.X_OK):
-            program = Path(shutil.copy(program, self._folder))
+            program = Path(shutil.copy(program, self._nodes.folder))
             program.chmod(0o700)
-        port, own = free_ports(2)
-        self._port = port
-        command = [str(program), "broker", "--storage-engine", "memory://tansu/"]
-        command += [
-            "--listener-url",
-            f"tcp://{LOOPBACK}:{own}",
-            "--advertised-listener-url",
-            f"tcp://{LOOPBACK}:{port}",
-        ]
-        self._service = Service("tansu", command, (own,), self._folder / "tansu.log")
-        self._service.start()
-        self._proxy = Proxy(port, own)
+        self._port, own = free_ports(2)
+        command = [str(program), *ARGUMENTS.format(port=own, advertised_port=self._port).split()]
+        service = Service("tansu", command, (own,), self._nodes.folder / "tansu.log")
+        self._nodes.services[0] = service
+        self._nodes.client_proxies[0] = Proxy(self._port, own)
+        self._nodes.start()
         try:
             self._wait()
         except UserError as error:
-            raise UserError(f"{error}; {self._service.log.tail()}") from error
+            raise UserError(f"{error}; {service.log.tail()}") from error
 
     def _wait(self) -> None:
-        assert self._service is not None
-        service = self._service
-        wait_for_brokers(self.endpoint, 1, START_SECONDS, lambda: service.is_running)
+        wait_for_brokers(self.endpoint, 1, START_SECONDS, lambda: self._nodes.services[0].is_running)
 
     def stop(self) -> None:
         """Stop the broker and the proxy."""
-        if self._service is not None:
-            self._service.stop()
-        if self._proxy is not None:
-            self._proxy.close()
-        if self._folder is not None:
-            shutil.rmtree(self._folder, ignore_errors=True)
-        self._service = self._proxy = self._folder = None
+        self._nodes.close()
 
     def prepare(self, topics: Topics) -> None:
         make_topics(self.endpoint, topics)
@@ -108,18 +95,14 @@ class Tansu:
 
     def inject(self, fault: str, key: str) -> str:  # noqa: ARG002 - one broker leads all keys
         """Pause the broker, or cut it off from its clients."""
-        assert self._service is not None
-        assert self._proxy is not None
         if fault == "pause":
-            self._service.pause()
+            self._nodes.services[0].pause()
             return "paused the broker"
-        self._proxy.cut()
+        self._nodes.client_proxies[0].cut()
         return "cut the broker off from its clients"
 
     def heal(self) -> None:
         """Resume and reconnect the broker."""
-        assert self._service is not None
-        assert self._proxy is not None
-        self._service.resume()
-        self._proxy.heal()
+        self._nodes.services[0].resume()
+        self._nodes.heal()
         self._wait()
