@@ -20,8 +20,8 @@ from typing import Any, Final
 
 from logproof.checkers.history.formats.json_lines_writer import Event, Recorder
 from logproof.checkers.history.history import Json
+from logproof.reproductions.rounds import NoVerdict, wait_until
 from logproof.systems.brokers.kafka_cluster import STOP_SECONDS, Broker, KafkaCluster
-from logproof.systems.findings.stage import NoVerdict, wait_until
 from logproof.systems.kafka_client import requests
 from logproof.systems.kafka_client.library import library
 from logproof.systems.system import format_key

@@ -149,6 +149,8 @@ MOVED: Final[Mapping[str, str]] = {
     "reports.cli": "cli",
     "reports.testing": "testing",
     "specs.finding": "specs.findings",
+    "systems.findings.reproduce": "reproductions.apache_kafka.catalogue",
+    "systems.findings": "reproductions.apache_kafka",
     "systems.group_coordinator.judged_coordinator": "systems.group_coordinator.checked_coordinator",
     "systems.wire.judges": "systems.wire.live_checkers",
 }

@@ -13,8 +13,8 @@ from functools import partial
 from importlib import import_module
 from typing import Any
 
+from logproof.reproductions.rounds import NoVerdict
 from logproof.reproductions.story import Story, Trial, installed_package
-from logproof.systems.findings.stage import NoVerdict
 
 READ_SECONDS = 30.0
 """Three times the session's time-out."""

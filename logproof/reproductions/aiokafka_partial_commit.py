@@ -14,8 +14,8 @@ from functools import partial
 from importlib import import_module
 from typing import Any
 
+from logproof.reproductions.rounds import NoVerdict
 from logproof.reproductions.story import Story, Trial, installed_package
-from logproof.systems.findings.stage import NoVerdict
 
 TRANSACTIONS = ((0, 1), (2, 3), (4, 5))
 """Even values go to partition 0, odd ones to partition 1."""

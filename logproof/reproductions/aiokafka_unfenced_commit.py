@@ -14,8 +14,8 @@ from importlib import import_module
 from typing import Any
 
 from logproof.reproductions.kafka_python_transactions import create_topics, topic
+from logproof.reproductions.rounds import NoVerdict
 from logproof.reproductions.story import Story, Trial, installed_package
-from logproof.systems.findings.stage import NoVerdict
 
 PARTITIONS = (0, 1)
 ROUND_SECONDS = 120.0

@@ -1,4 +1,4 @@
-"""The stories, by the names of their findings."""
+"""Finds the reproduction of each finding."""
 
 from __future__ import annotations
 
@@ -15,8 +15,11 @@ from logproof.reproductions import (
     persist_queue_unfinished_item,
     refused_records,
 )
+from logproof.reproductions.apache_kafka.catalogue import REPRODUCTIONS
 from logproof.reproductions.assignors import stories as assignors
+from logproof.reproductions.rounds import Reproduction
 from logproof.reproductions.story import Story
+from logproof.specs.findings import BugReport
 
 STORIES: Mapping[str, Story] = {
     **assignors.STORIES,
@@ -32,3 +35,11 @@ STORIES: Mapping[str, Story] = {
     "nats-revived-messages": nats_revived_messages.STORY,
     "persist-queue-unfinished-item": persist_queue_unfinished_item.STORY,
 }
+
+
+def reproduction_of(finding: BugReport) -> Reproduction:
+    if finding.scripts:
+        from logproof.reproductions.other_brokers import ScriptReproduction  # noqa: PLC0415 - needs the extra `wire`
+
+        return ScriptReproduction(finding)
+    return STORIES.get(finding.name) or REPRODUCTIONS[finding.name]

@@ -15,8 +15,8 @@ from threading import Event
 from typing import Any
 
 from logproof.checkers.host.clock import now
+from logproof.reproductions.rounds import NoVerdict
 from logproof.reproductions.story import Story, Trial, installed_package
-from logproof.systems.findings.stage import NoVerdict
 
 POLL_INTERVAL_SECONDS = 5
 """In place of five minutes. A consumer that has not polled for so long leaves its group."""

@@ -15,8 +15,8 @@ from threading import Event
 from typing import Any
 
 from logproof.checkers.host.clock import now
+from logproof.reproductions.rounds import NoVerdict
 from logproof.reproductions.story import Story, Trial, installed_package
-from logproof.systems.findings.stage import NoVerdict
 from logproof.systems.kafka_client import requests
 
 WATCH_SECONDS = 55.0

@@ -14,8 +14,8 @@ from threading import Event, Timer
 from typing import Any
 
 from logproof.checkers.host.clock import now
+from logproof.reproductions.rounds import NoVerdict
 from logproof.reproductions.story import Story, Trial, installed_package
-from logproof.systems.findings.stage import NoVerdict
 
 PRODUCE = 0
 """Its API key."""

@@ -14,9 +14,9 @@ from importlib import import_module
 from typing import Any
 
 from logproof.checkers.results.verdict import UserError
+from logproof.reproductions.rounds import NoVerdict
 from logproof.reproductions.story import Story, Trial, installed_package
 from logproof.systems.faults.process import LOOPBACK, Service, free_ports
-from logproof.systems.findings.stage import NoVerdict
 
 PROGRAM = "nats-server"
 STREAM = "states"

@@ -16,10 +16,10 @@ from pathlib import Path
 from threading import Event
 
 from logproof.checkers.host.clock import now
+from logproof.reproductions.rounds import NoVerdict
 from logproof.reproductions.story import Story, Trial, installed_package
 from logproof.systems.applications.process import last_lines
 from logproof.systems.faults.process import Process
-from logproof.systems.findings.stage import NoVerdict
 
 VALUES = (1, 2, 3, 4, 5, 6)
 LARGE, BYTES_MAX = 3, 1_000

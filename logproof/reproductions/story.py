@@ -2,20 +2,18 @@
 
 from __future__ import annotations
 
-import tempfile
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import nullcontext
+from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass
+from functools import partial
 from importlib import metadata
 from pathlib import Path
 
 from logproof.checkers.history.detect import read_history
 from logproof.checkers.results.verdict import UserError
+from logproof.reproductions.rounds import Case, Round, RoundResult, describe_cluster, result_of_history
 from logproof.systems.brokers.kafka_cluster import BROKERS, KafkaCluster
-from logproof.systems.findings.reproduce import Request, Round, history_path
-from logproof.systems.findings.stage import Case, NoVerdict
 from logproof.systems.kafka_client import requests
-from logproof.systems.system import Refused
 from logproof.testing.recorded_history import RecordedHistory
 
 
@@ -55,6 +53,33 @@ class Story:
     kafka_settings: Mapping[str, str] | None = None
     """Additional settings of the brokers, if the story needs a cluster of Apache Kafka."""
     with_proxies: bool = False
+    has_remedy: bool = True
+
+    def describe(self, version: str) -> str:
+        if self.kafka_settings is None:
+            return self.installed()
+        return f"{self.installed()} with {describe_cluster(version, self.kafka_settings)}"
+
+    @contextmanager
+    def start(self, version: str) -> Iterator[Callable[[Round], RoundResult]]:
+        settings = self.kafka_settings
+        kafka = nullcontext() if settings is None else KafkaCluster(version, settings, with_proxies=self.with_proxies)
+        with kafka as cluster:
+            yield partial(self._play_round, cluster)
+
+    def _play_round(self, cluster: KafkaCluster | None, current: Round) -> RoundResult:
+        history = RecordedHistory(current.history_path)
+        try:
+            self.play(Trial(history, current.directory, current.case, current.tell, cluster))
+            result = history.check(self.model)
+        finally:
+            history.close(keep=True)
+        return result_of_history(
+            read_history(current.history_path),
+            result,
+            was_seen=result.verdict == "violated",
+            is_clean=result.verdict == "holds",
+        )
 
 
 def installed_package(name: str, seen_with: str) -> str:
@@ -63,25 +88,3 @@ def installed_package(name: str, seen_with: str) -> str:
         return f"{name} {metadata.version(name)}"
     except metadata.PackageNotFoundError:
         raise UserError(f"{name} is not installed: pip install {name}=={seen_with}") from None
-
-
-def reproduce_story(story: Story, request: Request, report: Callable[[str], None]) -> Iterator[Round]:
-    """Play the rounds, and yield their results."""
-    version = request.version
-    settings = story.kafka_settings
-    kafka = nullcontext() if settings is None else KafkaCluster(version, settings, with_proxies=story.with_proxies)
-    with tempfile.TemporaryDirectory() as parent, kafka as cluster:
-        for number in range(1, request.rounds + 1):
-            directory = Path(parent, f"t{number}")
-            directory.mkdir()
-            path = directory / "history.jsonl" if request.out is None else history_path(request, number)
-            history = RecordedHistory(path)
-            try:
-                story.play(Trial(history, directory, request.case, report, cluster))
-                result = history.check(story.model)
-            except (NoVerdict, Refused, OSError) as error:
-                yield Round(problem=f"{type(error).__name__}: {error}")
-                continue
-            finally:
-                history.close(keep=True)
-            yield Round(read_history(path), result, result.verdict == "violated", is_clean=result.verdict == "holds")

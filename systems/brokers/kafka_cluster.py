@@ -146,7 +146,7 @@ class KafkaCluster:
         program = java()
         library()
         folder = self.folder
-        tool = [program, "-cp", f"{jars}/*", "kafka.tools.StorageTool"]
+        tool = [program, *HEAP, "-cp", f"{jars}/*", "kafka.tools.StorageTool"]
         classes = folder / "classes"
         try:
             if self._plugin is not None:
@@ -257,5 +257,6 @@ def run_tool(command: list[str]) -> str:
         command, capture_output=True, text=True, check=False, timeout=TOOL_SECONDS, stdin=subprocess.DEVNULL
     )
     if done.returncode != 0:
-        raise UserError(f"{command[3]} fails: {(done.stderr or done.stdout).strip()}")
+        name = command[command.index("-cp") + 2]
+        raise UserError(f"{name} fails: {(done.stderr or done.stdout).strip()}")
     return done.stdout

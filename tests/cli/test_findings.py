@@ -9,10 +9,11 @@ import pytest
 
 from logproof.checkers.evidence.histories import FOLDER
 from logproof.cli.recording.reproduction import exit_code
+from logproof.reproductions.apache_kafka.catalogue import REPRODUCTIONS
+from logproof.reproductions.rounds import RoundResult
 from logproof.specs.catalogue import find_spec, properties
 from logproof.specs.findings import FINDINGS, BugReport
 from logproof.specs.language.instance import variants
-from logproof.systems.findings.reproduce import REPRODUCTIONS, Round, check_round
 from tests.checkers.history.test_recordings import FOLDER as RECORDINGS
 from tests.command_line import logproof
 
@@ -52,15 +53,15 @@ def test_an_unknown_finding_is_an_error_that_names_near_ones(capsys: pytest.Capt
     assert "findings returning-leadr: did you mean returning-leader" in capsys.readouterr().err
 
 
-def check_recorded_round(name: str, file: str) -> Round:
+def check_recorded_round(name: str, file: str) -> RoundResult:
     """A round with a recorded history, as the reproduction of a finding checks it."""
-    return check_round(REPRODUCTIONS[name], FOLDER / file)
+    return REPRODUCTIONS[name].check(FOLDER / file)
 
 
 SEEN = check_recorded_round("returning-leader", "findings/returning_leader.jsonl.zst")
 CLEAN = check_recorded_round("returning-leader", str(RECORDINGS / "reads_from_the_start_again.jsonl"))
 OTHER_FAULT = check_recorded_round("returning-leader", "minimal/duplicate.jsonl")
-NO_VERDICT = Round(problem="TimeoutError: nobody was elected")
+NO_VERDICT = RoundResult(problem="TimeoutError: nobody was elected")
 
 
 @pytest.mark.parametrize(
@@ -74,7 +75,7 @@ NO_VERDICT = Round(problem="TimeoutError: nobody was elected")
     ],
 )
 def test_the_exit_code_says_whether_a_run_has_shown_what_it_was_to_show(
-    rounds: list[Round], code: int, control_code: int
+    rounds: list[RoundResult], code: int, control_code: int
 ) -> None:
     assert (code, control_code) == (exit_code(rounds, expects_clean=False), exit_code(rounds, expects_clean=True))
 

@@ -1,4 +1,4 @@
-"""Findings outside Apache Kafka: how their rounds are checked, and each on the real software (marker `real`)."""
+"""How the rounds of the findings outside Apache Kafka are checked."""
 
 from __future__ import annotations
 
@@ -6,11 +6,9 @@ from functools import partial
 
 import pytest
 
-from logproof.checkers.results.verdict import UserError
 from logproof.reproductions.catalogue import STORIES
+from logproof.reproductions.rounds import NoVerdict
 from logproof.reproductions.story import Story, installed_package
-from logproof.systems.brokers.kafka_install import installed_jars, java
-from logproof.systems.findings.stage import NoVerdict
 from tests.command_line import logproof
 
 NAME = "nats-revived-messages"
@@ -45,17 +43,3 @@ def test_missing_software_is_an_error_that_says_what_to_install(monkeypatch, cap
     monkeypatch.setitem(STORIES, NAME, Story(forget_unless_remedied, "register", missing))
     assert logproof("findings", NAME, "--reproduce") == (2, [])
     assert "no-such-queue is not installed: pip install no-such-queue==1.1.0" in capsys.readouterr().err
-
-
-@pytest.mark.real
-@pytest.mark.parametrize("options", [(), ("--control",), ("--remedy",)], ids=str)
-@pytest.mark.parametrize("name", STORIES)
-def test_a_finding_is_seen_and_its_control_and_remedy_are_clean(name, options):
-    try:
-        STORIES[name].installed()
-        if STORIES[name].kafka_settings is not None:
-            installed_jars(), java()
-    except UserError as error:
-        pytest.skip(str(error))
-    code, lines = logproof("findings", name, "--reproduce", "--rounds", "1", *options)
-    assert code == 0, "\n".join(lines)

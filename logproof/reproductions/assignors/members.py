@@ -9,24 +9,12 @@ stays in the group, but does not join again. It also prints `takes PARTITION...`
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from threading import Event
 
-from logproof.checkers.host.clock import now
+from logproof.reproductions.rounds import NoVerdict, wait_until
 from logproof.reproductions.story import Trial
 from logproof.systems.faults.process import Process
-from logproof.systems.findings.stage import NoVerdict
 
 WAIT_SECONDS = 60.0
-
-
-def happens(condition: Callable[[], object], seconds: float) -> bool:
-    """Whether a condition comes true within some time."""
-    deadline = now() + seconds
-    while not condition():
-        if now() > deadline:
-            return False
-        Event().wait(0.05)
-    return True
 
 
 class Members:
@@ -87,7 +75,7 @@ class Members:
 
     def wait_until(self, condition: Callable[[], object]) -> None:
         """Raises NoVerdict if a step of the story does not happen."""
-        if not happens(condition, WAIT_SECONDS):
+        if not wait_until(condition, WAIT_SECONDS):
             raise NoVerdict(f"the members do not get to the next step: {self.describe()}")
 
     def close(self) -> None:

@@ -18,10 +18,10 @@ from pathlib import Path
 from threading import Event
 
 from logproof.checkers.results.verdict import UserError
-from logproof.reproductions.assignors.members import Members, happens
+from logproof.reproductions.assignors.members import Members
+from logproof.reproductions.rounds import NoVerdict, wait_until
 from logproof.reproductions.story import Story, Trial, installed_package
 from logproof.systems.brokers.kafka_install import installed_jars, java
-from logproof.systems.findings.stage import NoVerdict
 from logproof.systems.kafka_client import requests
 
 HERE = Path(__file__).parent
@@ -53,7 +53,7 @@ def play_different_topics(trial: Trial) -> None:
         members.send("a", "subscribe", *(topics if trial.case == "control" else topics[:1]))
         members.wait_until(lambda: members.owned("a"))
         members.send("b", "subscribe", *(topics if trial.case == "control" else topics[1:]))
-        happens(lambda: members.loads() == [2, 2], WATCH_SECONDS)
+        wait_until(lambda: members.loads() == [2, 2], WATCH_SECONDS)
         record(trial, members, "partitions with an owner", 4, sum(members.loads()))
 
 
@@ -65,7 +65,7 @@ def play_static_and_dynamic(trial: Trial) -> None:
         members.start(names, static={"bug": names[::2], "control": "", "remedy": names}[trial.case])
         for name in names:
             members.send(name, "subscribe", topic)
-        happens(lambda: all(members.loads()), WATCH_SECONDS)
+        wait_until(lambda: all(members.loads()), WATCH_SECONDS)
         members.wait_until(lambda: sum(members.loads()) == len(names))
         record(trial, members, "idle members", 0, members.loads().count(0))
 
@@ -86,7 +86,7 @@ def play_return_with_other_topic(program: Sequence[str], trial: Trial, *, shares
         members.send("c", "subscribe", x)
         Event().wait(JOIN_SECONDS)
         members.send("a", "resume")
-        happens(lambda: members.owned("c") and sum(members.loads()) == 3, WATCH_SECONDS)
+        wait_until(lambda: members.owned("c") and sum(members.loads()) == 3, WATCH_SECONDS)
         Event().wait(JOIN_SECONDS)
         with_subscribers = [
             partition for partition in members.owned("a") | members.owned("c") if partition.startswith(x)
@@ -154,7 +154,7 @@ def play_missing_topic(trial: Trial) -> None:
         members.start("a")
         members.send("a", "subscribe", existing, *(() if trial.case == "control" else (other,)))
         members.wait_until(lambda: "joined" in members.lines("a"))
-        happens(lambda: members.owned("a"), WATCH_SECONDS)
+        wait_until(lambda: members.owned("a"), WATCH_SECONDS)
         owned = [partition for partition in members.owned("a") if partition.startswith(existing)]
         record(trial, members, "partitions of x with an owner", 2, len(owned))
 
@@ -218,7 +218,7 @@ def play_topics_of_the_leader(trial: Trial) -> None:
         members.wait_until(lambda: members.owned("a"))
         members.send("b", "subscribe", *(topics[1:] if trial.case == "bug" else topics))
         members.wait_until(lambda: "joined" in members.lines("b"))
-        happens(lambda: members.loads() == [2, 2], WATCH_SECONDS)
+        wait_until(lambda: members.loads() == [2, 2], WATCH_SECONDS)
         record(trial, members, "partitions with an owner", 4, sum(members.loads()))
 
 

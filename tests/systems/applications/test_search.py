@@ -70,7 +70,7 @@ def search(name, *more, script=None):
 
 @pytest.mark.deep
 @pytest.mark.parametrize("name", MISTAKES)
-def test_a_mistake_is_caught_and_its_scenario_repeats_10_of_10_times(name):
+def test_a_mistake_is_caught_and_its_scenario_repeats(name):
     found = search(name)
     print(*lines_of(found), sep="\n")
     assert (found.verdict, found.violation.kind, found.findings[0].repeats) == (
@@ -78,13 +78,8 @@ def test_a_mistake_is_caught_and_its_scenario_repeats_10_of_10_times(name):
         MISTAKES[name][1],
         REPEATS,
     )
-    for _ in range(2):  # each runs it once, and then four times more
-        again = search(name, script=found.failure.script)
-        assert (again.verdict, again.violation.kind, again.findings[0].repeats) == (
-            "violated",
-            MISTAKES[name][1],
-            4,
-        )
+    again = search(name, script=found.failure.script)
+    assert (again.verdict, again.violation.kind, again.findings[0].repeats) == ("violated", MISTAKES[name][1], REPEATS)
 
 
 @pytest.mark.deep

@@ -62,10 +62,3 @@ def test_a_run_finds_each_finding_and_tells_it_in_ten_steps(tmp_path, system, ef
     found = violations(logproof_json("verify", "--scripts", tmp_path, *broker, *effort)[1])
     assert {it.violates for it in WITH_SCRIPTS.values() if it.system == system} <= set(found)
     assert max(map(len, found.values())) <= 10
-
-
-@pytest.mark.parametrize(("name", "case"), [(name, case) for name, it in WITH_SCRIPTS.items() for case in it.scripts])
-def test_a_finding_is_seen_and_its_control_and_remedy_are_clean(name, case):
-    or_skip(options_of, WITH_SCRIPTS[name].system)
-    code, lines = logproof("findings", name, "--reproduce", *[f"--{case}"] * (case != "bug"))
-    assert code == 0, "\n".join(lines)

@@ -10,11 +10,11 @@ from threading import Event
 import pytest
 
 from logproof.checkers.results.verdict import UserError
+from logproof.reproductions.rounds import wait_until
 from logproof.systems.brokers.kafka_cluster import KafkaCluster
 from logproof.systems.brokers.kafka_install import installed_jars, java
 from logproof.systems.catalogue import find_system
 from logproof.systems.faults.process import Service
-from logproof.systems.findings.stage import wait_until
 from logproof.systems.kafka_client.library import make_topics
 from logproof.systems.system import Topics
 

@@ -19,8 +19,8 @@ from logproof.checkers.environment.choices import choices_from_seed
 from logproof.model.group.coordinator.encoding.messages import ASSIGNMENT, decode_record, encode_record
 from logproof.model.log.records.batch import Batch, encode
 from logproof.model.log.records.record import Record
+from logproof.reproductions.apache_kafka import coordinators
 from logproof.systems.brokers.kafka_cluster import Broker, KafkaCluster
-from logproof.systems.findings import coordinators
 from logproof.systems.group_coordinator.compaction import Compaction, Log, compact, load
 from logproof.systems.group_coordinator.consumers import GROUP, PARTITIONS, TOPIC
 from logproof.systems.group_coordinator.kafka_coordinator import KafkaCoordinator, RawRecord

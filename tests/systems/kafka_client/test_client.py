@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from logproof.checkers.results.verdict import UserError
-from logproof.systems.findings.stage import CLIENT
+from logproof.reproductions.apache_kafka.stage import CLIENT
 from logproof.systems.kafka_client.client import connect
 from logproof.systems.kafka_client.library import Endpoint
 from logproof.systems.system import SendResult, format_key

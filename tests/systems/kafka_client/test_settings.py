@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from logproof.systems.findings.stage import CLIENT
+from logproof.reproductions.apache_kafka.stage import CLIENT
 from logproof.systems.kafka_client.settings import consumer_settings
 
 

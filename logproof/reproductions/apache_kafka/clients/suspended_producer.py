@@ -1,0 +1,65 @@
+"""The finding `suspended-producer`: the idempotent producer writes records twice after it was suspended.
+
+Source: ProducerStateManager.writeSnapshot, ProducerAppendInfo.checkSequence and TransactionManager.canRetry of Apache
+Kafka.
+"""
+
+from __future__ import annotations
+
+from threading import Event
+
+from logproof.checkers.host.clock import now
+from logproof.reproductions.apache_kafka.reproduction import KafkaReproduction
+from logproof.reproductions.apache_kafka.stage import Stage
+from logproof.reproductions.rounds import NoVerdict
+
+FIRST, IN_FLIGHT = range(1), range(1, 6)
+"""The idempotent producer has at most five batches in flight."""
+SUSPENDED_SECONDS = 31.0
+"""Longer than request.timeout.ms, which is 30 s."""
+
+
+def play(stage: Stage) -> None:
+    """Play one round. In the control, broker 1 is elected without a restart before.
+
+    The remedy is one batch in flight.
+    """
+    zero, one, two = stage.brokers
+    partition = f"{stage.topic}-0"
+    stage.create_topic((0, 1, 2))
+    in_flight = 1 if stage.has_remedy else len(IN_FLIGHT)
+    producer = stage.java_producer({"max.in.flight.requests.per.connection": str(in_flight)})
+    if stage.send(producer, FIRST).type != "ok":
+        raise NoVerdict("the first record was not acknowledged")
+
+    zero.pause()
+    begin = zero.log.end()
+    sent = producer.log.end()
+    sending = stage.in_background(lambda: stage.send(producer, IN_FLIGHT))
+    producer.log.wait_for(f"^in flight {in_flight}$", sent)
+    producer.pause()
+    suspended = now()
+    zero.resume()
+    zero.log.wait_for(rf"{partition} .*High watermark updated .* to \(offset={IN_FLIGHT.start + in_flight},", begin)
+    stage.report(
+        "all batches in flight are written and replicated; the producer is suspended before it reads the responses"
+    )
+
+    if not stage.is_control:
+        one.restart()
+        stage.cluster.wait_until_up()
+        stage.cluster.wait_for_isr((stage.topic, 0), 3, two)
+        stage.report("broker 1 restarts cleanly and is back in sync")
+    begin = one.log.end()
+    stage.reassign((1, 0, 2), two)
+    stage.elect_preferred_leader(two)
+    one.log.wait_for(rf"Leader {partition} .*starts at leader epoch", begin)
+    Event().wait(max(0.0, SUSPENDED_SECONDS - (now() - suspended)))
+    producer.resume()
+    stage.report(f"broker 1 is elected; the producer goes on after {now() - suspended:.0f} s")
+    if sending.result().type != "ok":
+        raise NoVerdict(f"the producer gave up: {sending.result().error}")
+    stage.read_everything()
+
+
+REPRODUCTION = KafkaReproduction(play, ("duplicate",), remedy_leaves=())

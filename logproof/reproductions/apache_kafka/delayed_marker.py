@@ -1,0 +1,92 @@
+"""The finding `delayed-marker`: the marker of an aborted transaction arrives during the next one, and ends it.
+
+The client is librdkafka, whose transactions have version 1. No process pauses or crashes, and there is no election.
+
+Source: WriteTxnMarkers of Apache Kafka's protocol; KIP-1228.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from threading import Event as Flag
+
+from logproof.checkers.history.formats.json_lines_writer import Event
+from logproof.reproductions.apache_kafka.reproduction import KafkaReproduction
+from logproof.reproductions.apache_kafka.stage import CLIENT, Stage
+from logproof.reproductions.rounds import NoVerdict
+from logproof.systems.workload.operations import Outcome, invoke_value, run_send
+from logproof.systems.workload.schedule import Operation
+
+TRANSACTIONS = "__transaction_state"
+WRITE_TXN_MARKERS = 27
+ABORTED = 0
+COMMITTED = 1
+LATER = 2
+HOLD_SECONDS = 30.0
+MARKER_SECONDS = 3.0
+"""Time enough to write a marker. A broker that refuses one logs nothing to wait for."""
+
+
+class JavaTransactions:
+    """Apache Kafka's own producer, whose transactions have version 2, with `transact` as `RecordedClient` has it."""
+
+    def __init__(self, stage: Stage) -> None:
+        self._recorder = stage.recorder
+        self._producer = stage.java_producer({"transactional.id": stage.topic})
+        self._producer.transaction("begin")  # the coordinator exists after that
+
+    def transact(
+        self, key: str, values: Sequence[int], before_end: Callable[[], None] = lambda: None, *, abort: bool = False
+    ) -> Outcome:
+        """Send values in a transaction, and begin the next one."""
+        operation = Operation("txn", tuple(("send", key, value) for value in values))
+        self._recorder.record(Event("invoke", "producer", "txn", invoke_value(operation, {})))
+        sent = run_send(self._producer, operation)
+        if sent.type != "ok":
+            raise NoVerdict(f"a record was not acknowledged: {sent.error}")
+        before_end()
+        self._producer.transaction("abort" if abort else "commit")
+        outcome = Outcome("fail" if abort else "ok", sent.value)
+        self._recorder.record(Event(outcome.type, "producer", "txn", outcome.value))
+        self._producer.transaction("begin")
+        return outcome
+
+
+def play(stage: Stage) -> None:
+    """One round. In the control, the delayed request never arrives. The remedy is a client of version 2."""
+    zero, one, two = stage.brokers
+    stage.create_topic((0, 1, 2))
+    producer = JavaTransactions(stage) if stage.has_remedy else stage.client(replace(CLIENT, transactional=True))
+    stage.cluster.move_leadership((TRANSACTIONS, 0), (1, 0, 2), two)
+    one.log.wait_for(rf"Leader {TRANSACTIONS}-0 .*starts at leader epoch")
+    begin = zero.log.end()
+
+    proxy = stage.cluster.proxies[0]
+    proxy.hold_next(WRITE_TXN_MARKERS)
+    producer.transact(stage.key, [ABORTED], abort=True)
+    proxy.wait_until_held(HOLD_SECONDS)
+    stage.report("a transaction is aborted; the network delays the marker on its way to broker 0")
+
+    def deliver_marker() -> None:
+        stage.report("the marker was sent again, and the next transaction has begun")
+        if stage.is_control:
+            return
+        proxy.deliver()
+        if stage.has_remedy:
+            Flag().wait(MARKER_SECONDS)
+        else:
+            zero.log.wait_for(rf"{stage.topic}-0 .*Recorded replica 1 log end offset \(LEO\) position 4\D", begin)
+        stage.report("the delayed marker arrives, too")
+
+    if producer.transact(stage.key, [COMMITTED], deliver_marker).type != "ok":
+        raise NoVerdict("the second transaction was not committed")
+    stage.report("the producer is told that this transaction is committed")
+    if producer.transact(stage.key, [LATER]).type != "ok":
+        raise NoVerdict("the last transaction was not committed")
+    stage.read_everything()
+
+
+REPRODUCTION = KafkaReproduction(
+    play, ("lost_write",), settings={"transaction.state.log.num.partitions": "1"}, needs_proxies=True, remedy_leaves=()
+)

@@ -1,0 +1,91 @@
+"""The finding `forgotten-share-state`: a share coordinator that is still loading returns an old state of a group.
+
+It has read that the group exists, but not yet that it has accepted records, so the group begins at the end of the log.
+No process pauses or crashes. Only the leaders of the partitions of __share_group_state change.
+
+Source: CoordinatorRuntime.CoordinatorContext.load of Apache Kafka.
+"""
+
+from __future__ import annotations
+
+from itertools import count
+
+from logproof.reproductions.apache_kafka import coordinators
+from logproof.reproductions.apache_kafka.coordinators import AWAY, FAST, HOME, partition_of
+from logproof.reproductions.apache_kafka.reproduction import KafkaReproduction
+from logproof.reproductions.apache_kafka.share_member import MODEL
+from logproof.reproductions.apache_kafka.stage import Stage
+from logproof.reproductions.rounds import NoVerdict
+from logproof.systems.brokers.kafka_cluster import KafkaCluster
+from logproof.systems.kafka_client import requests, share_state
+
+STATE = "__share_group_state"
+FILLER = "filler"
+# The state of another group: of so many records in each of these partitions, which changes so often in each round.
+FILLER_PARTITIONS = range(100)
+RECORDS = 2_000
+CHANGES = 50
+ACCEPTED = range(10)
+LEFT = range(10, 30)
+LATER = range(30, 32)
+
+
+def prepare(cluster: KafkaCluster) -> None:
+    """Have one broker keep the state of all share groups, and give another group a large state."""
+    port = cluster.brokers[HOME].port
+    requests.create_topic(port, FILLER, [(HOME,)] * len(FILLER_PARTITIONS))
+    topic = share_state.topic_id(cluster.endpoint, FILLER)
+    coordinators.retry(lambda: share_state.find_share_coordinator(port, f"{FILLER}:{topic}:0"))
+    coordinators.bring_home(cluster, STATE)
+    coordinators.retry(lambda: share_state.initialize(port, FILLER, topic, FILLER_PARTITIONS))
+    for partition in FILLER_PARTITIONS:
+        records = [(offset, 1 + offset % 2) for offset in range(RECORDS)]
+        share_state.write(port, FILLER, topic, {partition: records})
+
+
+def change_large_state(cluster: KafkaCluster) -> None:
+    """Change the state of the other group so often that it takes seconds to load."""
+    topic = share_state.topic_id(cluster.endpoint, FILLER)
+    for number in range(CHANGES):
+        change = [(number % RECORDS, 3 + number % 5)]
+        share_state.write(cluster.brokers[HOME].port, FILLER, topic, dict.fromkeys(FILLER_PARTITIONS, change))
+
+
+def play(stage: Stage) -> None:
+    """Play one round. In the control, the partition moves only once. The remedy is share.auto.offset.reset=earliest."""
+    stage.create_topic((1, 2, 0))
+    topic = share_state.topic_id(stage.cluster.endpoint, stage.topic)
+    group = next(name for n in count() if partition_of(f"{(name := f'group-{n}')}:{topic}:0") == FAST)
+    home = stage.brokers[HOME]
+    away = stage.brokers[AWAY]
+    if stage.has_remedy:
+        stage.begin_at_earliest(group)
+    first = stage.begin_share_group(group, home)
+    change_large_state(stage.cluster)
+    stage.enqueue((*ACCEPTED, *LEFT))
+    if not first.accept(ACCEPTED, 60):
+        raise NoVerdict("records were not accepted")
+    first.close()
+    stage.report("the share group has accepted records 0 to 9; 10 to 29 wait for it")
+
+    begin = away.log.end()
+    coordinators.move_away(stage.cluster, STATE, twice=not stage.is_control)
+    coordinators.wait_until_loaded(away, STATE, FAST, begin)
+    stage.report("the coordinator's partition has moved to another broker" + ("" if stage.is_control else ", twice"))
+    second = stage.share_member(group)
+    found = second.drain(LEFT)
+    stage.enqueue(LATER)
+    found += second.drain(LATER)
+    stage.report(f"a new member was given, in the end, {sorted(found)}")
+    coordinators.bring_home(stage.cluster, STATE)
+    if stage.has_remedy and set(found) == {*LEFT, *LATER}:
+        raise NoVerdict("the coordinator has forgotten nothing, so the remedy had nothing to avert")
+
+
+REPRODUCTION = KafkaReproduction(
+    play,
+    model=MODEL,
+    settings={"share.coordinator.state.topic.num.partitions": str(coordinators.PARTITIONS)},
+    prepare=prepare,
+    remedy_leaves=(),
+)

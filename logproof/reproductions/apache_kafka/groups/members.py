@@ -1,0 +1,35 @@
+"""What findings need about groups whose members are Apache Kafka's own consumers: a topic, a coordinator, the members.
+
+Source: `kafka_client.group_members`, which runs them.
+"""
+
+from __future__ import annotations
+
+from logproof.reproductions.apache_kafka import coordinators
+from logproof.reproductions.apache_kafka.stage import Stage
+from logproof.systems.kafka_client import requests
+from logproof.systems.kafka_client.group_members import GroupMembers
+
+
+def prepare_topic(stage: Stage, partitions: int, records: int = 0) -> None:
+    """Create the topic with so many partitions and so many records in each. Its group gets a coordinator."""
+    two = stage.brokers[2]
+    requests.create_topic(two.port, stage.topic, [(0, 1, 2)] * partitions)
+    stage.cluster.wait_for_isr((stage.topic, partitions - 1), 3, two)
+    coordinators.retry(lambda: requests.find_coordinator(two.port, group_of(stage)))
+    if records:
+        for partition in range(partitions):
+            stage.fill(stage.topic, records, partition=partition)
+
+
+def start_members(stage: Stage, process: str = "members") -> GroupMembers:
+    """Start a process for members of the round's group. The caller adds them, and kills the process in the end."""
+    log = stage.cluster.folder / f"{process}-{stage.topic}.log"
+    members = GroupMembers(stage.cluster.version, stage.cluster.endpoint, stage.topic, group_of(stage), log)
+    members.start()
+    return members
+
+
+def group_of(stage: Stage) -> str:
+    """The name of the round's group."""
+    return f"group-of-{stage.topic}"

@@ -1,0 +1,57 @@
+"""The finding `outdated-offsets`: after an election, the group coordinator responds with an older committed offset.
+
+A follower pauses, so that the high watermark of the new leader stays where it is.
+
+Source: CoordinatorLoaderImpl and GroupCoordinatorService.fetchOffsets of Apache Kafka.
+"""
+
+from __future__ import annotations
+
+from threading import Timer
+
+from logproof.reproductions.apache_kafka import coordinators
+from logproof.reproductions.apache_kafka.groups import last_commit
+from logproof.reproductions.apache_kafka.groups.last_commit import OFFSETS
+from logproof.reproductions.apache_kafka.reproduction import KafkaReproduction
+from logproof.reproductions.apache_kafka.stage import UNNOTICED_CRASHES, Stage
+from logproof.systems.kafka_client import requests
+
+MOVE_SECONDS = 60.0
+PAUSE_SECONDS = 3.0
+"""With the remedy, the consumer waits for the follower, which goes on after this time."""
+
+
+def play(stage: Stage) -> None:
+    """Play one round. In the control, no broker pauses, and the consumer starts when the high watermark has moved.
+
+    The remedy is a consumer that asks for stable offsets. The old one only asks, which shows the wrong response.
+    """
+    zero, one, two = stage.brokers
+    consumer = last_commit.prepare_group(stage, two)
+    begin = one.log.end()
+    last_commit.commit(stage, consumer)
+    if not stage.is_control:
+        two.pause()
+    requests.elect_preferred_leader(zero.port, OFFSETS, 0)
+    coordinators.wait_until_loaded(one, OFFSETS, 0, begin)
+    if stage.is_control:
+        one.log.wait_for(rf"Partition {OFFSETS}-0 .*High watermark updated", begin, MOVE_SECONDS)
+        stage.report("another broker is the coordinator now, and both followers have copied its log")
+    else:
+        stage.report("a follower pauses; another broker is elected, and is the coordinator now")
+    if stage.has_remedy:
+        consumer.reopen()
+        stage.report(f"a client that doesn't ask for stable offsets is told {consumer.fetch(stage.key)}")
+        Timer(PAUSE_SECONDS, two.resume).start()
+        stage.report("remedy: the consumer has isolation.level=read_committed")
+    last_commit.restart(stage, consumer, "read_committed" if stage.has_remedy else None)
+    two.resume()
+    last_commit.read_more(stage, consumer)
+
+
+REPRODUCTION = KafkaReproduction(
+    play,
+    ("poll_skip", "committed_offset_regression"),
+    settings={"offsets.topic.num.partitions": "1", **UNNOTICED_CRASHES},
+    remedy_leaves=("committed_offset_regression",),
+)

@@ -1,0 +1,90 @@
+"""The finding `paused-coordinator`: a coordinator that was replaced during a pause responds from its memory.
+
+Two consumers of a group asked the coordinator before the pause, so they ask it again. They have default settings.
+
+Source: GroupCoordinatorService.fetchOffsets of Apache Kafka.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from threading import Event as Flag
+
+from logproof.reproductions.apache_kafka import coordinators
+from logproof.reproductions.apache_kafka.groups.last_commit import (
+    COMMITTED,
+    END,
+    OFFSETS,
+    READ_SECONDS,
+    commit,
+    read_more,
+)
+from logproof.reproductions.apache_kafka.reproduction import KafkaReproduction
+from logproof.reproductions.apache_kafka.stage import CLIENT, Stage
+from logproof.reproductions.rounds import NoVerdict
+from logproof.systems.kafka_client import requests
+from logproof.systems.workload.recorded_client import RecordedClient
+from logproof.systems.workload.schedule import Operation
+
+SEND_SECONDS = 1.0
+"""After so long, requests to the paused broker have left the clients."""
+
+
+def play(stage: Stage) -> None:
+    """Play one round. In the control, the consumers are new, so they look for the coordinator first.
+
+    The remedy is that the one that reads subscribes. The other one only asks, which shows the wrong response.
+    """
+    zero, one, two = stage.brokers
+    group = f"group-of-{stage.topic}"
+    stage.create_topic((1, 2, 0))
+    coordinators.retry(lambda: requests.find_coordinator(one.port, group))
+    stage.cluster.move_leadership((OFFSETS, 0), (0, 1, 2), one)
+    coordinators.retry(lambda: requests.commit_offsets(zero.port, "another-group", stage.topic, [0]))
+    settings = replace(CLIENT, group=group, offset_reset="latest")
+    producer = stage.client(CLIENT, zero)
+    asking = stage.client(settings)
+    starting = stage.client(settings)
+    producer.send(stage.key, range(COMMITTED))
+    read_first(stage, starting)
+    for client in (asking, starting):
+        client.fetch(stage.key)
+
+    begin = one.log.end()
+    zero.pause()
+    coordinators.wait_until_loaded(one, OFFSETS, 0, begin)
+    stage.report("the group's coordinator pauses; its session ends, and another broker takes its place")
+    working = stage.client(settings, zero, two)
+    read_first(stage, working)
+    producer.send(stage.key, range(COMMITTED, END))
+    commit(stage, working)
+    if stage.is_control:
+        asking = stage.client(settings, zero)
+        starting = stage.client(settings, zero)
+    response = stage.in_background(lambda: asking.run(Operation("fetch", keys=(stage.key,))))
+    if stage.has_remedy:
+        starting.subscribe(stage.key)
+        stage.report("remedy: the consumer that takes over subscribes")
+    else:
+        starting.assign(stage.key)
+    Flag().wait(SEND_SECONDS)
+    zero.resume()
+    stage.report(f"the old coordinator goes on; a consumer that has asked meanwhile is told {response.result().value}")
+    if not starting.poll_until(stage.key, END, READ_SECONDS):
+        raise NoVerdict("the other consumer has not come to the end of the log")
+    read_more(stage, starting)
+
+
+def read_first(stage: Stage, consumer: RecordedClient) -> None:
+    """Let a consumer read the first records."""
+    consumer.assign(stage.key, 0)
+    if not consumer.poll_until(stage.key, COMMITTED, READ_SECONDS):
+        raise NoVerdict("the first records could not be read")
+
+
+REPRODUCTION = KafkaReproduction(
+    play,
+    ("poll_skip", "committed_offset_regression"),
+    settings={"offsets.topic.num.partitions": "1"},
+    remedy_leaves=("committed_offset_regression",),
+)

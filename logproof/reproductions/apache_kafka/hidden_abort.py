@@ -1,0 +1,59 @@
+"""The finding `hidden-abort`: a replica that has caught up gives aborted records to consumers with read_committed.
+
+A small fetch size and a dense offset index make a fetch end within a short log. With the defaults, it takes 1 MiB.
+
+Source: ProducerStateManager.lastStableOffset and TransactionIndex.collectAbortedTxns of Apache Kafka.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from logproof.reproductions.apache_kafka.reproduction import KafkaReproduction
+from logproof.reproductions.apache_kafka.stage import CLIENT, READ_SECONDS, Stage
+from logproof.reproductions.rounds import NoVerdict, wait_until
+from logproof.systems.brokers.kafka_cluster import STOP_SECONDS
+
+FIRST_ABORTED = 0
+HIDDEN = 1
+COMMITTED = 2
+
+
+def play(stage: Stage) -> None:
+    """One round. In the control, the follower stays up. With the remedy, it rebuilds its indexes before it leads."""
+    zero, one, _ = stage.brokers
+    stage.create_topic((0, 1, 2), {"index.interval.bytes": "1"})
+    first, second = (stage.client(replace(CLIENT, transactional=True), one) for _ in range(2))
+
+    def bring_back() -> None:
+        stage.cluster.wait_until_up()
+        stage.cluster.wait_for_isr((stage.topic, 0), 3, zero)
+
+    if not stage.is_control:
+        one.stop(STOP_SECONDS)
+        stage.cluster.wait_for_isr((stage.topic, 0), 2, zero)
+        stage.report("the follower on broker 1 shuts down")
+    outcomes = [first.transact(stage.key, [value], abort=True) for value in (FIRST_ABORTED, HIDDEN)]
+    outcomes.append(second.transact(stage.key, [COMMITTED]))
+    if [outcome.type for outcome in outcomes] != ["fail", "fail", "ok"]:
+        raise NoVerdict("the transactions did not end as planned")
+    stage.report("a producer aborts two transactions, and then another producer commits one")
+    bring_back()
+    if stage.has_remedy:
+        one.stop(STOP_SECONDS)
+        for index in stage.cluster.folder.glob(f"data-{one.number}/{stage.topic}-0/*.index"):
+            index.unlink()
+        bring_back()
+        stage.report("remedy: broker 1 is restarted without the offset index of the segment")
+    stage.cluster.move_leadership((stage.topic, 0), (1, 0, 2), zero)
+    for through in stage.brokers:
+        stage.cluster.wait_for_metadata(stage.topic, lambda found: found[0].leader == 1, through, "broker 1 as leader")
+    stage.report("broker 1 has all records, and becomes the leader")
+    reader = stage.client(library_settings={"max.partition.fetch.bytes": "1"})
+    if not wait_until(lambda: reader.read_all(stage.key, READ_SECONDS), READ_SECONDS):  # a new leader refuses at first
+        raise NoVerdict(f"{stage.key} could not be read to its end")
+
+
+REPRODUCTION = KafkaReproduction(
+    play, ("aborted_read",), settings={"transaction.state.log.num.partitions": "1"}, remedy_leaves=()
+)

@@ -1,0 +1,87 @@
+"""The finding `returning-leader`: a leader that returns after a pause acknowledges a record that only it has.
+
+Source: kafka.cluster.Partition.makeLeader.
+"""
+
+from __future__ import annotations
+
+from concurrent.futures import wait
+from threading import Event, Timer
+
+from logproof.reproductions.apache_kafka.reproduction import KafkaReproduction
+from logproof.reproductions.apache_kafka.stage import Stage
+from logproof.reproductions.rounds import NoVerdict
+
+PARKED_SECONDS = 0.8
+"""After this time, the fetches that a broker holds back are served: those of followers and of metadata wait for 0.5
+s."""
+PAUSE_SECONDS = 1.0
+"""With the remedy, the pause of broker 0 lasts this much longer, whoever waits for it."""
+RESPONSE_SECONDS = 20.0
+"""The time limit for an acknowledgement that should arrive at once."""
+
+
+def play(stage: Stage) -> None:
+    """Play one round. In the control, broker 0 reads the two elections one by one.
+
+    The remedy brings about the same: whoever moves the leaders waits until all brokers name the last one.
+    """
+    zero, one, two = stage.brokers
+    partition = f"{stage.topic}-0"
+    begin = [broker.log.end() for broker in stage.brokers]
+    stage.create_topic((0, 1, 2))
+    stage.reassign((1, 0, 2), two)
+    producer = stage.client()
+    if producer.send(stage.key, [0]).type != "ok":
+        raise NoVerdict("the first record was not acknowledged")
+    Event().wait(PARKED_SECONDS)
+
+    one.pause()
+    Event().wait(PARKED_SECONDS)
+    sending = stage.in_background(lambda: producer.send(stage.key, [1]))
+    zero.log.wait_for(rf"{partition} .*Recorded replica 2 log end offset \(LEO\) position 2", begin[0])
+    stage.report("broker 0 leads; it and broker 2 have record 1, broker 1 has not: it is not acknowledged")
+
+    zero.pause()
+    Event().wait(PARKED_SECONDS)
+    one.resume()
+    stage.elect_preferred_leader(two)
+    two.log.wait_for(rf"{partition}.*Producer state recovery.*from offset 1", begin[2])
+    stage.report("broker 0 pauses; broker 1 is elected, and broker 2 truncates record 1")
+    if stage.is_control or stage.has_remedy:
+        learn_of_election(stage, begin[0])
+    stage.reassign((0, 2), two)
+    two.log.wait_for(rf"{partition} .*starts at leader epoch 2", begin[2])
+    zero.resume()
+    stage.report("broker 1 leaves the partition, broker 0 is elected again, and goes on")
+
+    zero.log.wait_for(rf"Leader {partition} .*starts at leader epoch 2", begin[0])
+    wait((sending,), RESPONSE_SECONDS)
+    zero.kill()
+    stage.report("broker 0 crashes")
+    two.log.wait_for(rf"Leader {partition} .*starts at leader epoch 3", begin[2])
+    stage.cluster.wait_until_up()
+    stage.cluster.wait_for_isr((stage.topic, 0), 2, two)
+    if stage.client().send(stage.key, [2]).type != "ok":
+        raise NoVerdict("the last record was not acknowledged")
+    stage.read_everything()
+
+
+def learn_of_election(stage: Stage, since: int) -> None:
+    """Let broker 0 go on until it knows that broker 1 leads, and pause it again."""
+    zero = stage.brokers[0]
+    if stage.has_remedy:
+        Timer(PAUSE_SECONDS, zero.resume).start()
+        for broker in stage.brokers:
+            stage.cluster.wait_for_metadata(stage.topic, lambda found: found[0].leader == 1, broker, "the election")
+        stage.report("remedy: the next election waits until all brokers name broker 1; then broker 0 pauses again")
+    else:
+        zero.resume()
+        zero.log.wait_for(rf"Follower {stage.topic}-0 .*starts at leader epoch 1", since)
+        Event().wait(PARKED_SECONDS)
+        stage.report("control: broker 0 learns of this election before the next one")
+    zero.pause()
+    Event().wait(PARKED_SECONDS)
+
+
+REPRODUCTION = KafkaReproduction(play, ("lost_write",), remedy_leaves=())

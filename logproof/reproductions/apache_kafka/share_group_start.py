@@ -1,0 +1,48 @@
+"""The finding `share-group-start`: a new share group loses its first records when another leader is elected.
+
+Source: kafka.server.share.SharePartition of Apache Kafka, which decides where a share group begins.
+"""
+
+from __future__ import annotations
+
+from logproof.reproductions.apache_kafka.reproduction import KafkaReproduction
+from logproof.reproductions.apache_kafka.share_member import MODEL
+from logproof.reproductions.apache_kafka.stage import Stage
+from logproof.reproductions.rounds import NoVerdict
+
+FIRST = range(1)
+RECORDS = range(1, 21)
+LATER = range(21, 23)
+ACCEPT_SECONDS = 60.0
+
+
+def play(stage: Stage) -> None:
+    """Play one round. In the control, the group has accepted a record before the others arrive.
+
+    The remedy is share.auto.offset.reset=earliest.
+    """
+    group = f"group-of-{stage.topic}"
+    zero, _, two = stage.brokers
+    begin = two.log.end()
+    stage.create_topic((0, 1, 2))
+    if stage.has_remedy:
+        stage.begin_at_earliest(group)
+    member = stage.begin_share_group(group, zero)
+    if stage.is_control:
+        stage.enqueue(FIRST)
+        if not member.accept(FIRST, ACCEPT_SECONDS):
+            raise NoVerdict("the first record was not accepted")
+    stage.enqueue(RECORDS)
+    stage.report(f"a share group has begun; then {len(RECORDS)} records came")
+
+    stage.reassign((2, 0, 1), two)
+    stage.elect_preferred_leader(two)
+    two.log.wait_for(rf"Leader {stage.topic}-0 .*starts at leader epoch", begin)
+    stage.report("broker 2 is elected in place of broker 0")
+    found = member.drain(RECORDS)
+    stage.enqueue(LATER)
+    found += member.drain(LATER)
+    stage.report(f"the group was given {len(set(found) & set(RECORDS))} of these records, and then new ones")
+
+
+REPRODUCTION = KafkaReproduction(play, model=MODEL, remedy_leaves=())
