@@ -7,7 +7,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Final
 
-from logproof.checkers.evidence.check import Check, CheckOutcome, Evidence
+from logproof.checkers.evidence.check import CheckOutcome, Evidence, GuaranteeCheck
 from logproof.checkers.evidence.results.coverage import Coverage
 from logproof.checkers.evidence.results.runner import Result
 from logproof.checkers.results.quantity import quantity
@@ -164,7 +164,9 @@ def result_of(verdict: Verdict, expected: Expected, command: str) -> Result:
     outcome = outcome_of(verdict, expected)
     name = verdict.guarantee
     evidence = (Evidence(name, "H", "broker", TITLES[name]),) if name in GUARANTEES else ()
-    check = Check(f"{name} {TITLES[name]}", "broker", command, evidence, partial(outcome_of, verdict, expected))
+    check = GuaranteeCheck(
+        f"{name} {TITLES[name]}", "broker", command, evidence, partial(outcome_of, verdict, expected)
+    )
     return Result(check, outcome)
 
 

@@ -27,7 +27,7 @@ from logproof.checkers.assignors.promises import Rebalance, Rule, rules_for
 from logproof.checkers.assignors.result import AssignorResult
 from logproof.checkers.assignors.search import Search
 from logproof.checkers.assignors.subject import Subject, Traits
-from logproof.checkers.evidence.check import Check, CheckOutcome, Evidence
+from logproof.checkers.evidence.check import CheckOutcome, Evidence, GuaranteeCheck
 from logproof.checkers.results.verdict import worst
 from logproof.model.group.assignors.assignment import Group
 from logproof.model.group.assignors.catalogue import CATALOGUE
@@ -41,10 +41,10 @@ IN_RACKS = Sizes(members=2, topics=1, partitions=3)
 OWNERSHIP = "ASSIGN-1", "ASSIGN-5"
 
 
-def checks() -> Iterator[Check]:
+def checks() -> Iterator[GuaranteeCheck]:
     """The checks of all assignors: each keeps what it promises, under the guarantee that names the promise."""
     for assignor, promises in PROMISES.items():
-        yield Check(
+        yield GuaranteeCheck(
             name=f"assignor-{assignor}",
             group="assignors",
             command="logproof verify ASSIGN",
@@ -52,7 +52,7 @@ def checks() -> Iterator[Check]:
             run=partial(try_assignor, assignor),
         )
     for bug in BUGS:
-        yield Check(
+        yield GuaranteeCheck(
             name=f"assignor-{bug.assignor}-{bug.name}",
             group="assignors",
             command=f"logproof verify {bug.violates}",

@@ -22,7 +22,7 @@ from logproof.checkers.evidence import (
     stated_rules,
     storage,
 )
-from logproof.checkers.evidence.check import Check
+from logproof.checkers.evidence.check import GuaranteeCheck
 
 QUICK: Final = (
     "replication", "retention", "transaction_coordinator", "processed_once", "offsets", "cooperative_rebalance",
@@ -44,17 +44,17 @@ measures each check.
 """
 
 
-def all_checks() -> tuple[Check, ...]:
+def all_checks() -> tuple[GuaranteeCheck, ...]:
     """The checks of all engines."""
     return tuple(replace(check, effort="default") if is_left_out(check) else check for check in engine_checks())
 
 
-def is_left_out(check: Check) -> bool:
+def is_left_out(check: GuaranteeCheck) -> bool:
     """Whether a quick run leaves out a check that its engine would allow."""
     return check.effort == "quick" and not is_among(check, QUICK)
 
 
-def is_among(check: Check, names: Iterable[str]) -> bool:
+def is_among(check: GuaranteeCheck, names: Iterable[str]) -> bool:
     """Whether a check has one of some names, or is a quick control of a check that has: its name begins with that."""
     joint = "_" if check.name.startswith("history-") else "-"
     return any(
@@ -62,7 +62,7 @@ def is_among(check: Check, names: Iterable[str]) -> bool:
     )
 
 
-def engine_checks() -> Iterator[Check]:
+def engine_checks() -> Iterator[GuaranteeCheck]:
     """The checks as the engines give them. An engine adds its own here."""
     yield from model_checking.checks()
     yield from histories.checks()

@@ -93,7 +93,7 @@ class CheckOutcome:
 
 
 @dataclass(frozen=True, slots=True)
-class Check:
+class GuaranteeCheck:
     """Compares what an engine finds with what it must find."""
 
     name: str

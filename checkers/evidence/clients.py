@@ -7,7 +7,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Final
 
-from logproof.checkers.evidence.check import Check
+from logproof.checkers.evidence.check import GuaranteeCheck
 from logproof.checkers.evidence.trial import TrialResult, trial_checks, tries
 from logproof.checkers.refinement.idempotent_writes import walk_in_step
 from logproof.checkers.simulator.scenarios.experiments.producer_rules import (
@@ -102,7 +102,7 @@ def walk_all(switches: ProducerStateSwitches) -> TrialResult:
     return TrialResult(f"{steps} steps in step with idempotent_producer")
 
 
-def checks() -> Iterator[Check]:
+def checks() -> Iterator[GuaranteeCheck]:
     """The checks of this module."""
     yield from trial_checks("S", SUBJECT, batches_are_sent_when_they_are_due, linger_is_a_ms_too_long)
     yield from trial_checks("S", SUBJECT, retries_keep_to_their_times, backoff_starts_too_long)

@@ -9,7 +9,15 @@ from functools import partial
 from itertools import islice
 from typing import Final
 
-from logproof.checkers.evidence.check import EFFORTS, Check, CheckOutcome, Examination, FailingSeed, Goals, simulated
+from logproof.checkers.evidence.check import (
+    EFFORTS,
+    CheckOutcome,
+    Examination,
+    FailingSeed,
+    Goals,
+    GuaranteeCheck,
+    simulated,
+)
 from logproof.checkers.fuzzers.bugs import Bug, all_bugs
 from logproof.checkers.fuzzers.catalogue import FUZZERS, OF_CLUSTER, ReferenceFuzzer
 from logproof.checkers.fuzzers.cluster import fault_table
@@ -29,16 +37,18 @@ EXTRA_SEEDS_MAX: Final = 400
 FIRST_EXTRA_SEED: Final = 10_000
 
 
-def checks() -> Iterator[Check]:
+def checks() -> Iterator[GuaranteeCheck]:
     """The seeds of each fuzzer by budget, and the saved run of each bug."""
     for fuzzer in FUZZERS.values():
         yield from checks_of(fuzzer)
     for bug in all_bugs():
         evidence = simulated(bug.guarantee, bug.breaks)
-        yield Check(f"bug-{bug.name}", "bugs", f"logproof replay {bug.name}", (evidence,), partial(catch_bug, bug))
+        yield GuaranteeCheck(
+            f"bug-{bug.name}", "bugs", f"logproof replay {bug.name}", (evidence,), partial(catch_bug, bug)
+        )
 
 
-def checks_of(fuzzer: ReferenceFuzzer) -> Iterator[Check]:
+def checks_of(fuzzer: ReferenceFuzzer) -> Iterator[GuaranteeCheck]:
     is_of_cluster = fuzzer.guarantees == OF_CLUSTER
     for effort, start, end in zip(EFFORTS, (0, *fuzzer.seeds), fuzzer.seeds, strict=False):
         size = SEEDS_OF_A_CHECK if is_of_cluster and effort != "deep" else 10 * SEEDS_OF_A_CHECK
@@ -49,8 +59,8 @@ def checks_of(fuzzer: ReferenceFuzzer) -> Iterator[Check]:
             yield replace(check, group=group, effort=effort)
 
 
-def check_of_seeds(name: str, seeds: range) -> Check:
-    return Check(
+def check_of_seeds(name: str, seeds: range) -> GuaranteeCheck:
+    return GuaranteeCheck(
         name=f"fuzz-{name}-{seeds.start}",
         group=f"fuzz-{name}",
         command=f"logproof simulate fuzzer {name} --seed {seeds.start} --seeds {len(seeds)}",
@@ -110,7 +120,7 @@ def catch_bug(bug: Bug) -> CheckOutcome:
 # ---------------------------------------------------------------------------------------------------------------- goals
 
 
-def check_of_goals(goals: Sequence[Goals]) -> Check:
+def check_of_goals(goals: Sequence[Goals]) -> GuaranteeCheck:
     """The check that follows all runs of a budget, from what each of their checks has reached and missed."""
     reached = {goal for each in goals for goal in each.reached}
     missed: dict[str, set[str]] = {}
@@ -118,7 +128,7 @@ def check_of_goals(goals: Sequence[Goals]) -> Check:
         missed.setdefault(each.fuzzer, set()).update(set(each.missed) - reached)
     wanted = {name: sorted(own) for name, own in sorted(missed.items()) if own}
     run = partial(reach_goals, wanted, len(reached))
-    return Check("fuzz-goals", "fuzz-goals", "logproof verify", (), run, "gate", OF_CLUSTER)
+    return GuaranteeCheck("fuzz-goals", "fuzz-goals", "logproof verify", (), run, "gate", OF_CLUSTER)
 
 
 def reach_goals(wanted: Mapping[str, Iterable[str]], reached: int) -> CheckOutcome:

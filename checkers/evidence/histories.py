@@ -15,7 +15,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from logproof.checkers.evidence.check import Check, CheckOutcome, Evidence
+from logproof.checkers.evidence.check import CheckOutcome, Evidence, GuaranteeCheck
 from logproof.checkers.history.anomalies.catalogue import ANOMALIES
 from logproof.checkers.history.check_history import CheckOptions, CheckResult, check_history
 from logproof.checkers.history.detect import read_history
@@ -44,12 +44,12 @@ class Recording:
     """Anomalies that it could not show, since nothing was recorded that they are found in."""
 
 
-def checks() -> Iterator[Check]:
+def checks() -> Iterator[GuaranteeCheck]:
     """The checks of all recordings that come with logproof."""
     recordings = load_recordings()
     evidence = anomaly_evidence(recordings)
     for recording in recordings:
-        yield Check(
+        yield GuaranteeCheck(
             name=f"history-{recording.name}",
             group="histories",
             command=" ".join(("logproof check", str(FOLDER / recording.file), *recording.settings)),

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from functools import cache
 from typing import Any
 
-from logproof.checkers.evidence.check import Check
+from logproof.checkers.evidence.check import GuaranteeCheck
 from logproof.checkers.evidence.kafka_files import FOLDER, SUBJECT
 from logproof.checkers.evidence.trial import TrialResult, trial_checks, tries
 from logproof.model.group.assignors.assignment import AssignorFault, Group, Member, Topic, TopicPartition
@@ -96,5 +96,5 @@ def assignments_are_kafkas() -> TrialResult:
     return TrialResult(inputs)
 
 
-def checks() -> Iterator[Check]:
+def checks() -> Iterator[GuaranteeCheck]:
     yield from trial_checks("S", SUBJECT, assignments_are_kafkas)

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Final
 
 from logproof.checkers.environment.disk.disk import SimulatedDisk
-from logproof.checkers.evidence.check import Check
+from logproof.checkers.evidence.check import GuaranteeCheck
 from logproof.checkers.evidence.trial import TrialResult, trial_checks, tries
 from logproof.model.group.coordinator.encoding.group_log_reader import GroupLogReader
 from logproof.model.group.coordinator.encoding.messages import decode_record, encode_record
@@ -87,7 +87,7 @@ def group_records_are_written_as_by_kafka() -> TrialResult:
     return TrialResult(inputs, "; ".join(left))
 
 
-def checks() -> Iterator[Check]:
+def checks() -> Iterator[GuaranteeCheck]:
     yield from trial_checks("S", SUBJECT, rebuilt_indexes_are_kafkas)
     yield from trial_checks("S", SUBJECT, batches_and_snapshots_are_written_as_by_kafka)
     yield from trial_checks("S", SUBJECT, group_records_are_written_as_by_kafka)

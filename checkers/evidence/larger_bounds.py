@@ -12,7 +12,7 @@ from typing import Final
 
 from logproof.checkers.crash_consistency.crash_points import LARGE_SECTORS, SMALL_SECTORS, CrashBounds
 from logproof.checkers.evidence import proofs, storage
-from logproof.checkers.evidence.check import Check
+from logproof.checkers.evidence.check import GuaranteeCheck
 from logproof.checkers.evidence.model_checking import evidence_of, explore_fixed, fixed_check
 from logproof.checkers.evidence.trial import TrialResult, trial_checks, tries
 from logproof.specs.catalogue import find_spec
@@ -39,7 +39,7 @@ LARGER_BOUNDS: Final[tuple[tuple[str, Mapping[str, int]], ...]] = (
 LONGER_PROGRAMS: Final = (CrashBounds(4, medium=LARGE_SECTORS), CrashBounds(3, medium=SMALL_SECTORS))
 
 
-def checks() -> Iterator[Check]:
+def checks() -> Iterator[GuaranteeCheck]:
     """All deep checks."""
     for name, bounds in LARGER_BOUNDS:
         yield deep(larger_check(name, bounds))
@@ -47,12 +47,12 @@ def checks() -> Iterator[Check]:
     yield from map(deep, trial_checks("S", storage.SUBJECT, crashes_of_longer_programs_leave_a_prefix))
 
 
-def deep(check: Check) -> Check:
+def deep(check: GuaranteeCheck) -> GuaranteeCheck:
     """A copy of a check for --deep alone and in its own process."""
     return replace(check, effort="deep", group=check.name)
 
 
-def larger_check(name: str, bounds: Mapping[str, int]) -> Check:
+def larger_check(name: str, bounds: Mapping[str, int]) -> GuaranteeCheck:
     """That a spec holds at larger bounds."""
     spec = find_spec(name)
     values = [f"{bound}={value}" for bound, value in bounds.items()]

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from logproof.checkers.evidence.check import Check
+from logproof.checkers.evidence.check import GuaranteeCheck
 from logproof.checkers.evidence.theory import batches, cap, clocks, durability, performance, queues
 
 
-def checks() -> Iterator[Check]:
+def checks() -> Iterator[GuaranteeCheck]:
     """The checks of all areas."""
     yield from clocks.checks()
     yield from batches.checks()

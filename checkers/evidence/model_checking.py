@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from shlex import quote
 
-from logproof.checkers.evidence.check import Check, CheckOutcome, Evidence
+from logproof.checkers.evidence.check import CheckOutcome, Evidence, GuaranteeCheck
 from logproof.checkers.explore.explore import explore
 from logproof.checkers.explore.liveness.liveness import check_liveness
 from logproof.checkers.explore.options import Exploration, SearchOptions
@@ -49,7 +49,7 @@ class ExpectedViolation:
         return at(find_spec(self.spec), self.variant, **self.expect.bounds)
 
 
-def checks() -> Iterator[Check]:
+def checks() -> Iterator[GuaranteeCheck]:
     """The checks of all specs: the fixed version first, then what each variant must break, then liveness.
 
     A quick run may have the fixed versions, and the variants for which nothing else must be compiled.
@@ -96,10 +96,10 @@ def guarantees_named(spec: Spec, promise: Property) -> tuple[str, ...]:
     return ours
 
 
-def fixed_check(spec: Spec, evidence: tuple[Evidence, ...]) -> Check:
+def fixed_check(spec: Spec, evidence: tuple[Evidence, ...]) -> GuaranteeCheck:
     """That all safety properties of a spec hold at its default bounds."""
     names = safety_properties(spec)
-    return Check(
+    return GuaranteeCheck(
         name=spec.name,
         group=compiled_group(at(spec)),
         command=f"logproof explore {spec.name}{' --refine' if spec.refines else ''}",
@@ -108,10 +108,10 @@ def fixed_check(spec: Spec, evidence: tuple[Evidence, ...]) -> Check:
     )
 
 
-def violation_check(expected: ExpectedViolation, evidence: tuple[Evidence, ...]) -> Check:
+def violation_check(expected: ExpectedViolation, evidence: tuple[Evidence, ...]) -> GuaranteeCheck:
     """That a variant breaks what it must."""
     breaks = expected.expect.breaks
-    return Check(
+    return GuaranteeCheck(
         name=expected.name,
         group=compiled_group(expected.instance),
         command=f"logproof explore {expected.spec} --bug {expected.variant}{options_for(expected)}",
@@ -128,10 +128,10 @@ def options_for(expected: ExpectedViolation) -> str:
     return f"{bounds} {'--liveness' if is_liveness else '--property'} {quote(breaks)}"
 
 
-def liveness_check(spec: Spec, evidence: tuple[Evidence, ...]) -> Check:
+def liveness_check(spec: Spec, evidence: tuple[Evidence, ...]) -> GuaranteeCheck:
     """That the liveness properties of a spec hold in its whole state graph, at its default bounds."""
     names = {promise.name for promise in spec.liveness}
-    return Check(
+    return GuaranteeCheck(
         name=f"{spec.name}-liveness",
         group=f"{spec.name}-liveness",  # a graph is compiled apart, without symmetry
         command=f"logproof explore {spec.name} --liveness",

@@ -11,7 +11,7 @@ from logproof.checkers.assignors.partitioning import (
     wrong_moves,
     wrong_placement,
 )
-from logproof.checkers.evidence.check import Check
+from logproof.checkers.evidence.check import GuaranteeCheck
 from logproof.checkers.evidence.trial import TrialResult, trial_checks, tries
 from logproof.model.client.partitioner import Draw, StickyBytes, murmur2, partition_of
 from logproof.model.controller.replica_placement import StripedPlacer
@@ -85,7 +85,7 @@ def lowest_broker_leads() -> TrialResult:
     return TrialResult("5 brokers", wrong_placement(lambda placer, count: sorted(placer.place(count)), 1, 5, 10))
 
 
-def checks() -> Iterator[Check]:
+def checks() -> Iterator[GuaranteeCheck]:
     """The checks of this module."""
     yield from trial_checks("S", "partitioning", keys_hash_as_kafkas, last_byte_not_hashed)
     yield from trial_checks("M", "partitioning", keys_are_spread)

@@ -6,14 +6,14 @@ from collections.abc import Iterator
 from contextlib import nullcontext
 from functools import partial
 
-from logproof.checkers.evidence.check import Check, CheckOutcome, Evidence
+from logproof.checkers.evidence.check import CheckOutcome, Evidence, GuaranteeCheck
 from logproof.checkers.prove.catalogue import proofs
 from logproof.checkers.prove.induction.parallel import in_this_process
 from logproof.checkers.prove.proof import Proof, ProofResult, carry_out
 from logproof.checkers.results.quantity import quantity
 
 
-def checks(*, is_deep: bool = False) -> Iterator[Check]:
+def checks(*, is_deep: bool = False) -> Iterator[GuaranteeCheck]:
     """The checks of all proofs that are carried out by default, or of all at their larger sizes.
 
     Z3's results depend on what it was asked before. So each proof has its own process.
@@ -21,7 +21,7 @@ def checks(*, is_deep: bool = False) -> Iterator[Check]:
     for proof in proofs().values():
         if is_deep or not proof.deep_only:
             name = f"proof-{proof.name}{'-deep' if is_deep else ''}"
-            yield Check(
+            yield GuaranteeCheck(
                 name=name,
                 group=name,
                 command=f"logproof prove {proof.name}{' --deep' if is_deep else ''}",

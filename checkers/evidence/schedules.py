@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from functools import partial
 
-from logproof.checkers.evidence.check import Check, CheckOutcome
+from logproof.checkers.evidence.check import CheckOutcome, GuaranteeCheck
 from logproof.checkers.evidence.model_checking import ExpectedViolation, compiled_group, expected_violations, verdict_on
 from logproof.checkers.refinement import step_guarantees
 from logproof.checkers.results.verdict import Violated
@@ -58,7 +58,7 @@ def follow_counterexample(expected: ExpectedViolation) -> CheckOutcome:
     return CheckOutcome("violated", f"caught at step {with_bug.refused_step}: {with_bug.violation.step}", caught=bug)
 
 
-def checks() -> Iterator[Check]:
+def checks() -> Iterator[GuaranteeCheck]:
     """The checks of this module. Each bug has the shortest of its counterexamples."""
     spec = protocol.SPEC
     found = dict[str, ExpectedViolation]()
@@ -66,9 +66,11 @@ def checks() -> Iterator[Check]:
         if expected.variant in bug_names("replication"):
             found.setdefault(expected.variant, expected)
     command = "logproof simulate"
-    yield Check(f"{SUBJECT}-{spec.name}-cover", spec.name, f"{command} cover", (), take_every_step, "default", AT_STAKE)
+    yield GuaranteeCheck(
+        f"{SUBJECT}-{spec.name}-cover", spec.name, f"{command} cover", (), take_every_step, "default", AT_STAKE
+    )
     for bug, expected in found.items():
-        yield Check(
+        yield GuaranteeCheck(
             name=f"{SUBJECT}-{spec.name}-{bug}",
             group=compiled_group(expected.instance),
             command=f"{command} counterexamples --bug {bug}",

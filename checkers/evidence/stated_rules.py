@@ -10,7 +10,7 @@ from functools import partial
 from typing import Final
 
 from logproof.checkers.evidence import history_rules as rules
-from logproof.checkers.evidence.check import Check, CheckOutcome, Evidence
+from logproof.checkers.evidence.check import CheckOutcome, Evidence, GuaranteeCheck
 from logproof.checkers.evidence.histories import FOLDER
 from logproof.checkers.history.detect import read_history
 from logproof.checkers.history.history import History
@@ -30,12 +30,12 @@ RECORDINGS: Final[tuple[tuple[Rule, str, str], ...]] = (
 """Each rule with a history that keeps it, and the control."""
 
 
-def checks() -> Iterator[Check]:
+def checks() -> Iterator[GuaranteeCheck]:
     """Two checks for each pair of histories."""
     for rule, kept, control in RECORDINGS:
         guarantee = doc_of(rule).partition(":")[0]
         for name in (kept, control):
-            yield Check(
+            yield GuaranteeCheck(
                 name=f"history-rules_{name}",
                 group="histories",
                 command=f"logproof verify {guarantee}",

@@ -16,7 +16,7 @@ from logproof.checkers.crash_consistency.misdirected_writes import BATCH_BYTES, 
 from logproof.checkers.crash_consistency.operations import CONFIG, Operation
 from logproof.checkers.crash_consistency.plain_batches import compare_readers
 from logproof.checkers.crash_consistency.random_damage import try_damage
-from logproof.checkers.evidence.check import Check
+from logproof.checkers.evidence.check import GuaranteeCheck
 from logproof.checkers.evidence.trial import TrialResult, trial_checks, tries
 from logproof.checkers.refinement.compaction import run_walks
 from logproof.model.log.config import LogConfig, LogSwitches
@@ -203,7 +203,7 @@ def no_codec_beats_entropy() -> TrialResult:
     return TrialResult(f"{SYMBOLS:,} symbols of each of two sources, five codecs", "; ".join(wrong))
 
 
-def checks() -> Iterator[Check]:
+def checks() -> Iterator[GuaranteeCheck]:
     """The checks of this module."""
     yield from trial_checks("S", SUBJECT, crashes_leave_a_prefix)
     yield from trial_checks("S", SUBJECT, damage_is_repaired_or_refused)

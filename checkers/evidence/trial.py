@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Final
 
-from logproof.checkers.evidence.check import Check, CheckOutcome, Evidence
+from logproof.checkers.evidence.check import CheckOutcome, Evidence, GuaranteeCheck
 from logproof.checkers.results.verdict import VerdictName
 from logproof.specs.guarantees import Kind
 
@@ -39,7 +39,7 @@ def tries(guarantee: str) -> Callable[[Trial], Trial]:
     return declare
 
 
-def trial_checks(kind: Kind, subject: str, trial: Trial, *injected_bugs: Trial) -> Iterator[Check]:
+def trial_checks(kind: Kind, subject: str, trial: Trial, *injected_bugs: Trial) -> Iterator[GuaranteeCheck]:
     """The check that a trial finds no problem, and for each injected bug the check that it finds that.
 
     A trial has the name of the property that it tries; a trial with an injected bug has the name of the bug.
@@ -47,7 +47,7 @@ def trial_checks(kind: Kind, subject: str, trial: Trial, *injected_bugs: Trial) 
     guarantee = GUARANTEE_OF[trial]
     name = f"{subject}-{trial.__name__}"
     bugs = tuple(bug.__name__ for bug in injected_bugs)
-    check = Check(
+    check = GuaranteeCheck(
         name=name,
         group=subject,
         command=f"logproof verify {guarantee}",

@@ -16,7 +16,7 @@ from math import inf
 from pathlib import Path
 from typing import Final
 
-from logproof.checkers.evidence.check import EFFORTS, Check, Evidence, simulated
+from logproof.checkers.evidence.check import EFFORTS, Evidence, GuaranteeCheck, simulated
 from logproof.checkers.evidence.results.coverage import all_evidence, coverage_of, verdict_of
 from logproof.checkers.evidence.results.kept_results import KeptResults
 from logproof.checkers.evidence.results.runner import Resources, Result, run_checks
@@ -123,13 +123,13 @@ def list_guarantees(ids: Collection[str], *, as_json: bool) -> int:
     return 0
 
 
-def left_out_evidence(checks: Sequence[Check]) -> list[Evidence]:
+def left_out_evidence(checks: Sequence[GuaranteeCheck]) -> list[Evidence]:
     """What checks that are not run could have shown."""
     of_runs = sorted({guarantee for check in checks for guarantee in check.may_examine})
     return [*all_evidence(checks), *(simulated(guarantee, "") for guarantee in of_runs)]
 
 
-def goal_checks(results: Sequence[Result], effort: str) -> list[Check]:
+def goal_checks(results: Sequence[Result], effort: str) -> list[GuaranteeCheck]:
     """The check of the goals, if all runs that share them have passed. A quick run has too few for that."""
     from logproof.checkers.evidence.fuzzing import check_of_goals  # noqa: PLC0415 - --help starts without
 
@@ -191,7 +191,7 @@ def select_guarantees(names: Sequence[str]) -> frozenset[str]:
     return frozenset(found) or frozenset(GUARANTEES)
 
 
-def select_checks(ids: frozenset[str], effort: str) -> tuple[list[Check], list[Check]]:
+def select_checks(ids: frozenset[str], effort: str) -> tuple[list[GuaranteeCheck], list[GuaranteeCheck]]:
     """The checks that support some of the guarantees: those that take no more effort, and the others.
 
     Raises UserError if there are none to run.
@@ -208,7 +208,7 @@ def select_checks(ids: frozenset[str], effort: str) -> tuple[list[Check], list[C
 
 
 def run_all(
-    checks: Sequence[Check], resources: Resources, kept: KeptResults, show: Callable[[Result], None]
+    checks: Sequence[GuaranteeCheck], resources: Resources, kept: KeptResults, show: Callable[[Result], None]
 ) -> list[Result]:
     """The results in the order of the checks. Meanwhile, show the progress."""
     results: list[Result] = []

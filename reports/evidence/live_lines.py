@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
 
-from logproof.checkers.evidence.check import Check
+from logproof.checkers.evidence.check import GuaranteeCheck
 from logproof.checkers.evidence.results.coverage import Coverage
 from logproof.checkers.evidence.results.runner import Result
 from logproof.reports.evidence.text import legend, line_of
@@ -17,7 +17,10 @@ class LiveLines:
     """
 
     def __init__(
-        self, checks: Sequence[Check], ids: Collection[str], cover: Callable[[Sequence[Result]], Sequence[Coverage]]
+        self,
+        checks: Sequence[GuaranteeCheck],
+        ids: Collection[str],
+        cover: Callable[[Sequence[Result]], Sequence[Coverage]],
     ) -> None:
         """Only the guarantees with these ids get lines. `cover` says what evidence some results give."""
         self._waiting = {name: {check.name for check in checks if name in check.guarantees} for name in ids}

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 from itertools import groupby
 
-from logproof.checkers.evidence.check import Check, CheckOutcome, Evidence
+from logproof.checkers.evidence.check import CheckOutcome, Evidence, GuaranteeCheck
 from logproof.checkers.evidence.results.coverage import Coverage, verdict_of
 from logproof.checkers.evidence.results.runner import Result
 from logproof.checkers.results.quantity import quantity
@@ -107,10 +107,8 @@ def paragraphs(one: Coverage, results: Sequence[Result]) -> Iterator[tuple[str, 
         yield f"{evidence.kind} {evidence.subject}.{evidence.property}: {remark}{summarise(evidence, results)}", 4
     if breaking := sum(result.outcome.breaks == one.guarantee.id for result in results):
         yield f"violated in the runs of {quantity(breaking, 'check')}", 4
-    tried = {evidence.kind for evidence in one.refuted}
-    left_out = set(one.left_out) - tried
-    for reason, is_left_out in (("missing", False), ("left out by --quick", True)):
-        kinds = [kind for kind in one.missing if (kind in left_out) == is_left_out]
+    missing = tuple(kind for kind in one.missing if kind not in one.untried)
+    for reason, kinds in (("missing", missing), ("left out by --quick", one.untried)):
         if kinds:
             yield f"{reason}: {', '.join(f'{kind} ({KINDS[kind]})' for kind in kinds)}", 4
 
@@ -140,7 +138,7 @@ def verdict_on(result: Result) -> str:
     return f"{result.check.name} {verdict}{f' for {result.outcome.breaks}' if result.outcome.breaks else ''}"
 
 
-def describe(check: Check, outcome: CheckOutcome) -> str:
+def describe(check: GuaranteeCheck, outcome: CheckOutcome) -> str:
     """The result of a check in a few words. If it failed, also the reason and the command to repeat it."""
     if outcome.problem is None:
         return outcome.summary

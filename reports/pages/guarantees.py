@@ -97,7 +97,7 @@ def cell_of(one: Coverage, kind: Kind, behind: Sequence[Result]) -> Cell:
     if problems:
         state = "failed" if any(r.outcome.exit_code_for(name) == 1 for r in ours) else "unknown"
     elif kind in one.missing:
-        state = "left-out" if kind in one.left_out else "missing"
+        state = "left-out" if kind in one.untried else "missing"
     else:
         state = "there" if ours else "not-needed"
     return Cell(state, holds, sum(outcome.caught is not None for outcome in fine), problems)

@@ -13,7 +13,7 @@ from xml.etree.ElementTree import fromstring
 import pytest
 
 from logproof.checkers.evidence import catalogue
-from logproof.checkers.evidence.check import Check, CheckOutcome, Effort, Evidence
+from logproof.checkers.evidence.check import CheckOutcome, Effort, Evidence, GuaranteeCheck
 from logproof.checkers.evidence.model_checking import evidence_of, expected_violations, fixed_check, violation_check
 from logproof.checkers.evidence.results.kept_results import KeptResults
 from logproof.checkers.evidence.results.runner import Resources, Result, run_one
@@ -34,7 +34,7 @@ MISSED = CheckOutcome("holds", "", "some_bug must be found, but it holds", caugh
 UNKNOWN = CheckOutcome("unknown", "", "memory ran out")
 
 
-def run_here(checks: Sequence[Check], resources: Resources, kept: KeptResults) -> Iterator[Result]:
+def run_here(checks: Sequence[GuaranteeCheck], resources: Resources, kept: KeptResults) -> Iterator[Result]:
     """Run checks without processes of their own, which take time to start, and keep no results."""
     del resources, kept
     return (Result(check, *run_one(check.run)) for check in checks)
@@ -54,7 +54,9 @@ def checks_of_log_order(monkeypatch: pytest.MonkeyPatch) -> None:
 def give(monkeypatch: pytest.MonkeyPatch, *outcomes: CheckOutcome, effort: Effort = "quick") -> None:
     """Replace all checks by some with known outcomes."""
     checks = tuple(
-        Check(f"check {number}", "", f"logproof explore {number}", (STRONG_ISR,), partial(replace, outcome), effort)
+        GuaranteeCheck(
+            f"check {number}", "", f"logproof explore {number}", (STRONG_ISR,), partial(replace, outcome), effort
+        )
         for number, outcome in enumerate(outcomes)
     )
     monkeypatch.setattr(catalogue, "all_checks", lambda: checks)
@@ -126,7 +128,10 @@ def test_only_what_holds_and_whose_injected_bugs_are_caught_counts_as_evidence(
 
 def test_a_quick_run_says_what_it_has_left_out(monkeypatch: pytest.MonkeyPatch) -> None:
     proof = replace(STRONG_ISR, kind="P")
-    checks = (Check("a", "", "", (STRONG_ISR,), partial(replace, HOLDS)), Check("b", "", "", (proof,), int, "default"))
+    checks = (
+        GuaranteeCheck("a", "", "", (STRONG_ISR,), partial(replace, HOLDS)),
+        GuaranteeCheck("b", "", "", (proof,), int, "default"),
+    )
     monkeypatch.setattr(catalogue, "all_checks", lambda: checks)
     code, lines = logproof("verify", "REP-3", "--quick")
     said = [line.strip() for line in lines if line.startswith(("    missing: ", "    left out by --quick: "))]
@@ -135,8 +140,8 @@ def test_a_quick_run_says_what_it_has_left_out(monkeypatch: pytest.MonkeyPatch) 
 
 
 def test_evidence_that_has_failed_is_not_said_to_be_left_out(monkeypatch):
-    failing = Check("a", "", "", (STRONG_ISR,), partial(replace, LOST))
-    longer = Check("b", "", "", (STRONG_ISR,), int, "default")
+    failing = GuaranteeCheck("a", "", "", (STRONG_ISR,), partial(replace, LOST))
+    longer = GuaranteeCheck("b", "", "", (STRONG_ISR,), int, "default")
     monkeypatch.setattr(catalogue, "all_checks", lambda: (failing, longer))
     code, lines = logproof("verify", "REP-3", "--quick")
     assert code == 1
@@ -170,7 +175,9 @@ def test_the_report_ends_with_what_has_failed_and_the_counts(monkeypatch: pytest
 
 def test_on_a_terminal_a_line_appears_when_its_guarantee_is_decided(monkeypatch, capsys):
     def check(name, outcome, *ids):
-        return Check(name, "", "", tuple(replace(STRONG_ISR, guarantee=it) for it in ids), partial(replace, outcome))
+        return GuaranteeCheck(
+            name, "", "", tuple(replace(STRONG_ISR, guarantee=it) for it in ids), partial(replace, outcome)
+        )
 
     def run_and_report(checks, *_):
         for one in checks:
@@ -207,7 +214,7 @@ def test_long_lines_are_broken_between_words(monkeypatch: pytest.MonkeyPatch) ->
 
 
 def test_an_error_in_a_check_is_no_verdict(monkeypatch: pytest.MonkeyPatch) -> None:
-    broken = Check("broken", "", "", (STRONG_ISR,), partial(int, "x"))
+    broken = GuaranteeCheck("broken", "", "", (STRONG_ISR,), partial(int, "x"))
     monkeypatch.setattr(catalogue, "all_checks", lambda: (broken,))
     code, lines = logproof("verify")
     assert code == 2
@@ -264,7 +271,7 @@ def test_one_cause_has_one_annotation_at_the_property_that_is_broken(monkeypatch
 
 def test_an_internal_error_is_annotated_where_it_was_raised(monkeypatch):
     monkeypatch.setenv("GITHUB_WORKSPACE", str(ROOT))
-    broken = Check("broken", "", "", (STRONG_ISR,), partial(find_spec, "none"))
+    broken = GuaranteeCheck("broken", "", "", (STRONG_ISR,), partial(find_spec, "none"))
     monkeypatch.setattr(catalogue, "all_checks", lambda: (broken,))
     assert logproof("verify", "--format", "github")[1][-1].startswith("::warning file=specs/catalogue.py,line=")
 
@@ -336,7 +343,7 @@ def test_the_list_has_each_guarantee_with_its_sentence_in_natural_order():
 def test_the_job_summary_keeps_text_as_text(monkeypatch, tmp_path):
     monkeypatch.setenv("GITHUB_STEP_SUMMARY", str(tmp_path / "summary.md"))
     failure = partial(replace, LOST, problem="<b> *a* _b_ c_d")
-    check = Check("own", "", "./broker `pwd` | tee", (STRONG_ISR,), failure)
+    check = GuaranteeCheck("own", "", "./broker `pwd` | tee", (STRONG_ISR,), failure)
     monkeypatch.setattr(catalogue, "all_checks", lambda: (check,))
     logproof("verify", "REP-3", "--format", "github")
     row = r"| own | failed | \<b\> \*a\* \_b\_ c_d | <code>./broker \`pwd\` \| tee</code> |"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from logproof.checkers.evidence.check import Check, CheckOutcome
+from logproof.checkers.evidence.check import CheckOutcome, GuaranteeCheck
 from logproof.checkers.evidence.results.runner import Result
 from logproof.checkers.explore.options import Progress
 from logproof.reports.progress import SILENCE_MAX, CheckProgress, progress_line
@@ -24,10 +24,10 @@ def test_a_long_search_prints_a_line_every_ten_seconds(capsys: pytest.CaptureFix
 def test_checks_are_counted_and_failures_told_at_once() -> None:
     printed: list[str] = []
     progress = CheckProgress(3, printed.append)
-    progress.add(Result(Check("one", "", "", (), int), CheckOutcome("holds", ""), is_kept=True))
+    progress.add(Result(GuaranteeCheck("one", "", "", (), int), CheckOutcome("holds", ""), is_kept=True))
     for _ in range(SILENCE_MAX + 1):
         progress.print_counts()
-    progress.add(Result(Check("two", "", "", (), int), CheckOutcome("violated", "", "lost\nand more")))
+    progress.add(Result(GuaranteeCheck("two", "", "", (), int), CheckOutcome("violated", "", "lost\nand more")))
     progress.print_counts()
     counts = "1 of 3 checks done, 1 unchanged, 0 failed; last one"
     assert [line[10:] for line in printed] == [
@@ -40,5 +40,5 @@ def test_checks_are_counted_and_failures_told_at_once() -> None:
 
 def test_a_check_that_was_not_finished_has_not_failed():
     progress = CheckProgress(2, lambda _: None)
-    progress.add(Result(Check("one", "", "", (), int), CheckOutcome("unknown", "", "not done within 1 s")))
+    progress.add(Result(GuaranteeCheck("one", "", "", (), int), CheckOutcome("unknown", "", "not done within 1 s")))
     assert str(progress) == "1 of 2 checks done, 0 failed, 1 unknown; last one"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from logproof.checkers.evidence.check import Check, Evidence
+from logproof.checkers.evidence.check import Evidence, GuaranteeCheck
 from logproof.checkers.evidence.results.runner import Result
 from logproof.checkers.results.verdict import VerdictName
 from logproof.specs.guarantees import GUARANTEES, KINDS, Guarantee, Kind
@@ -34,8 +34,14 @@ class Coverage:
         """The kinds that are missing although no check of them was left out. Then the guarantee is unknown."""
         return tuple(kind for kind in self.missing if kind not in self.left_out)
 
+    @property
+    def untried(self) -> tuple[Kind, ...]:
+        """The kinds that are missing only because `--quick` has left out their checks."""
+        tried = {evidence.kind for evidence in self.refuted}
+        return tuple(kind for kind in self.missing if kind in self.left_out and kind not in tried)
 
-def all_evidence(checks: Sequence[Check]) -> tuple[Evidence, ...]:
+
+def all_evidence(checks: Sequence[GuaranteeCheck]) -> tuple[Evidence, ...]:
     """What the checks support, each piece of evidence once."""
     return tuple(dict.fromkeys(evidence for check in checks for evidence in check.evidence))
 
@@ -104,3 +110,11 @@ def verdict_of(one: Coverage, results: Sequence[Result]) -> VerdictName:
     if 1 in codes:
         return "violated"
     return "unknown" if 2 in codes or one.lacking or not one.evidence else "holds"
+
+
+def overall_verdict(results: Sequence[Result], *, has_enough_evidence: bool) -> VerdictName:
+    """The verdict on a whole run. A check can fail without violating a guarantee, and an expected failure passes."""
+    codes = {result.outcome.exit_code for result in results}
+    if 1 in codes:
+        return "violated"
+    return "holds" if has_enough_evidence and 2 not in codes else "unknown"

@@ -13,7 +13,7 @@ from concurrent.futures import FIRST_COMPLETED, Future, wait
 from dataclasses import dataclass
 from functools import cached_property
 
-from logproof.checkers.evidence.check import EFFORTS, Check, CheckOutcome, Evidence, simulated
+from logproof.checkers.evidence.check import EFFORTS, CheckOutcome, Evidence, GuaranteeCheck, simulated
 from logproof.checkers.evidence.results.kept_results import KeptResults
 from logproof.checkers.host.cache_key import CacheKey
 from logproof.checkers.host.cache_key.code import code_in_use, imported_modules
@@ -21,7 +21,7 @@ from logproof.checkers.host.clock import now
 from logproof.checkers.host.worker_processes import open_executor, processors
 from logproof.checkers.results.verdict import UserError
 
-Group = list[Check]
+Group = list[GuaranteeCheck]
 
 
 @dataclass(
@@ -30,7 +30,7 @@ Group = list[Check]
 class Result:
     """What came out of a check."""
 
-    check: Check
+    check: GuaranteeCheck
     outcome: CheckOutcome
     seconds: float = 0.0
     """How long it took; nothing if its result was kept from an earlier run."""
@@ -68,14 +68,14 @@ UNLIMITED = Resources()
 
 
 def run_checks(
-    checks: Sequence[Check], resources: Resources = UNLIMITED, kept: KeptResults | None = None
+    checks: Sequence[GuaranteeCheck], resources: Resources = UNLIMITED, kept: KeptResults | None = None
 ) -> Iterator[Result]:
     """The results of all checks, as they come. Those that were kept come first.
 
     Raises UserError if the workers of a Dask cluster have other code, or if none is left.
     """
     started = now()
-    waiting = list[Check]()
+    waiting = list[GuaranteeCheck]()
     for check in checks:
         outcome = kept.find(check.name, check.run) if kept else None
         if outcome is None:
@@ -99,7 +99,7 @@ def run_checks(
         yield from without_verdict(group, f"not done within {resources.seconds_max:g} s")
 
 
-def groups_of(checks: Sequence[Check], kept: KeptResults | None) -> list[Group]:
+def groups_of(checks: Sequence[GuaranteeCheck], kept: KeptResults | None) -> list[Group]:
     """The checks that share a process. What has changed comes first, then what is cheap, to show failures early.
 
     Proofs come last, since most are short, and a deep one can keep several processors busy.

@@ -9,7 +9,7 @@ from typing import Final
 
 import numpy as np
 
-from logproof.checkers.evidence.check import Check
+from logproof.checkers.evidence.check import GuaranteeCheck
 from logproof.checkers.evidence.trial import TrialResult, trial_checks, tries
 from logproof.model.client.producer import Producer
 from logproof.model.client.producer_batch import size_of
@@ -129,7 +129,7 @@ def records_are_compressed_one_by_one() -> TrialResult:
     return compare_compression(lambda measured, count: measured[1] * count)
 
 
-def checks() -> Iterator[Check]:
+def checks() -> Iterator[GuaranteeCheck]:
     """The checks of this module."""
     yield from trial_checks("M", "batches", batches_are_as_large_as_the_formula, linger_is_a_third_longer)
     yield from trial_checks("S", "batches", compression_gains_with_the_batch_size, records_are_compressed_one_by_one)

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from functools import cache, partial
 from itertools import product
 
-from logproof.checkers.evidence.check import Check
+from logproof.checkers.evidence.check import GuaranteeCheck
 from logproof.checkers.evidence.trial import TrialResult, trial_checks, tries
 from logproof.checkers.history.check_history import CheckOptions, check_history
 from logproof.checkers.history.formats.json_lines import read_json_lines
@@ -110,7 +110,7 @@ def nothing_is_cut() -> TrialResult:
     return try_settings(CONFIGURATIONS[:1], is_cut=False)
 
 
-def checks() -> Iterator[Check]:
+def checks() -> Iterator[GuaranteeCheck]:
     """The checks of this module."""
     yield from trial_checks("E", "cap", no_small_protocol_beats_a_partition, a_message_gets_through)
     yield from trial_checks("S", "cap", settings_give_something_up, nothing_is_cut)

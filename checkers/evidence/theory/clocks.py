@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
-from logproof.checkers.evidence.check import Check
+from logproof.checkers.evidence.check import GuaranteeCheck
 from logproof.checkers.evidence.trial import TrialResult, trial_checks, tries
 from logproof.model.theory.clocks import (
     Entry,
@@ -127,6 +127,6 @@ def smaller_but_independent(run: RunSoFar) -> tuple[int, int] | None:
     return None
 
 
-def checks() -> Iterator[Check]:
+def checks() -> Iterator[GuaranteeCheck]:
     """The checks of this module."""
     yield from trial_checks("S", "clocks", clocks_tell_what_happened_before, received_clock_replaces_own)

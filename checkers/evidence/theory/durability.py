@@ -8,7 +8,7 @@ from dataclasses import replace
 import numpy as np
 from scipy.special import pdtr, stdtrit
 
-from logproof.checkers.evidence.check import Check
+from logproof.checkers.evidence.check import GuaranteeCheck
 from logproof.checkers.evidence.trial import TrialResult, trial_checks, tries
 from logproof.checkers.simulator.scenarios.experiments.failing_brokers import observe
 from logproof.model.cluster.switches import NO_BUGS, Switches
@@ -70,7 +70,7 @@ def last_replica_standing() -> TrialResult:
     return TrialResult("3 replicas", difference(USUAL, Switches(last_replica_standing=True)))
 
 
-def checks() -> Iterator[Check]:
+def checks() -> Iterator[GuaranteeCheck]:
     """The checks of this module."""
     for trial, *bugs in ((chain_agrees_with_the_cluster, last_replica_standing), (chain_agrees_with_weaker_settings,)):
         for check in trial_checks("M", "durability", trial, *bugs):

@@ -10,7 +10,7 @@ from typing import Final
 import numpy as np
 
 from logproof.checkers.environment.choices import Choices, choices_from_seed
-from logproof.checkers.evidence.check import Check
+from logproof.checkers.evidence.check import GuaranteeCheck
 from logproof.checkers.evidence.trial import TrialResult, trial_checks, tries
 from logproof.checkers.simulator.scenarios.experiments.timing import (
     measure_consumer,
@@ -125,7 +125,7 @@ def latencies_are_as_the_formula_says() -> TrialResult:
     return TrialResult(f"{LATENCIES} clusters with random settings, within {TOLERANCE:.0%}")
 
 
-def checks() -> Iterator[Check]:
+def checks() -> Iterator[GuaranteeCheck]:
     """The checks of this module. Each is a model and a simulation at once."""
     for trial, *bugs in (
         (producers_are_as_fast_as_the_formula, followers_cost_nothing),

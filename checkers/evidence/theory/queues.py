@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 from scipy.special import stdtrit
 
 from logproof.checkers.environment.choices import choices_from_seed
-from logproof.checkers.evidence.check import Check
+from logproof.checkers.evidence.check import GuaranteeCheck
 from logproof.checkers.evidence.trial import TrialResult, trial_checks, tries
 from logproof.checkers.simulator.faults.nodes import JumpClock
 from logproof.checkers.simulator.profiles import draw_recording
@@ -167,7 +167,7 @@ def simulate(case: Case, seed: int) -> tuple[float, float]:
     return sum(counted) / len(counted), 1 - len(counted) / (CUSTOMERS - WARM_UP)
 
 
-def checks() -> Iterator[Check]:
+def checks() -> Iterator[GuaranteeCheck]:
     """The checks of this module."""
     yield from trial_checks("S", "queues", little_law_holds_on_every_path, customers_still_there_are_forgotten)
     yield from trial_checks("S", "queues", little_law_holds_in_the_cluster)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from logproof.checkers.evidence.check import Check, CheckOutcome, Evidence
+from logproof.checkers.evidence.check import CheckOutcome, Evidence, GuaranteeCheck
 from logproof.checkers.evidence.results.coverage import coverage_of
 from logproof.checkers.evidence.results.runner import Result
 from logproof.reports.pages.guarantees import cell_of, guarantees_page
@@ -18,7 +18,7 @@ FAILED = CheckOutcome("violated", "", "<b>follower_prefix</b> is violated after 
 
 def result_of(name: str, outcome: CheckOutcome) -> Result:
     """The result of a check that supports REP-4."""
-    return Result(Check(name, name, f"logproof explore {name}", (EXPLORED,), lambda: outcome), outcome)
+    return Result(GuaranteeCheck(name, name, f"logproof explore {name}", (EXPLORED,), lambda: outcome), outcome)
 
 
 def test_a_cell_says_what_holds_and_what_was_caught() -> None:

@@ -7,7 +7,7 @@ import signal
 from functools import partial
 from pathlib import Path
 
-from logproof.checkers.evidence.check import Check, CheckOutcome
+from logproof.checkers.evidence.check import CheckOutcome, GuaranteeCheck
 
 
 def hold(summary: str) -> CheckOutcome:
@@ -39,7 +39,7 @@ def sleep_for_ever() -> CheckOutcome:
     return hold("never")
 
 
-def check(name: str, group: str, function: object, *arguments: object) -> Check:
+def check(name: str, group: str, function: object, *arguments: object) -> GuaranteeCheck:
     """A check without evidence."""
     assert callable(function)
-    return Check(name, group, "", (), partial(function, *arguments))
+    return GuaranteeCheck(name, group, "", (), partial(function, *arguments))
