@@ -160,7 +160,7 @@ def check_history(  # noqa: PLR0913 - as the options of the command
     requested = resolve_model(model)
     request = request_of(CheckOptions(model=requested, level=level, initial=initial), options)
     files = [history] if isinstance(history, str | Path) else history
-    if isinstance(files, Sequence) and files and all(isinstance(each, str | Path) for each in files):
+    if isinstance(files, Sequence) and files and all(isinstance(file, str | Path) for file in files):
         reading = ReadOptions(
             bytes_max=max_size,
             topics=by_file(topic),
@@ -168,7 +168,7 @@ def check_history(  # noqa: PLR0913 - as the options of the command
             groups=by_file(group),
             sent=[*map(Path, sent)],
         )
-        return check_recordings(Recordings([Path(str(each)) for each in files], reading), request)[1]
+        return check_recordings(Recordings([Path(str(file)) for file in files], reading), request)[1]
     if sent or (group, topic, partition) != (None, None, None):
         raise UserError("group, topic, partition and sent are about files, and the history is given as events")
     if not isinstance(files, History):

@@ -58,4 +58,4 @@ def command_words(log: LogOptions) -> Iterator[str]:
         if value is True:
             yield option
         elif isinstance(value, str | list | tuple):
-            yield from (f"{option} {shlex.quote(each)}" for each in _listed(value))
+            yield from (f"{option} {shlex.quote(item)}" for item in _listed(value))

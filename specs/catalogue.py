@@ -117,12 +117,12 @@ def properties(spec: Spec) -> dict[str, Property]:
     Raises SpecError if two of them have the same name, because verdicts and counterexamples refer to properties by
     name.
     """
-    found: dict[str, Property] = {}
+    by_name: dict[str, Property] = {}
     for promise in _declared_properties(spec):
-        if promise.name in found or promise.name in (*FAULTS, DEADLOCK):
+        if promise.name in by_name or promise.name in (*FAULTS, DEADLOCK):
             raise SpecError(f"{spec.name} has two properties named {promise.name!r}; each needs a name of its own")
-        found[promise.name] = promise
-    return found
+        by_name[promise.name] = promise
+    return by_name
 
 
 def _declared_properties(spec: Spec) -> Iterator[Property]:

@@ -101,9 +101,9 @@ class CustomClient:
 
     def poll(self, seconds: float) -> list[Record]:
         """The next records."""
-        found: list[Record] = self.__getattr__("poll")(seconds)
-        self._positions |= {record.key: record.offset + 1 for record in found}
-        return found
+        records: list[Record] = self.__getattr__("poll")(seconds)
+        self._positions |= {record.key: record.offset + 1 for record in records}
+        return records
 
     def positions(self) -> Mapping[str, int]:
         """The offset of the next poll for each assigned key."""
@@ -157,18 +157,18 @@ def load_system(subject: str) -> tuple[Path, System]:
     if not hasattr(module, name):
         defined = [key for key, value in vars(module).items() if getattr(value, "__module__", "") == module.__name__]
         raise UserError(f"{path}: {name} is not defined; the file defines {', '.join(defined) or 'nothing'}")
-    found = getattr(module, name)
-    if isinstance(found, type) or (callable(found) and missing_methods(found)):
+    system = getattr(module, name)
+    if isinstance(system, type) or (callable(system) and missing_methods(system)):
         with report_errors_in(path):
             try:
-                found = found()
+                system = system()
             except TypeError as error:
                 raise UserError(f"{path}: {name}() failed: {error}") from error
-    if missing := missing_methods(found):
+    if missing := missing_methods(system):
         raise UserError(
             f"{path}: {name} is not a system: it lacks {', '.join(missing)}; see logproof.systems.system.System"
         )
-    return path, CustomSystem(found)
+    return path, CustomSystem(system)
 
 
 def missing_methods(system: object) -> list[str]:

@@ -101,10 +101,10 @@ class Topic:
     def scan(self) -> list[list[Json]]:
         """Read the whole partition, and record that."""
         consumer = self.consumer()
-        found = list(self.records(consumer))
+        records = list(self.records(consumer))
         consumer.close()
-        self.note("reader", "scan", found, key=self.key)
-        return found
+        self.note("reader", "scan", records, key=self.key)
+        return records
 
 
 Open = Callable[[str], Topic]
@@ -133,8 +133,8 @@ def record_compaction(open_topic: Open) -> None:
 
         def is_cleaned(topic: Topic = topic) -> bool:
             topic.send([{"record_key": "filler"}])
-            found = topic.scan()
-            return all(value is not None for _, _, value in found) and len(found) < 15
+            records = topic.scan()
+            return all(value is not None for _, _, value in records) and len(records) < 15
 
         if not wait_until(is_cleaned, SECONDS):
             raise NoVerdict(f"{name} was not cleaned")
@@ -242,7 +242,7 @@ def record_outages(open_topic: Open) -> None:
     follower.start()
     for topic in (unclean, wiped):
         topic.cluster.wait_for_metadata(
-            topic.name, lambda found: 0 in found and found[0].leader == 1, follower, "a leader"
+            topic.name, lambda partitions: 0 in partitions and partitions[0].leader == 1, follower, "a leader"
         )
         topic.note("operator", "unclean_election", follower.number, key=topic.key)
         topic.send([{"acks": "all"}] * 2)

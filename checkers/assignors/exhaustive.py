@@ -80,9 +80,11 @@ def nothing_moves_where_balanced(_assignor: Assignor, group: Group, assignment: 
     former = former_owners(group)
     if has_equal_subscriptions(group) or len(former) < sum(topic.partitions for topic in group.subscribed_topics()):
         return ""
-    had = Counter(former.values())
+    former_loads = Counter(former.values())
     wanting = {topic.name: [m.id for m in group.members if topic.name in m.topics] for topic in group.topics}
-    balanced = all(had[owner] <= had[other] + 1 for p, owner in former.items() for other in wanting[p.topic])
+    balanced = all(
+        former_loads[owner] <= former_loads[other] + 1 for p, owner in former.items() for other in wanting[p.topic]
+    )
     count = moves(group, assignment)
     return f"{count} partitions move, though no move would even things out" if balanced and count else ""
 

@@ -150,20 +150,20 @@ def groups_around(numbers: Sequence[int]) -> Iterator[Group]:
 
 def typical_groups() -> Iterator[Group]:
     """A few groups that tell the promises apart. Even a slow consumer gets all of them."""
-    one = ("t0",)
+    one_topic = ("t0",)
     both = ("t0", "t1")
     single = (Topic("t0", 2),)
     twins = Topic("t0", 3), Topic("t1", 3, uuid=1)
     owned = tuple(single[0].each_partition())
-    yield Group((Member("a", one),), (Topic("t0", 1),))
-    yield Group((Member("a", one, owned, 1), Member("b", one)), single)
-    yield Group((Member("a", one, owned[1:], 1), Member("b", one, owned[:1], 1)), single)
+    yield Group((Member("a", one_topic),), (Topic("t0", 1),))
+    yield Group((Member("a", one_topic, owned, 1), Member("b", one_topic)), single)
+    yield Group((Member("a", one_topic, owned[1:], 1), Member("b", one_topic, owned[:1], 1)), single)
     for generation in (2, 1):
-        yield Group((Member("a", one, owned[:1], 1), Member("b", one, owned, generation)), single)
+        yield Group((Member("a", one_topic, owned[:1], 1), Member("b", one_topic, owned, generation)), single)
     for racks in itertools.permutations((("x",), ("y",))):
-        yield Group((Member("a", one, rack="x"), Member("b", one, rack="y")), (Topic("t0", 2, racks),))
-    yield Group((Member("a", one), Member("b", one, instance="i1"), Member("c", one)), twins[:1])
-    for wanted in ((both, both), (both, one), (one, ("t1",), both)):
+        yield Group((Member("a", one_topic, rack="x"), Member("b", one_topic, rack="y")), (Topic("t0", 2, racks),))
+    yield Group((Member("a", one_topic), Member("b", one_topic, instance="i1"), Member("c", one_topic)), twins[:1])
+    for wanted in ((both, both), (both, one_topic), (one_topic, ("t1",), both)):
         yield Group(tuple(map(Member, LETTERS, wanted)), twins)
 
 
@@ -173,22 +173,22 @@ def hard_groups() -> Iterator[Group]:
     A member returns with a claim of a topic that it has left; each member has one of several uneven topics; a topic
     does not exist; members have racks, but the replicas of one or all topics have none.
     """
-    one = ("t0",)
+    one_topic = ("t0",)
     other = ("t1",)
-    both = one + other
+    both = one_topic + other
     for count in (1, 2):
         topics = Topic("t0", count), Topic("t1", 1, uuid=1)
         everything = tuple(partition for topic in topics for partition in topic.each_partition())
-        for wanted in (one, both):
+        for wanted in (one_topic, both):
             returning = Member("b", other, everything[:count], 1)
             yield Group((Member("a", both, everything, 2), returning, Member("c", wanted)), topics)
     uneven = Topic("t0", 2), Topic("t1", 2, uuid=1), Topic("t2", 6, uuid=2)
-    yield Group(tuple(map(Member, LETTERS, [one, other, ("t2",)] * 2)), uneven)
+    yield Group(tuple(map(Member, LETTERS, [one_topic, other, ("t2",)] * 2)), uneven)
     topics = Topic("t0", 2), Topic("t1", 1, uuid=1)
     of_t0, of_t1 = (tuple(topic.each_partition()) for topic in topics)
-    for wanted, owned in ((both, of_t1), (one, of_t0)):
+    for wanted, owned in ((both, of_t1), (one_topic, of_t0)):
         yield Group((Member("a", wanted, owned, 2), Member("b", other, of_t0, 1), Member("c", wanted)), topics)
-    yield Group((Member("a", both), Member("b", one)), (Topic("t0", 2),))
+    yield Group((Member("a", both), Member("b", one_topic)), (Topic("t0", 2),))
     in_racks = Member("a", both, rack="x"), Member("b", both, rack="y")
     for racks in ((), (("y",), ("x",))):
         yield Group(in_racks, (Topic("t0", 2, racks), Topic("t1", 1, uuid=1)))
@@ -200,15 +200,15 @@ def hard_handovers() -> Iterator[Group]:
     A newcomer is in the better rack; an outdated claim meets an owner that has left the topic; two outdated claims tie;
     two members with a topic each join the owner of both.
     """
-    one = ("t0",)
+    one_topic = ("t0",)
     other = ("t1",)
     in_racks = Topic("t0", 2, (("x",), ("y",)))
     owned = tuple(in_racks.each_partition())
-    yield Group((Member("a", one, owned, 1, rack="x"), Member("b", one, rack="y")), (in_racks,))
+    yield Group((Member("a", one_topic, owned, 1, rack="x"), Member("b", one_topic, rack="y")), (in_racks,))
     topics = Topic("t0", 1), Topic("t1", 1, uuid=1)
-    outdated = Member("a", one, owned[:1], 1)
+    outdated = Member("a", one_topic, owned[:1], 1)
     yield Group((outdated, Member("b", other, owned[:1], 2)), topics)
-    yield Group((outdated, replace(outdated, id="b"), Member("c", one, owned[:1], 2)), topics[:1])
+    yield Group((outdated, replace(outdated, id="b"), Member("c", one_topic, owned[:1], 2)), topics[:1])
     topics = Topic("t0", 5), Topic("t1", 4, uuid=1)
     everything = tuple(partition for topic in topics for partition in topic.each_partition())
-    yield Group((Member("a", other), Member("b", one + other, everything, 1), Member("c", one)), topics)
+    yield Group((Member("a", other), Member("b", one_topic + other, everything, 1), Member("c", one_topic)), topics)

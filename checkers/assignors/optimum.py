@@ -54,6 +54,6 @@ def least_moves_of_equal_subscriptions(group: Group) -> int:
     they have it.
     """
     quota, longer = divmod(sum(t.partitions for t in group.subscribed_topics()), len(group.members))
-    had = Counter(former_owners(group).values())
-    kept = sum(min(count, quota) for count in had.values())
-    return sum(had.values()) - kept - min(longer, sum(count > quota for count in had.values()))
+    former_loads = Counter(former_owners(group).values())
+    kept = sum(min(count, quota) for count in former_loads.values())
+    return sum(former_loads.values()) - kept - min(longer, sum(count > quota for count in former_loads.values()))

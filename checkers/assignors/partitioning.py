@@ -48,16 +48,16 @@ def wrong_hashes(hashed: Hash, lengths: Iterable[int], keys_each: int) -> str:
     for length in lengths:
         keys = chance.integers(0, 256, (keys_each, length), np.uint8)
         for row, expected in zip(keys, murmur2_of_many(keys).view(np.int32).tolist(), strict=True):
-            found = hashed(row.tobytes())
-            if found != expected:
-                return f"the hash of {row.tobytes()!r} is {found}, not {expected}"
+            actual = hashed(row.tobytes())
+            if actual != expected:
+                return f"the hash of {row.tobytes()!r} is {actual}, not {expected}"
     return ""
 
 
 def uneven_partitions(partition_of: Callable[[bytes, int], int], keys: int, partitions: int) -> str:
     """PART-2: keys that differ only in a number are distributed less evenly than chance would explain."""
-    found = Counter(partition_of(b"key-%d" % key, partitions) for key in range(keys))
-    p_value = chi_square_p_value([found[p] for p in range(partitions)])
+    counts = Counter(partition_of(b"key-%d" % key, partitions) for key in range(keys))
+    p_value = chi_square_p_value([counts[p] for p in range(partitions)])
     return "" if p_value > P_VALUE_MIN else f"{keys:,} keys over {partitions} partitions: p = {p_value:.2g}"
 
 

@@ -30,7 +30,7 @@ def ownership_faults(group: Group, assignment: Assignment) -> tuple[str, ...]:
 def subscription_faults(group: Group, assignment: Assignment) -> tuple[str, ...]:
     """ASSIGN-1: partitions whose owner does not subscribe to them, and owners that are not members."""
     faults: list[str] = []
-    there = {partition for topic in group.topics for partition in topic.each_partition()}
+    existing = {partition for topic in group.topics for partition in topic.each_partition()}
     topics = {member.id: member.topics for member in group.members}
     for member, owned in assignment.owned:
         if member not in topics:
@@ -38,7 +38,7 @@ def subscription_faults(group: Group, assignment: Assignment) -> tuple[str, ...]
         for partition in owned:
             if partition.topic not in topics.get(member, ()):
                 faults.append(f"{member} owns {format_partition(partition)}, which it doesn't subscribe to")
-            elif partition not in there:
+            elif partition not in existing:
                 faults.append(f"{member} owns {format_partition(partition)}, which does not exist")
     return tuple(faults)
 
@@ -57,16 +57,16 @@ def handover_faults(group: Group, assignment: Assignment) -> tuple[str, ...]:
 def latest_claimants(group: Group) -> dict[TopicPartition, tuple[str, ...]]:
     """For each claimed partition, the members that claim it from the latest generation."""
     latest: dict[TopicPartition, int] = {}
-    found: dict[TopicPartition, tuple[str, ...]] = {}
+    claimants: dict[TopicPartition, tuple[str, ...]] = {}
     for member in group.members:
         generation = generation_of(member)
         for partition in member.owned:
-            if partition not in found or generation > latest[partition]:
+            if partition not in claimants or generation > latest[partition]:
                 latest[partition] = generation
-                found[partition] = (member.id,)
+                claimants[partition] = (member.id,)
             elif generation == latest[partition]:
-                found[partition] = (*found[partition], member.id)
-    return found
+                claimants[partition] = (*claimants[partition], member.id)
+    return claimants
 
 
 def former_owners(group: Group) -> dict[TopicPartition, str]:

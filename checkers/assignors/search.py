@@ -303,30 +303,30 @@ class Search:
         self, rebalance: Rebalance, names: Sequence[str], *, is_counted: bool = False
     ) -> list[Refutation] | None:
         """The violations in a rebalance, or None if it can't be examined. An invalid result breaks no other rule."""
-        found = []
+        refutations = []
         try:
             for name in dict.fromkeys((*ALWAYS, *names)):
                 what = self._rules[name](rebalance)
                 if what is not None and is_counted:
                     self.result.rules[name].groups += 1
                 if what:
-                    found.append(
+                    refutations.append(
                         Refutation(name, what, rebalance.group, tuple(assignment for _, assignment in rebalance.rounds))
                     )
                 if what and name == "valid":
                     break
         except UnplayableGroup as reason:
             self._skipped[str(reason)] += 1
-            return found or None
+            return refutations or None
         except AssignorError as error:
             if isinstance(error, AssignorDied):
                 self._deaths += DEATHS_OF_SEARCH if isinstance(error, AssignorTimeout | AssignorOutOfMemory) else 1
             if isinstance(error, AssignorTimeout) and is_large(rebalance.group):
                 members = quantity(len(rebalance.group.members), "member")
                 self.result.rules["ends"].gap = f"for a large group of {members}, {error}; try a longer --patience"
-                return found or None
-            found.append(Refutation("ends", str(error), self._last_group))
-        return found
+                return refutations or None
+            refutations.append(Refutation("ends", str(error), self._last_group))
+        return refutations
 
     def _refute_history(self, history: History, names: Sequence[str], *, is_counted: bool = False) -> list[Refutation]:
         living = LivingGroup(self._subject)
@@ -355,14 +355,14 @@ class Search:
 
     def _reach(self, refutation: Refutation) -> None:
         if not refutation.is_reached and self._can_shrink():
-            for found in self._refute_history(history_towards(refutation.group), [refutation.rule]):
-                self._record(found)
+            for reached in self._refute_history(history_towards(refutation.group), [refutation.rule]):
+                self._record(reached)
 
     def _minimize(self, best: Refutation, attempts: Callable[[Refutation], Iterator[list[Refutation]]]) -> Refutation:
         work_max = self._work + SHRINK_WORK
         remaining = attempts(best)
-        while self._can_shrink() and self._work < work_max and (found := next(remaining, None)) is not None:
-            for refutation in found:
+        while self._can_shrink() and self._work < work_max and (smaller := next(remaining, None)) is not None:
+            for refutation in smaller:
                 if refutation.rule != best.rule:
                     self._record(refutation)
                 elif size_of(refutation.group) <= size_of(best.group) and refutation != best:

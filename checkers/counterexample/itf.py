@@ -23,7 +23,7 @@ def to_itf(instance: Instance, violated: Violated) -> dict[str, Any]:
     """Convert a counterexample to ITF, ready for JSON."""
     trace = violated.trace
     actions = ["initially", *(str(entry.step) for entry in trace.steps)]
-    found: dict[str, Any] = {
+    document: dict[str, Any] = {
         "#meta": {
             "format": "ITF",
             "format-description": "https://apalache-mc.org/docs/adr/015adr-trace.html",
@@ -40,8 +40,8 @@ def to_itf(instance: Instance, violated: Violated) -> dict[str, Any]:
         ],
     }
     if trace.loop is not None:
-        found["loop"] = trace.loop
-    return found
+        document["loop"] = trace.loop
+    return document
 
 
 def value_of(shape: Shape, value: Any) -> Any:

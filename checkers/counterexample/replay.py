@@ -197,7 +197,7 @@ def _check_liveness(instance: Instance, promise: Property, trace: Trace) -> Stal
     if states[-1] != states[trace.loop]:
         difference = _describe_difference(instance, states[trace.loop], states[-1])
         return Stale(trace.depth, f"the loop does not close: against step {trace.loop}, {difference}")
-    kept = [_why_promise_holds(one, states, trace.loop) for one in promises_of(instance, eventually)]
+    kept = [_why_promise_holds(promise, states, trace.loop) for promise in promises_of(instance, eventually)]
     if None not in kept:
         return kept[0]
     unmet = unmet_fairness(instance, eventually.fairness, states[trace.loop :])

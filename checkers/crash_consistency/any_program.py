@@ -124,9 +124,9 @@ def simple_crashes(program: RecordedProgram, medium: Medium) -> Iterator[Crash]:
 def random_crashes(program: RecordedProgram, medium: Medium) -> Iterator[Crash]:
     """Yield about 2 * MOMENTS_MAX random crashes. They are the same in each run."""
     choices = choices_from_seed(0)
-    each = max(2 * MOMENTS_MAX // (len(program.changes) + 1), 2)
+    per_moment = max(2 * MOMENTS_MAX // (len(program.changes) + 1), 2)
     for change, disk in some_crash_points(program, medium):
-        for _ in range(each):
+        for _ in range(per_moment):
             yield Crash(change, program.acknowledged_before(change), files_after_crash(disk, choices))
 
 
@@ -149,17 +149,17 @@ def find_crashes_on(program: RecordedProgram, medium: Medium) -> Crashes:
     estimates = accumulate(estimate_outcomes(disk) for _, disk in crash_points(program, medium))
     if any(so_far > OUTCOMES_MAX for so_far in estimates):
         raise TooManyOutcomes
-    found: dict[tuple[int, Image], Crash] = {}
+    crashes: dict[tuple[int, Image], Crash] = {}
     outcomes = 0
     for change, disk in crash_points(program, medium):
         acknowledged = program.acknowledged_before(change)
         paths = EveryPath(partial(files_after_crash, disk), OUTCOMES_MAX - outcomes)
         for path in paths:
-            found.setdefault((len(acknowledged), path.result), Crash(change, acknowledged, path.result))
+            crashes.setdefault((len(acknowledged), path.result), Crash(change, acknowledged, path.result))
         outcomes += paths.runs
         if not paths.complete:
             raise TooManyOutcomes
-    return Crashes(tuple(found.values()), outcomes, medium)
+    return Crashes(tuple(crashes.values()), outcomes, medium)
 
 
 def crash_points(program: RecordedProgram, medium: Medium) -> Iterator[tuple[int, SimulatedDisk]]:

@@ -263,10 +263,10 @@ class _Search:
         at = disk.operations + (what == END)
         checked = self._results.setdefault(point.allowed, {})
         for image, lost in self._crash_images(disk, point.program):
-            found = self.recovery.recover(image)
-            if id(found) not in checked:
-                checked[id(found)] = log_after_crash(found, point.allowed)
-            left = checked[id(found)]
+            recovered = self.recovery.recover(image)
+            if id(recovered) not in checked:
+                checked[id(recovered)] = log_after_crash(recovered, point.allowed)
+            left = checked[id(recovered)]
             if left is None or (isinstance(left, ExpectedLog) and afterwards is None):
                 continue
             lives = (*point.start.runs, CrashedRun(point.program, Crash(at, what, lost)))
@@ -285,11 +285,11 @@ class _Search:
     def _crash_images(self, disk: SimulatedDisk, program: Program) -> Iterator[tuple[Image, Record]]:
         """Every disk that a crash may leave, with choices that lead to it."""
         paths = EveryPath(lambda choices: disk.crash(choices).image, self._outcomes_max)
-        found: dict[Image, Record] = {}
+        images: dict[Image, Record] = {}
         for path in paths:
-            found.setdefault(path.result, path.record)
+            images.setdefault(path.result, path.record)
         self.outcomes += paths.runs
         if not paths.complete:
             steps = ", ".join(operation.value for operation in program) or "open"
             raise _TooManyOutcomes(f"a crash of {steps} has more than {self._outcomes_max:,} outcomes")
-        yield from found.items()
+        yield from images.items()

@@ -38,17 +38,17 @@ def discarded(log: ExpectedLog, stored: Stored, end: int) -> set[int]:
     """The offsets of the records below `end` that are aborted, or that a later one below it replaces."""
     aborted = aborted_transactions(log.appended_batches)
     latest = dict[bytes | None, int]()
-    found = set[int]()
+    offsets = set[int]()
     for offset, (header, record) in stored.items():
         if offset >= end or header.is_control:
             continue
         if any(producer == header.producer_id and first <= offset < last for producer, first, last in aborted):
-            found.add(offset)
+            offsets.add(offset)
             continue
         if record.key in latest:
-            found.add(latest[record.key])
+            offsets.add(latest[record.key])
         latest[record.key] = offset
-    return found
+    return offsets
 
 
 class Cleanings:
@@ -94,13 +94,15 @@ class Cleanings:
         log = self.subject.log
         now = self.subject.writer.now
         cleaner = LogCleaner(self.subject.disk, log)
-        found = cleaner.cleanable(now)
-        if end < found.first_dirty:
+        cleanable = cleaner.cleanable(now)
+        if end < cleanable.first_dirty:
             return
         headers = [stored.header for segment in log.segments for stored in segment.batches()]
         total = sum(header.size_bytes for header in headers if header.base_offset < end)
-        clean = sum(header.size_bytes for header in headers if header.last_offset < found.first_dirty)
-        require_equal("the clean and dirty size", (found.clean_bytes, found.dirty_bytes), (clean, total - clean))
+        clean = sum(header.size_bytes for header in headers if header.last_offset < cleanable.first_dirty)
+        require_equal(
+            "the clean and dirty size", (cleanable.clean_bytes, cleanable.dirty_bytes), (clean, total - clean)
+        )
         is_due = total - clean > log.config.min_cleanable_dirty_ratio * total
         require_equal("whether a cleaning is due", cleaner.is_due(now), is_due)
 

@@ -150,41 +150,41 @@ def epochs_of(batches: Iterable[bytes], start: int, log_end: int = 0) -> tuple[E
     )
 
 
-def epochs_match(found: Sequence[EpochStart], expected: Sequence[EpochRange]) -> bool:
+def epochs_match(actual: Sequence[EpochStart], expected: Sequence[EpochRange]) -> bool:
     """Whether the epochs in a log are the expected ones."""
-    return len(found) == len(expected) and all(
-        epoch == each.epoch and each.earliest <= first <= each.latest
-        for (epoch, first), each in zip(found, expected, strict=True)
+    return len(actual) == len(expected) and all(
+        epoch == expected_start.epoch and expected_start.earliest <= first <= expected_start.latest
+        for (epoch, first), expected_start in zip(actual, expected, strict=True)
     )
 
 
 def producers_of(batches: Iterable[bytes]) -> tuple[ExpectedProducer, ...]:
     """The producers of batches, sorted by id."""
-    found = dict[int, ExpectedProducer]()
+    producers = dict[int, ExpectedProducer]()
     for data in batches:
         header = peek_header(data)
         if header.producer_id < 0:
             continue
-        former = found.get(header.producer_id)
+        former = producers.get(header.producer_id)
         producer = former if former and former.epoch == header.producer_epoch else None
         if producer is None:
             start = former.transaction_start if former else None
             producer = ExpectedProducer(header.producer_id, header.producer_epoch, (), start)
         if header.is_control:
-            found[producer.id] = replace(producer, transaction_start=None)
+            producers[producer.id] = replace(producer, transaction_start=None)
             continue
         sent = (*producer.batches, (header.last_sequence, header.last_offset))[-BATCHES_KEPT:]
         begun = producer.transaction_start
         if begun is None and header.is_transactional:
             begun = header.base_offset
-        found[producer.id] = replace(producer, batches=sent, transaction_start=begun)
-    return tuple(found[id_] for id_ in sorted(found))
+        producers[producer.id] = replace(producer, batches=sent, transaction_start=begun)
+    return tuple(producers[id_] for id_ in sorted(producers))
 
 
 def aborted_transactions(batches: Sequence[bytes]) -> tuple[Aborted, ...]:
     """The aborted transactions of batches, in the order of their markers."""
     open_since = dict[int, int]()
-    found = list[Aborted]()
+    aborted = list[Aborted]()
     for data in batches:
         header = peek_header(data)
         if header.is_transactional and not header.is_control:
@@ -193,5 +193,5 @@ def aborted_transactions(batches: Sequence[bytes]) -> tuple[Aborted, ...]:
             end = decode_control(records(data)[0])
             start = open_since.pop(header.producer_id, None)
             if start is not None and isinstance(end, EndTransaction) and end.type is ControlType.ABORT:
-                found.append((header.producer_id, start, header.last_offset))
-    return tuple(found)
+                aborted.append((header.producer_id, start, header.last_offset))
+    return tuple(aborted)

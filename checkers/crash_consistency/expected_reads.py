@@ -71,10 +71,10 @@ def read_by_offset(subject: FailingLog) -> None:
         ]
         bytes_max = max(1, sum(map(len, due[:count])) + spare)
         fitting = len(due[:count]) + spare
-        found = log.read(offset, bytes_max, isolation)
-        if found != due[: max(fitting, 1)]:
+        actual = log.read(offset, bytes_max, isolation)
+        if actual != due[: max(fitting, 1)]:
             offsets = [
-                [peek_header(data).base_offset for data in batches] for batches in (found, due[: max(fitting, 1)])
+                [peek_header(data).base_offset for data in batches] for batches in (actual, due[: max(fitting, 1)])
             ]
             raise Mismatch(f"a read of {bytes_max} bytes at offset {offset} returns {offsets[0]}, not {offsets[1]}")
 
@@ -104,10 +104,10 @@ def read_epochs(subject: FailingLog) -> None:
     for epoch in range(-1, subject.writer.epoch + 2):
         floor = max((known for known in starts if known <= epoch), default=epoch)
         right = floor, min((start for known, start in starts.items() if known > epoch), default=end)
-        found = log.end_offset_for_epoch(epoch)
+        actual = log.end_offset_for_epoch(epoch)
         is_known = 0 <= epoch <= max(starts, default=-1)
         require_equal(
-            f"the end of epoch {epoch}", found and (found.epoch, found.end_offset), right if is_known else None
+            f"the end of epoch {epoch}", actual and (actual.epoch, actual.end_offset), right if is_known else None
         )
     for offset in range(end + 1):
         latest = max((known for known, start in starts.items() if start <= offset), default=None)
@@ -116,13 +116,13 @@ def read_epochs(subject: FailingLog) -> None:
 
 def read_aborted_transactions(subject: FailingLog) -> None:
     """Ask for those of a range. Each that has a record left in it must be named, and none that is not aborted."""
-    found = contents(subject.log)
+    actual = contents(subject.log)
     stable = subject.log.last_stable_offset
     start = subject.expected.start
     aborted = aborted_transactions(subject.expected.appended_batches)
     for low, high in ((at, end) for at in range(start, stable) for end in (at + 1, stable)):
         reported = {(entry.producer_id, entry.last_offset) for entry in subject.log.aborted_transactions(low, high)}
-        for producer, first, last in readable_aborted_transactions(aborted, found):
+        for producer, first, last in readable_aborted_transactions(aborted, actual):
             if first < high and last >= low and (producer, last) not in reported:
                 raise Mismatch(f"the transaction from {first} to {last} is not named as aborted in {low} to {high}")
         if wrong := reported - {(producer, last) for producer, first, last in aborted if first < high and last >= low}:

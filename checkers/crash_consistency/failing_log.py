@@ -99,10 +99,10 @@ class FailingLog:
 
     def compare(self, allowed: Allowed = ()) -> None:
         """Compare the open log with what is allowed, or expected. An epoch may have begun that has no batch yet."""
-        found = contents(self.log)
-        written = tuple(entry for entry in found.epochs if entry[1] < found.end)
+        actual = contents(self.log)
+        written = tuple(entry for entry in actual.epochs if entry[1] < actual.end)
         allowed = allowed or outcome_when_idle(replace(self.expected, flushed_end=self.expected.end))
-        if problem := problem_of(replace(found, epochs=written), allowed):
+        if problem := problem_of(replace(actual, epochs=written), allowed):
             raise Mismatch(problem)
 
     def compare_files(self) -> None:

@@ -31,29 +31,29 @@ class _Walk:
         self._ignored = frozenset(ignored)
         self._met: dict[int, int] = {}
 
-    def of(self, thing: object) -> object:
+    def of(self, value: object) -> object:
         """A value as it is, and an object as a tuple of its type and its contents."""
-        if thing is None or isinstance(thing, ATOMS):
-            return thing
-        if isinstance(thing, bytearray):
-            return bytes(thing)
-        if id(thing) in self._met:
-            return ("met", self._met[id(thing)])
-        if callable(thing):
-            return ("callable", id(thing))
-        self._met[id(thing)] = len(self._met)
-        return (type(thing).__name__, *self._parts(thing))
+        if value is None or isinstance(value, ATOMS):
+            return value
+        if isinstance(value, bytearray):
+            return bytes(value)
+        if id(value) in self._met:
+            return ("met", self._met[id(value)])
+        if callable(value):
+            return ("callable", id(value))
+        self._met[id(value)] = len(self._met)
+        return (type(value).__name__, *self._parts(value))
 
-    def _parts(self, thing: object) -> Iterable[object]:
-        if isinstance(thing, Mapping):
-            return [(self.of(key), self.of(value)) for key, value in thing.items()]
-        if isinstance(thing, set | frozenset):
-            return sorted(thing)
-        if isinstance(thing, Iterable):
-            return [self.of(each) for each in thing]
-        names = dict.fromkeys([*getattr(thing, "__dict__", ()), *_slots(type(thing))])
-        return [(name, self.of(getattr(thing, name))) for name in names if name not in self._ignored]
+    def _parts(self, container: object) -> Iterable[object]:
+        if isinstance(container, Mapping):
+            return [(self.of(key), self.of(value)) for key, value in container.items()]
+        if isinstance(container, set | frozenset):
+            return sorted(container)
+        if isinstance(container, Iterable):
+            return [self.of(item) for item in container]
+        names = dict.fromkeys([*getattr(container, "__dict__", ()), *_slots(type(container))])
+        return [(name, self.of(getattr(container, name))) for name in names if name not in self._ignored]
 
 
 def _slots(kind: type) -> list[str]:
-    return [name for each in kind.__mro__ for name in vars(each).get("__slots__", ())]
+    return [name for base in kind.__mro__ for name in vars(base).get("__slots__", ())]

@@ -189,8 +189,8 @@ def indexes(segment: Segment) -> tuple[list[OffsetPosition], list[TimestampOffse
     return [offsets[i] for i in range(len(offsets))], [times[i] for i in range(len(times))], segment.max_timestamp
 
 
-def _difference(what: str, found: object, expected: object) -> Iterator[str]:
-    yield "" if found == expected else f"{what} {found}, not {expected}"
+def _difference(what: str, actual: object, expected: object) -> Iterator[str]:
+    yield "" if actual == expected else f"{what} {actual}, not {expected}"
 
 
 def _lookups(segment: Segment, written: Sequence[_WrittenBatch]) -> Iterator[str]:
@@ -198,9 +198,9 @@ def _lookups(segment: Segment, written: Sequence[_WrittenBatch]) -> Iterator[str
     end = written[-1].end_offset if written else BASE_OFFSET
     entries = indexes(segment)[0]
     for offset in range(BASE_OFFSET, end + 2):
-        found = next(segment.batches_from(offset), None)
+        first_batch = next(segment.batches_from(offset), None)
         scanned = next((batch.position for batch in written if batch.end_offset > offset), None)
-        position = None if found is None else found.position
+        position = None if first_batch is None else first_batch.position
         yield "" if position == scanned else f"offset {offset} is found in the batch at {position}, not {scanned}"
         nearest = max((entry.position for entry in entries if entry.offset <= offset), default=0)
         start = segment.offset_index.lookup(offset).position

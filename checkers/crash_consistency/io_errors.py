@@ -198,17 +198,17 @@ def contents_in_memory(writer: Writer, *, is_cut: bool) -> RecoveredLog | Unusab
     An epoch may have begun whose first batch could not be written.
     """
     try:
-        found = contents(writer.log)
+        in_memory = contents(writer.log)
     except (ValueError, OSError, AssertionError) as error:
         return UnusableLog(f"it can't be read: {type(error).__name__}: {error}")
-    end = found.end
+    end = in_memory.end
     if is_cut:
-        end = peek_header(found.batches[-1]).next_offset if found.batches else found.start
-    return replace(found, end=end, epochs=tuple(entry for entry in found.epochs if entry[1] < end))
+        end = peek_header(in_memory.batches[-1]).next_offset if in_memory.batches else in_memory.start
+    return replace(in_memory, end=end, epochs=tuple(entry for entry in in_memory.epochs if entry[1] < end))
 
 
-def timed_problems(when: str, found: RecoveredLog | UnusableLog, allowed: Allowed) -> Iterator[tuple[str, str]]:
+def timed_problems(when: str, recovered: RecoveredLog | UnusableLog, allowed: Allowed) -> Iterator[tuple[str, str]]:
     """What is wrong in a situation, if anything is."""
-    problem = problem_of(found, allowed)
+    problem = problem_of(recovered, allowed)
     if problem is not None:
         yield when, problem

@@ -110,7 +110,7 @@ def _outcome(program: Program, medium: Medium, config: LogConfig, at: int, choic
     except ValueError as error:
         return NOTICED if restarted.image == disk.image else f"files changed, and then it was refused: {error}"
     try:
-        found = contents(log)
+        recovered = contents(log)
     except ValueError:
         return NOTICED
-    return problem_of(found, writer.allowed) or INTACT
+    return problem_of(recovered, writer.allowed) or INTACT

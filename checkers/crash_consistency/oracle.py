@@ -31,82 +31,88 @@ from logproof.model.log.records.batch import peek_header
 T = TypeVar("T")
 
 
-def problem_of(found: RecoveredLog | UnusableLog, allowed: Allowed) -> str | None:
+def problem_of(recovered: RecoveredLog | UnusableLog, allowed: Allowed) -> str | None:
     """What is wrong with a log, compared with the last allowed outcome; None if an outcome matches."""
-    checked = log_after_crash(found, allowed)
+    checked = log_after_crash(recovered, allowed)
     return checked if isinstance(checked, str) else None
 
 
-def log_after_crash(found: RecoveredLog | UnusableLog, allowed: Allowed) -> ExpectedLog | str | None:
+def log_after_crash(recovered: RecoveredLog | UnusableLog, allowed: Allowed) -> ExpectedLog | str | None:
     """The expected log after a crash, all of which is durable. A string says what is wrong with the recovered log.
 
     None if the log was being deleted, so that its further content can't be predicted.
     """
-    if isinstance(found, UnusableLog):
-        return found.problem
+    if isinstance(recovered, UnusableLog):
+        return recovered.problem
     problem = "nothing may be left"
     for prefix in allowed:
-        wrong = _problem_against(found, prefix)
+        wrong = _problem_against(recovered, prefix)
         if wrong is None:
-            return None if prefix.is_being_deleted else _surviving_log(found, prefix.log)
+            return None if prefix.is_being_deleted else _surviving_log(recovered, prefix.log)
         problem = wrong
     return problem
 
 
-def _surviving_log(found: RecoveredLog, expected: ExpectedLog) -> ExpectedLog:
+def _surviving_log(recovered: RecoveredLog, expected: ExpectedLog) -> ExpectedLog:
     """The part of the expected log that a recovered log has."""
-    if not found.batches and not found.producers:
-        return ExpectedLog(end_min=found.end, start=found.start, flushed_end=found.end)
-    cut = expected.prefix_up_to(found.end)
-    left = replace(cut, batches=found.batches, start=found.start, flushed_end=found.end)
-    return left if left.end == found.end else replace(left, end_min=found.end)
+    if not recovered.batches and not recovered.producers:
+        return ExpectedLog(end_min=recovered.end, start=recovered.start, flushed_end=recovered.end)
+    cut = expected.prefix_up_to(recovered.end)
+    left = replace(cut, batches=recovered.batches, start=recovered.start, flushed_end=recovered.end)
+    return left if left.end == recovered.end else replace(left, end_min=recovered.end)
 
 
-def _problem_against(found: RecoveredLog, prefix: AllowedOutcome) -> str | None:
+def _problem_against(recovered: RecoveredLog, prefix: AllowedOutcome) -> str | None:
     """What is wrong with a log if it should be a given outcome."""
-    if not prefix.start_min <= found.start <= prefix.start_max:
-        return f"the log start offset is {found.start}; it was {_range(prefix.start_min, prefix.start_max)}"
+    if not prefix.start_min <= recovered.start <= prefix.start_max:
+        return f"the log start offset is {recovered.start}; it was {_range(prefix.start_min, prefix.start_max)}"
     flushed = prefix.log.prefix_up_to(prefix.least_end).end
-    if found.end < flushed:
-        return f"it ends at {found.end}, but all up to {flushed} was flushed"
-    expected = prefix.log.prefix_up_to(found.end)
-    if not ends_with(expected.batches, found.batches):
-        return f"its batches are {_offsets(found.batches)}; a prefix of {_offsets(prefix.log.batches)} was appended"
-    missing = expected.batches[: len(expected.batches) - len(found.batches)]
-    if any(peek_header(data).next_offset > found.start for data in missing):
-        return f"batches {_offsets(missing)} are missing, which the log start offset {found.start} does not exclude"
+    if recovered.end < flushed:
+        return f"it ends at {recovered.end}, but all up to {flushed} was flushed"
+    expected = prefix.log.prefix_up_to(recovered.end)
+    if not ends_with(expected.batches, recovered.batches):
+        return f"its batches are {_offsets(recovered.batches)}; a prefix of {_offsets(prefix.log.batches)} was appended"
+    missing = expected.batches[: len(expected.batches) - len(recovered.batches)]
+    if any(peek_header(data).next_offset > recovered.start for data in missing):
+        return f"batches {_offsets(missing)} are missing, which the log start offset {recovered.start} does not exclude"
     lost = prefix.log.batches[len(expected.batches) :]
     end_max = peek_header(lost[0]).base_offset if lost else expected.end
-    if not expected.end <= found.end <= max(end_max, found.start):
-        return f"it ends at {found.end}, not at {_range(expected.end, end_max)} as its batches do"
-    return None if prefix.is_being_deleted else _derived_state_problem(found, expected)
+    if not expected.end <= recovered.end <= max(end_max, recovered.start):
+        return f"it ends at {recovered.end}, not at {_range(expected.end, end_max)} as its batches do"
+    return None if prefix.is_being_deleted else _derived_state_problem(recovered, expected)
 
 
-def _derived_state_problem(found: RecoveredLog, expected: ExpectedLog) -> str | None:
+def _derived_state_problem(recovered: RecoveredLog, expected: ExpectedLog) -> str | None:
     """What does not follow from the batches of a log as it should: epochs, producers or aborted transactions."""
-    epochs = epochs_of(expected.appended_batches, found.start)
+    epochs = epochs_of(expected.appended_batches, recovered.start)
     if not any(
-        epochs_match(found.epochs, each)
-        for each in (epochs, epochs_of(expected.appended_batches, found.start, found.end))
+        epochs_match(recovered.epochs, candidate)
+        for candidate in (epochs, epochs_of(expected.appended_batches, recovered.start, recovered.end))
     ):
-        return f"its leader epochs are {found.epochs}; those of its batches are {', '.join(map(str, epochs)) or 'none'}"
-    lost_below_start = not found.batches and expected.flushed_end < found.end == found.start
-    producers = () if lost_below_start and not found.producers else producers_of(expected.appended_batches)
+        batch_epochs = ", ".join(map(str, epochs)) or "none"
+        return f"its leader epochs are {recovered.epochs}; those of its batches are {batch_epochs}"
+    lost_below_start = not recovered.batches and expected.flushed_end < recovered.end == recovered.start
+    producers = () if lost_below_start and not recovered.producers else producers_of(expected.appended_batches)
     producers = tuple(
-        replace(known, transaction_start=readable_start(known.transaction_start, found.start)) for known in producers
+        replace(known, transaction_start=readable_start(known.transaction_start, recovered.start))
+        for known in producers
     )
-    if len(producers) != len(found.producers) or not all(map(same_producer, producers, found.producers)):
-        return f"its producers are {found.producers}; those of its batches are {producers}"
+    if len(producers) != len(recovered.producers) or not all(map(same_producer, producers, recovered.producers)):
+        return f"its producers are {recovered.producers}; those of its batches are {producers}"
     aborted = aborted_transactions(expected.appended_batches)
-    if readable_aborted_transactions(found.aborted, found) != readable_aborted_transactions(aborted, found):
-        return f"its aborted transactions are {found.aborted}; those of its batches are {aborted}"
+    if readable_aborted_transactions(recovered.aborted, recovered) != readable_aborted_transactions(aborted, recovered):
+        return f"its aborted transactions are {recovered.aborted}; those of its batches are {aborted}"
     return None
 
 
-def same_producer(expected: ExpectedProducer, found: ExpectedProducer) -> bool:
+def same_producer(expected: ExpectedProducer, actual: ExpectedProducer) -> bool:
     """Whether the state of a producer is the expected one, with at least the last of its latest batches."""
-    same = (expected.id, expected.epoch, expected.transaction_start) == (found.id, found.epoch, found.transaction_start)
-    return same and expected.batches[-1:] == found.batches[-1:] and set(found.batches) <= set(expected.batches)
+    same = (expected.id, expected.epoch, expected.transaction_start) == (
+        actual.id,
+        actual.epoch,
+        actual.transaction_start,
+    )
+    return same and expected.batches[-1:] == actual.batches[-1:] and set(actual.batches) <= set(expected.batches)
 
 
 def ends_with(whole: Sequence[T], end: Sequence[T]) -> bool:

@@ -151,13 +151,13 @@ def compare_readers(count: int, read: Callable[[bytes], Batch] = decode) -> Batc
                 continue
             variants += 1
             try:
-                found: Batch | None = read(data)
+                actual: Batch | None = read(data)
             except CorruptBatch:
-                found = None
+                actual = None
             try:
                 right: Batch | None = read_plainly(data)
             except Malformed:
                 right = None
-            if found != right:
-                return BatchesResult(len(batches), variants, f"{data.hex()} is read as {found}, and not as {right}")
+            if actual != right:
+                return BatchesResult(len(batches), variants, f"{data.hex()} is read as {actual}, and not as {right}")
     return BatchesResult(len(batches), variants)

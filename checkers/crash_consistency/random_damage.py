@@ -111,12 +111,12 @@ def random_log(choices: Choices) -> OriginalLog:
             while run(writer, choices.pick(tuple(Operation), "last operation")) is not None:
                 pass
         disk = disk.crash(choices)
-    found = recovery.recover(disk.image)
-    assert isinstance(found, RecoveredLog), found
-    least_end = found.end if ending == "closed" else min(prefix.least_end for prefix in writer.allowed)
-    headers = [(peek_header(data), data) for data in found.batches]
-    kept = tuple(data for header, data in headers if found.start < header.next_offset <= least_end)
-    return OriginalLog(disk.image, ending == "closed", found.start, kept)
+    recovered = recovery.recover(disk.image)
+    assert isinstance(recovered, RecoveredLog), recovered
+    least_end = recovered.end if ending == "closed" else min(prefix.least_end for prefix in writer.allowed)
+    headers = [(peek_header(data), data) for data in recovered.batches]
+    kept = tuple(data for header, data in headers if recovered.start < header.next_offset <= least_end)
+    return OriginalLog(disk.image, ending == "closed", recovered.start, kept)
 
 
 def random_damage(choices: Choices, image: Image) -> Damage:
@@ -177,20 +177,20 @@ def refusal_problem(disk: SimulatedDisk, damage: Damage, message: str) -> str:
 def opening_problem(log: PartitionLog, disk: SimulatedDisk, damage: Damage, written: OriginalLog) -> str:
     """What is wrong if the damaged log was opened."""
     if damage.path == LOG_START and log.log_start_offset != written.start:
-        there = b"".join(data for path, data in disk.image if data is not None and path.endswith(LOG))
-        return "" if all(data in there for data in written.batches) else "it starts elsewhere, and batches are gone"
+        on_disk = b"".join(data for path, data in disk.image if data is not None and path.endswith(LOG))
+        return "" if all(data in on_disk for data in written.batches) else "it starts elsewhere, and batches are gone"
     try:
-        found = [bytes(stored.data) for segment in log.segments for stored in segment.batches()]
+        readable = [bytes(stored.data) for segment in log.segments for stored in segment.batches()]
     except CorruptBatch:
         return ""
-    left = {crc_protected_part(data) for data in found if has_valid_crc(data)}
-    damaged = len(found) - len(left)
+    left = {crc_protected_part(data) for data in readable if has_valid_crc(data)}
+    damaged = len(readable) - len(left)
     lost = [data for data in written.batches if crc_protected_part(data) not in left]
     if len(lost) > damaged:
         return f"the batches at {[peek_header(data).base_offset for data in lost]} are lost"
     if damage.path.endswith(LOG) and not was_scanned(log, damage.path):
         return ""
-    moved = [data for data in written.batches if data not in found]
+    moved = [data for data in written.batches if data not in readable]
     return f"the batches at {[peek_header(data).base_offset for data in moved]} are others now" if moved else ""
 
 

@@ -70,7 +70,7 @@ def contents(log: PartitionLog) -> RecoveredLog:
             for segment in log.segments
             for entry in segment.transaction_index.entries
         ),
-        indexes=tuple(index.data for each in log.segments for index in (each.offset_index, each.time_index)),
+        indexes=tuple(index.data for segment in log.segments for index in (segment.offset_index, segment.time_index)),
     )
 
 
@@ -110,21 +110,21 @@ class Recovery:
     def _recover(self, image: Image) -> RecoveredLog | UnusableLog:
         disk = SimulatedDisk.from_image(image)
         try:
-            found = contents(self.open(disk))
+            recovered = contents(self.open(disk))
         except (CorruptBatch, ValueError, OSError, AssertionError) as error:
             return UnusableLog(f"it can't be opened: {type(error).__name__}: {error}")
         after = disk.image
-        key = digest(after), comparable_part(found)
+        key = digest(after), comparable_part(recovered)
         if key not in self._stable:
-            self._stable[key] = self._check_stable(after, found)
-        return self._stable[key] or self._distinct.setdefault(found, found)
+            self._stable[key] = self._check_stable(after, recovered)
+        return self._stable[key] or self._distinct.setdefault(recovered, recovered)
 
-    def _check_stable(self, image: Image, found: RecoveredLog) -> UnusableLog | None:
+    def _check_stable(self, image: Image, recovered: RecoveredLog) -> UnusableLog | None:
         """Check that opening a recovered log again changes nothing, and that its indexes can be rebuilt."""
         disk = SimulatedDisk.from_image(image)
         try:
             again = contents(self.open(disk))
-            if comparable_part(again) != comparable_part(found) or disk.image != image:
+            if comparable_part(again) != comparable_part(recovered) or disk.image != image:
                 return UnusableLog(
                     f"a second recovery changes {changed_paths(image, disk.image) or 'what is in memory'}"
                 )
@@ -132,37 +132,40 @@ class Recovery:
             rebuilt = contents(self.open(without))
         except (CorruptBatch, ValueError, OSError, AssertionError) as error:
             return UnusableLog(f"it can't be opened again: {type(error).__name__}: {error}")
-        if comparable_part(rebuilt) == comparable_part(found):
+        if comparable_part(rebuilt) == comparable_part(recovered):
             return None
         return UnusableLog(
-            f"rebuilt from its batches it has {describe_derived_state(rebuilt)}; it has {describe_derived_state(found)}"
+            f"rebuilt from its batches it has {describe_derived_state(rebuilt)}; "
+            f"it has {describe_derived_state(recovered)}"
         )
 
 
-def comparable_part(found: RecoveredLog) -> RecoveredLog:
+def comparable_part(recovered: RecoveredLog) -> RecoveredLog:
     """The contents that don't depend on how the log was recovered.
 
     Of each producer, a snapshot has only the last batch. Of aborted transactions, compaction may have removed a part.
     """
-    known = tuple(replace(producer, batches=producer.batches[-1:]) for producer in found.producers)
-    return replace(found, producers=known, aborted=readable_aborted_transactions(found.aborted, found))
+    known = tuple(replace(producer, batches=producer.batches[-1:]) for producer in recovered.producers)
+    return replace(recovered, producers=known, aborted=readable_aborted_transactions(recovered.aborted, recovered))
 
 
-def readable_aborted_transactions(aborted: Iterable[Aborted], found: RecoveredLog) -> tuple[Aborted, ...]:
+def readable_aborted_transactions(aborted: Iterable[Aborted], recovered: RecoveredLog) -> tuple[Aborted, ...]:
     """The aborted transactions that still have readable records, each from the first of these on."""
-    headers = [header for header in map(peek_header, found.batches) if header.record_count and not header.is_control]
+    headers = [
+        header for header in map(peek_header, recovered.batches) if header.record_count and not header.is_control
+    ]
     left = list[Aborted]()
     for producer, first, last in aborted:
         of = [h.base_offset for h in headers if h.producer_id == producer and first <= h.base_offset < last]
-        if of and last >= found.start:
+        if of and last >= recovered.start:
             left.append((producer, of[0], last))
     return tuple(left)
 
 
-def describe_derived_state(found: RecoveredLog) -> str:
+def describe_derived_state(recovered: RecoveredLog) -> str:
     """Format the producers, aborted transactions and indexes of a log."""
-    indexes = ", ".join(index.hex() or "none" for index in found.indexes)
-    return f"producers {found.producers}, aborted transactions {found.aborted}, indexes {indexes}"
+    indexes = ", ".join(index.hex() or "none" for index in recovered.indexes)
+    return f"producers {recovered.producers}, aborted transactions {recovered.aborted}, indexes {indexes}"
 
 
 def is_rebuildable(path: str) -> bool:

@@ -167,9 +167,9 @@ def replay(program: Callable[[Choices], T], record: Iterable[Choice]) -> T:
     recorded = tuple(record)
     choices = choices_from_record(recorded)
     result = program(choices)
-    made = len(choices.record)
-    if made < len(recorded):
-        raise ChoicesDiffer(f"choice {made + 1}: the program ends, but {recorded[made]} was recorded")
+    choices_made = len(choices.record)
+    if choices_made < len(recorded):
+        raise ChoicesDiffer(f"choice {choices_made + 1}: the program ends, but {recorded[choices_made]} was recorded")
     return result
 
 

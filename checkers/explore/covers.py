@@ -89,10 +89,10 @@ def times_taken(graph: Graph, sources: Array) -> Array:
     inner[graph.initial] = False
     if not graph.edges or not inner.any():
         return np.ones(graph.edges, np.int64)
-    found = milp(np.ones(graph.edges), bounds=Bounds(1), constraints=LinearConstraint(leaving[inner], ub=0))
-    assert found.status == 0, found.message
-    times = np.rint(found.x)
-    assert np.abs(times - found.x).max() < 1e-6, "a corner of the program is not an integer"
+    solution = milp(np.ones(graph.edges), bounds=Bounds(1), constraints=LinearConstraint(leaving[inner], ub=0))
+    assert solution.status == 0, solution.message
+    times = np.rint(solution.x)
+    assert np.abs(times - solution.x).max() < 1e-6, "a corner of the program is not an integer"
     return times.astype(np.int64)
 
 

@@ -130,10 +130,10 @@ class Walker:
         violated = self.walk_until_violation(require_positive("--walks", walks))
         if violated is None:
             return self.result_so_far(Unknown(explain_no_verdict(self)))
-        found = self.result_so_far(violated)
+        result = self.result_so_far(violated)
         if isinstance(violated, Unknown):
-            return found
-        return replace(found, verdict=shorten_violation(self.instance, violated), found=violated.trace)
+            return result
+        return replace(result, verdict=shorten_violation(self.instance, violated), found=violated.trace)
 
     def result_so_far(self, verdict: Violated | Unknown) -> WalkResult:
         """The result of all walks, or their state while they are running."""

@@ -189,7 +189,7 @@ class CheckResult:
     def scope_of_verdict(self) -> Scope:
         """The scope without what the options allow, which takes time to count."""
         if self.families:
-            return sum((each.scope_of_verdict for each in self.families), Scope())
+            return sum((family.scope_of_verdict for family in self.families), Scope())
         undecided = (
             NotExamined(
                 "linearizability" if result.model == NO_MODEL else f"the linearizability of the model {result.model}",
@@ -228,42 +228,42 @@ def check_history(history: History, options: CheckOptions, others: OtherFiles | 
         covered_history = without_the_past(analysis.history, analysis.is_foreign_key, has_all_commits=has_all_commits)
     require_fitting_options(options, name_of_first(models), analysis)
     isolated = apply_isolation(covered_history, settings.isolation)
-    found = replace(
+    result = replace(
         check_models(isolated, models, options, is_cut=bool(not_covered.counts)),
         operations=len(operations),
         settings=settings,
         uncovered_functions=count_uncovered_functions(history, operations, models),
         uncovered=not_covered,
         silent_models=tuple(
-            str(each) for each in models if isinstance(each, str) and not is_informative(history, each)
+            str(model) for model in models if isinstance(model, str) and not is_informative(history, model)
         ),
     )
     examined = Examined(len(covered_history), "event", f"of {history.source}")
-    found = replace(
-        found,
+    result = replace(
+        result,
         final_reads=final_reads(isolated) if "counter" in models else None,
         examined=(examined,),
-        not_examined=(*history.unread, *unchecked_operations(found, options.ignored)),
+        not_examined=(*history.unread, *unchecked_operations(result, options.ignored)),
     )
-    return found if analysis is None else with_anomalies(found, analysis)
+    return result if analysis is None else with_anomalies(result, analysis)
 
 
-def unchecked_operations(found: CheckResult, ignored: Sequence[str]) -> Iterator[NotExamined]:
+def unchecked_operations(result: CheckResult, ignored: Sequence[str]) -> Iterator[NotExamined]:
     """The operations that no model covers, and the models of which no operation shows anything."""
-    if found.uncovered.counts:
-        yield NotExamined(*found.uncovered.explanation())
-    for name, count in found.uncovered_functions.items():
-        if name not in found.uncovered.counts:
+    if result.uncovered.counts:
+        yield NotExamined(*result.uncovered.explanation())
+    for name, count in result.uncovered_functions.items():
+        if name not in result.uncovered.counts:
             rule = "--ignore names it" if name in ignored else "such operations don't change what the others return"
             yield NotExamined(f"{name} ({count:,})", "no selected model covers this function", rule)
-    for model in found.silent_models:
+    for model in result.silent_models:
         if model == NO_MODEL:
             why = "no model covers them. Transactions of databases are out of scope: check those with Elle"
             yield NotExamined("the operations of the history", why)
             continue
         why = f"No operation of the model {model} succeeded that could show a violation, such as a read or a poll."
         yield NotExamined(f"the model {model}", f"{why} So the history says nothing about that model.")
-    if count := found.linearizability.sends_without_offset:
+    if count := result.linearizability.sends_without_offset:
         what = f"the real-time order of {quantity(count, 'acknowledged send')}"
         yield NotExamined(what, "no operation reveals the offset", "a send without an offset has no place in the log")
 
@@ -272,7 +272,7 @@ def check_models(
     history: History, models: Sequence[str | OwnModel], options: CheckOptions, *, is_cut: bool
 ) -> CheckResult:
     """A result with linearizability and the consistency level alone. `is_cut`: the history is a prefix of another."""
-    results = [check_linearizability(history, each, steps_max=options.steps_max) for each in models]
+    results = [check_linearizability(history, model, steps_max=options.steps_max) for model in models]
     if is_cut:
         results = [allow_any_initial_value(history, result, options.steps_max) for result in results]
     initial_values = {result.model: find_initial_value(history, result, options.steps_max) for result in results}
@@ -314,30 +314,30 @@ def require_fitting_options(options: CheckOptions, model: str, analysis: Analysi
         raise UserError(f"{options_of_logs} apply to logs only, and the model of this history is {model}")
 
 
-def with_anomalies(found: CheckResult, analysis: Analysis) -> CheckResult:
+def with_anomalies(result: CheckResult, analysis: Analysis) -> CheckResult:
     """The result with the anomalies and the account of its logs."""
     account = None if analysis.others else account_for(analysis.fates, ("missed_by_group", "passed_over"))
     allowed = allowed_anomalies(analysis.settings) if analysis.others else allowed_in(analysis.order)
     anomalies = {**anomalies_in(analysis), **(account.anomalies if account else {})}
-    found = replace(found, anomalies=anomalies, allowed=allowed, account=account, analysis=analysis)
-    return with_polls_without_result(found, [found])
+    result = replace(result, anomalies=anomalies, allowed=allowed, account=account, analysis=analysis)
+    return with_polls_without_result(result, [result])
 
 
-def with_polls_without_result(found: CheckResult, parts: Sequence[CheckResult]) -> CheckResult:
+def with_polls_without_result(result: CheckResult, parts: Sequence[CheckResult]) -> CheckResult:
     """The result, given that the polls without a result in some histories may have returned what seems missing."""
     count = sum(
         WITHOUT_RESULT in fields for part in parts if part.analysis for fields in part.analysis.history.fields.values()
     )
     if not count:
-        return found
-    missing = [name for name in found.forbidden if name in OF_MISSING_RECORDS]
+        return result
+    missing = [name for name in result.forbidden if name in OF_MISSING_RECORDS]
     unread = NotExamined(
         quantity(count, "poll"),
         "the history has no result for them; Maelstrom has it in history.txt, so give the directory of the test",
         "" if missing else "the other polls leave no message unexplained",
     )
-    allowed = {**found.allowed, **dict.fromkeys(missing, "with polls without a result: they may have returned these")}
-    return replace(found, allowed=allowed, not_examined=(*found.not_examined, unread))
+    allowed = {**result.allowed, **dict.fromkeys(missing, "with polls without a result: they may have returned these")}
+    return replace(result, allowed=allowed, not_examined=(*result.not_examined, unread))
 
 
 def has_only_stale_ends(history: History, result: Linearizability) -> bool:
@@ -400,11 +400,13 @@ def applicable_models(history: History) -> tuple[str, ...]:
 def models_of_adds(history: History) -> tuple[str, ...]:
     """The model that `add` belongs to: sets or counters, depending on what reads returned, or else registers."""
     ok = history.type[history.event] == EventType.OK
-    found = [history.decode_value(code) for code in np.unique(history.value[ok & (history.kind == Kind.READ)]).tolist()]
+    values = [
+        history.decode_value(code) for code in np.unique(history.value[ok & (history.kind == Kind.READ)]).tolist()
+    ]
     added = [history.decode_value(code) for code in np.unique(history.value[history.kind == Kind.ADD]).tolist()]
-    if all(type(value) is list and is_set(value) for value in found):
+    if all(type(value) is list and is_set(value) for value in values):
         return ("set",)
-    return ("counter",) if all(type(value) is int for value in found + added) else ("register",)
+    return ("counter",) if all(type(value) is int for value in values + added) else ("register",)
 
 
 def operation_starts(history: History) -> NDArray[np.intp]:
@@ -418,16 +420,16 @@ def operation_starts(history: History) -> NDArray[np.intp]:
 
 def covered_functions(history: History, models: Sequence[str | OwnModel]) -> set[str]:
     names = [str(name) for name in history.functions.names]
-    found = set[str]()
+    functions = set[str]()
     for model in models:
         if not isinstance(model, str):
-            found.update(functions_of(model))
+            functions.update(functions_of(model))
         else:
             rows = np.isin(history.kind, np.array(MODELS[model].kinds, np.int8))
-            found.update(names[code] for code in np.unique(history.function[history.event[rows]]))
+            functions.update(names[code] for code in np.unique(history.function[history.event[rows]]))
         if model == LOG:
-            found |= LOG_FUNCTIONS
-    return found.intersection(names)
+            functions |= LOG_FUNCTIONS
+    return functions.intersection(names)
 
 
 def count_uncovered_functions(
@@ -447,9 +449,9 @@ def require_operations(history: History, model: str | OwnModel) -> None:
         return
     of = {name: other for other in reversed(tuple(MODELS)) for name in sorted(covered_functions(history, (other,)))}
     names = [str(history.functions.names[code]) for code in np.unique(history.function[operation_starts(history)])]
-    there = ", ".join(f"{name} ({of.get(name, 'of no model')})" for name in names) or "no operations"
+    present = ", ".join(f"{name} ({of.get(name, 'of no model')})" for name in names) or "no operations"
     name = name_of(model)
-    raise UserError(f"{history.source}: the model {name} covers none of the operations of this history: {there}")
+    raise UserError(f"{history.source}: the model {name} covers none of the operations of this history: {present}")
 
 
 # -------------------------------------------------------------------------------------------------------- weaker models

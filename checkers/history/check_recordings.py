@@ -106,7 +106,7 @@ def check_recordings(recordings: Recordings | History, request: Request) -> tupl
         members = {number: history for number, history in histories.items() if number in family.files}
         is_mixed = builder is not None and TOOLS in family.files
         results.append(_check_family(members, builder if builder and is_mixed else LedgerBuilder(names), own))
-    return results[0] if len(results) == 1 else (None, join_results([found for _, found in results]))
+    return results[0] if len(results) == 1 else (None, join_results([result for _, result in results]))
 
 
 def _require_logs(histories: Iterable[History], options: CheckOptions) -> None:
@@ -159,7 +159,7 @@ def _check_family(
     if len(histories) == 1 and not has_tools and not settings.recreated:
         (history,) = histories.values()
         return history, _suggest(
-            lambda each: check_history(history, replace(request.options, settings=each)), settings, request.rule
+            lambda settings: check_history(history, replace(request.options, settings=settings)), settings, request.rule
         )
     _require_logs(histories.values(), request.options)
     recreated = [topic for history in histories.values() for topic in restarts(history)]
@@ -191,15 +191,18 @@ def _check_family(
 
 def _suggest(check: Callable[[Settings], CheckResult], settings: Settings, rule: FailureRule) -> CheckResult:
     """The result, with the options under which it would not be violated."""
-    found = check(settings)
-    names = {finding.name for finding in apply_failure_rule(found, rule).failures}
-    if not names or not names <= TOLERABLE or found.account is None or found.level is not None:
-        return found
-    if any(each.verdict == "violated" and each.model not in (LOG, OFFSETS) for each in found.linearizabilities):
-        return found
-    keys = {each.get("key") for name in names for each in found.anomalies.get(name, [])[:1000]}
+    result = check(settings)
+    names = {finding.name for finding in apply_failure_rule(result, rule).failures}
+    if not names or not names <= TOLERABLE or result.account is None or result.level is not None:
+        return result
+    if any(
+        linearizability.verdict == "violated" and linearizability.model not in (LOG, OFFSETS)
+        for linearizability in result.linearizabilities
+    ):
+        return result
+    keys = {evidence.get("key") for name in names for evidence in result.anomalies.get(name, [])[:1000]}
     topics = sorted(
-        {row.topic for row in found.account.balances if row.missed} | {topic_of(key) for key in keys - {None}}
+        {row.topic for row in result.account.balances if row.missed} | {topic_of(key) for key in keys - {None}}
     )
     topics = [topic for topic in topics if topic not in settings.compacted]
     partial = () if settings.partial else ("--partial",)
@@ -215,7 +218,7 @@ def _suggest(check: Callable[[Settings], CheckResult], settings: Settings, rule:
     options = [words for words in (partial, compacted) if holds(words)]
     if not options and partial and compacted and holds(partial + compacted):
         options = [partial + compacted]
-    return replace(found, suggested_options=tuple(options))
+    return replace(result, suggested_options=tuple(options))
 
 
 def _other_files(order: Order, file: int, histories: Mapping[int, History]) -> OtherFiles:
@@ -258,18 +261,27 @@ def _check_ledger(order: Order, parts: Sequence[CheckResult]) -> CheckResult:
     ledger = order.fates.ledger
     account = account_for(order.fates)
     allowed = allowed_in(order)
-    of_order = {name: each for name, find in OF_ORDER.items() if len(each := find(order))}
-    not_linear = [part for part in parts if any(each.verdict == "violated" for each in part.linearizabilities)]
+    of_order = {name: evidence for name, find in OF_ORDER.items() if len(evidence := find(order))}
+    not_linear = [
+        part
+        for part in parts
+        if any(linearizability.verdict == "violated" for linearizability in part.linearizabilities)
+    ]
     names = [part.analysis.history.source for part in not_linear if part.analysis]
     notes = (f"{name} is not linearizable by itself. Check it alone to see why." for name in names)
-    found = CheckResult(
+    result = CheckResult(
         model=LOG,
         operations=len(ledger.sends) + len(ledger.deliveries),
         settings=order.fates.settings,
         anomalies={**account.anomalies, **of_order},
         allowed=allowed,
         linearizability=Linearizability("unknown", LOG, 0, ()),
-        others=tuple(each for part in not_linear for each in part.linearizabilities if each.verdict == "violated"),
+        others=tuple(
+            linearizability
+            for part in not_linear
+            for linearizability in part.linearizabilities
+            if linearizability.verdict == "violated"
+        ),
         only_ends_are_stale=bool(not_linear) and all(part.only_ends_are_stale for part in not_linear),
         shortened_logs=sum(part.shortened_logs for part in parts),
         account=replace(account, notes=(*account.notes, *notes)),
@@ -284,30 +296,32 @@ def _check_ledger(order: Order, parts: Sequence[CheckResult]) -> CheckResult:
         ),
         not_examined=_not_examined(ledger, parts),
     )
-    anomalies, reasons = join_anomalies([found, *parts])
-    found = replace(
-        found, anomalies=anomalies, allowed={n: why for n, why in allowed.items() if n not in anomalies} | reasons
+    anomalies, reasons = join_anomalies([result, *parts])
+    result = replace(
+        result, anomalies=anomalies, allowed={n: why for n, why in allowed.items() if n not in anomalies} | reasons
     )
-    return with_polls_without_result(found, parts)
+    return with_polls_without_result(result, parts)
 
 
 def _not_examined(ledger: Ledger, parts: Sequence[CheckResult]) -> tuple[NotExamined, ...]:
     """What the checks of the histories have left out, and what several files can't show."""
     is_read = bool(np.any(ledger.deliveries.status != Status.POSITION))
     unread = [
-        each
+        omission
         for part in parts
-        for each in part.not_examined
-        if not each.what.startswith(("the model ", "the operations of the history"))
+        for omission in part.not_examined
+        if not omission.what.startswith(("the model ", "the operations of the history"))
     ]
     if not is_read:
         why = "No file has a message that was read, so the files don't show what became of any."
         unread.append(NotExamined("what became of the messages", why))
     unread += (
-        NotExamined(f"the linearizability of the model {each.model}", each.reason or "it is not decided")
+        NotExamined(
+            f"the linearizability of the model {linearizability.model}", linearizability.reason or "it is not decided"
+        )
         for part in parts
-        for each in part.linearizabilities
-        if each.verdict == "unknown" and each.model != NO_MODEL
+        for linearizability in part.linearizabilities
+        if linearizability.verdict == "unknown" and linearizability.model != NO_MODEL
     )
     if parts:
         rule = "no verdict rests on them"
@@ -336,7 +350,8 @@ def _require_comparable_payloads(fates: Fates) -> None:
         ):
             mine = int(own[fates.is_contested[own]][0])
             one, other = (
-                describe(fates, each) for each in (mine, fates.first_at_offset[mine] + (not messages.is_rival[mine]))
+                describe(fates, message)
+                for message in (mine, fates.first_at_offset[mine] + (not messages.is_rival[mine]))
             )
             raise UserError(
                 f"{ledger.sources[number].name}: no payload is the same as in the other files: at offset "

@@ -182,8 +182,8 @@ def _is_note(history: History, event: Events) -> NDArray[np.bool_]:
     )
     notes &= ~is_operation
     notes |= history.process == history.processes.find(NEMESIS)
-    found: NDArray[np.bool_] = notes[event]
-    return found
+    is_note: NDArray[np.bool_] = notes[event]
+    return is_note
 
 
 def _function_codes(history: History, names: Collection[str]) -> NDArray[np.int64]:
@@ -196,5 +196,7 @@ def require_methods(history: History, model: ClassModel, ignored: Collection[str
     known = {*model.functions, *ignored, *HARMLESS_FUNCTIONS}
     for event, _ in history.operations():
         if history.function_name(event) not in known and history.processes.names[history.process[event]] != NEMESIS:
-            there = ", ".join(model.functions) or "none"
-            raise UserError(f"the model {model.place} has no method for {describe(history, event)}; it has {there}")
+            known_methods = ", ".join(model.functions) or "none"
+            raise UserError(
+                f"the model {model.place} has no method for {describe(history, event)}; it has {known_methods}"
+            )

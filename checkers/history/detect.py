@@ -125,11 +125,11 @@ def detect_format(start: bytes, name: str, others: Sequence[bytes] = ()) -> str:
     ):
         if is_detected:
             return format
-    found = _detect_json_format(start, name) or _detect_values(text, others)
-    if found is None and end_offsets.LINE.search(text):
+    detected = _detect_json_format(start, name) or _detect_values(text, others)
+    if detected is None and end_offsets.LINE.search(text):
         return "get-offsets"
-    if found is not None or text[0] in "{[(#;":
-        return found or "edn"
+    if detected is not None or text[0] in "{[(#;":
+        return detected or "edn"
     right = (
         f"give the format with --format: {', '.join(FORMATS[1:])}. Output of a consumer needs partitions and offsets"
     )
@@ -147,8 +147,8 @@ def _detect_values(text: str, others: Sequence[bytes]) -> str | None:
 def _detect_json_format(start: bytes, name: str) -> str | None:
     """The format of a recording in JSON, from its first object that is no line of a logger. None if there is none."""
     is_logged = False
-    for found, is_line in first_objects(start):
-        fields = {field.lower() for field in found}
+    for decoded, is_line in first_objects(start):
+        fields = {field.lower() for field in decoded}
         if {"input", "call"} <= fields:
             return "porcupine"
         if {"event", "client_id", "op_id"} <= fields:
@@ -156,12 +156,12 @@ def _detect_json_format(start: bytes, name: str) -> str | None:
                 f"{name}, line 1: is a history of S2's streams, which no model covers: their own checker "
                 "(s2-verification) checks it"
             )
-        if "process" in found and ("f" in found or found.get("type") in ("invoke", "ok", "fail", "info")):
+        if "process" in decoded and ("f" in decoded or decoded.get("type") in ("invoke", "ok", "fail", "info")):
             return "json-lines" if is_line else "json"
-        if isinstance(found.get("name"), str) and found["name"] in verifiable.NAMES:
+        if isinstance(decoded.get("name"), str) and decoded["name"] in verifiable.NAMES:
             return "verifiable"
-        if is_record(records_in(found)[0]):
-            return "kcat" if "payload" in found and fields & {"tstype", "broker"} else "json-export"
+        if is_record(records_in(decoded)[0]):
+            return "kcat" if "payload" in decoded and fields & {"tstype", "broker"} else "json-export"
         is_logged |= {"logger_name", "message"} <= fields
     return "jepsen-log" if is_logged else None
 

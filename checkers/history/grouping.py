@@ -49,9 +49,9 @@ def group_starts(*columns: NDArray[Any]) -> Ints:
 def number_tuples(*columns: NDArray[np.integer[Any]]) -> Ints:
     """For each row, the rank of its tuple among the distinct ones. The first column is the most significant."""
     order = np.lexsort(columns[::-1])
-    found = np.empty(len(order), np.int64)
-    found[order] = np.cumsum(is_group_start(*(column[order] for column in columns))) - 1
-    return found
+    numbers = np.empty(len(order), np.int64)
+    numbers[order] = np.cumsum(is_group_start(*(column[order] for column in columns))) - 1
+    return numbers
 
 
 def rank_in_groups(group: Ints) -> Ints:
@@ -84,9 +84,9 @@ def last_before(group: NDArray[Any], time: NDArray[Any], mark_group: NDArray[Any
     marks = (np.cumsum(is_first) - 1) * span + mark_time[order]
     wanted = np.searchsorted(groups, group) * span
     wanted += np.minimum(time, span - 1)
-    found = order[np.searchsorted(marks, wanted, "right") - 1]
-    found[(mark_group[found] != group) | (mark_time[found] > time)] = -1
-    return found
+    previous = order[np.searchsorted(marks, wanted, "right") - 1]
+    previous[(mark_group[previous] != group) | (mark_time[previous] > time)] = -1
+    return previous
 
 
 Evidence = dict[str, Json]
@@ -130,8 +130,8 @@ def number_pairs(major: NDArray[Any], minor: NDArray[Any]) -> DistinctPairs:
         cells = np.flatnonzero(present)
         return DistinctPairs(number[packed], cells // span, cells % span + low)
     minors, place = np.unique(minor, return_inverse=True)
-    cells, found = np.unique(major.astype(np.int64) * len(minors) + place, return_inverse=True)
-    return DistinctPairs(found.astype(np.int64), cells // len(minors), minors[cells % len(minors)].astype(np.int64))
+    cells, numbers = np.unique(major.astype(np.int64) * len(minors) + place, return_inverse=True)
+    return DistinctPairs(numbers.astype(np.int64), cells // len(minors), minors[cells % len(minors)].astype(np.int64))
 
 
 def first_in_groups(groups: NDArray[Any], size: int, rows: NDArray[Any], none: int) -> Ints:
@@ -141,9 +141,9 @@ def first_in_groups(groups: NDArray[Any], size: int, rows: NDArray[Any], none: i
 
 def last_in_groups(groups: NDArray[Any], size: int, rows: NDArray[Any], none: int) -> Ints:
     """For each of `size` groups, the last of `rows` that belongs to it; `none` for an empty group."""
-    found = np.full(size, none, np.int64)
-    found[groups] = rows  # where an index comes up again, the last one is assigned
-    return found
+    last = np.full(size, none, np.int64)
+    last[groups] = rows  # where an index comes up again, the last one is assigned
+    return last
 
 
 def highest_in_pairs(major: NDArray[Any], minor: NDArray[Any], value: Ints) -> tuple[Ints, Ints, Ints]:

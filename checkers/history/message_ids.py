@@ -27,8 +27,8 @@ def find_id(field: str, value: Json, key: Json = None, headers: Mapping[str, Jso
     if field in (KEY, OFFSET):
         return key if field == KEY else None
     where, _, name = field.partition(":") if field.startswith(("value:", "header:")) else ("", "", field)
-    found = None if where == "header" else _look_up(value, name)
-    return (headers or {}).get(name) if found is None and where != "value" else found
+    identifier = None if where == "header" else _look_up(value, name)
+    return (headers or {}).get(name) if identifier is None and where != "value" else identifier
 
 
 def _look_up(value: Any, name: str) -> Json:
@@ -40,8 +40,8 @@ def _look_up(value: Any, name: str) -> Json:
     if not isinstance(value, dict):
         return None
     first, _, rest = name.partition(".")
-    found: Json = value[name] if name in value else _look_up(value.get(first), rest) if rest else None
-    return found
+    inner: Json = value[name] if name in value else _look_up(value.get(first), rest) if rest else None
+    return inner
 
 
 def lacks_id(field: str, file: str) -> UserError:
@@ -77,5 +77,5 @@ def _id_of(field: str, value: Json) -> Json:
     if not isinstance(value, dict):
         return find_id(field, value)
     headers = value.get("headers")
-    found = find_id(field, value, value.get("key"), headers if isinstance(headers, dict) else None)
-    return find_id(field, value.get("value")) if found is None else found
+    identifier = find_id(field, value, value.get("key"), headers if isinstance(headers, dict) else None)
+    return find_id(field, value.get("value")) if identifier is None else identifier

@@ -102,20 +102,20 @@ class Recordings:
 
     def histories(self) -> Iterator[tuple[int, History]]:
         """Read and yield the histories, each after its number."""
-        files = sorted(enumerate(self.files), key=lambda each: each[1].name)  # so that their order changes nothing
+        files = sorted(enumerate(self.files), key=lambda entry: entry[1].name)  # so that their order changes nothing
         return ((number, file.read_history()) for number, file in files if file.format in READERS)
 
     def has_structured_values(self) -> bool:
         """Whether an export begins with values that are JSON objects or arrays, and not texts."""
         starts = (first_objects(file.start) for _, file in self.tool_files() if file.format in ("json-export", "kcat"))
-        records = (record for objects in starts for found, _ in objects for record in records_in(found))
+        records = (record for objects in starts for decoded, _ in objects for record in records_in(decoded))
         return any(isinstance(record.get(find_columns(record).get("value", "")), dict | list) for record in records)
 
     def read_tools(self, builder: LedgerBuilder, common: FileOptions) -> None:
         """Add the files that are no histories to a ledger. Raises UserError."""
         options = self._options
         order = list(TOOL_READERS)
-        for number, file in sorted(self.tool_files(), key=lambda each: (order.index(each[1].format), each[1].name)):
+        for number, file in sorted(self.tool_files(), key=lambda entry: (order.index(entry[1].format), entry[1].name)):
             topic, partition, group = (
                 next((name for name in (*self._names(number), "") if name in values), "")
                 for values in (options.topics, options.partitions, options.groups)

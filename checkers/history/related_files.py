@@ -33,24 +33,30 @@ def names_in(history: History) -> frozenset[str]:
     """The partitions and the topics of a history."""
     operations = topic_operations(history)
     is_used = (history.kind != Kind.OBSERVE) | events_of(history, *OBSERVATIONS)[history.event]
-    codes = {*np.unique(history.key[is_used]).tolist(), *(key for each in operations for key in each.offsets)} - {NONE}
-    keys = (*(history.keys.names[code] for code in codes), *(topic for each in operations for topic in each.topics))
+    codes = {
+        *np.unique(history.key[is_used]).tolist(),
+        *(key for operation in operations for key in operation.offsets),
+    } - {NONE}
+    keys = (
+        *(history.keys.names[code] for code in codes),
+        *(topic for operation in operations for topic in operation.topics),
+    )
     return frozenset(name for key in keys for name in (str(key), topic_of(key)))
 
 
 def families_of(names: Mapping[int, Collection[str]], settings: Settings) -> list[Family]:
     """The families of files with these names. A pipeline relates its topics. A file without any joins another."""
-    some = next(filter(None, names.values()), ("",))
+    any_names = next(filter(None, names.values()), ("",))
     pipelines = (Family(frozenset(), frozenset(parse_pipeline(text)[:2])) for text in settings.pipelines)
-    found: list[Family] = []
-    for new in (*(Family(frozenset([file]), frozenset(own or some)) for file, own in names.items()), *pipelines):
-        related = [each for each in found if each.names & new.names]
+    families: list[Family] = []
+    for new in (*(Family(frozenset([file]), frozenset(own or any_names)) for file, own in names.items()), *pipelines):
+        related = [family for family in families if family.names & new.names]
         joined = Family(
             new.files.union(*(relation.files for relation in related)),
             new.names.union(*(relation.names for relation in related)),
         )
-        found = [*(each for each in found if each not in related), joined]
-    return sorted((each for each in found if each.files), key=lambda each: min(each.files))
+        families = [*(family for family in families if family not in related), joined]
+    return sorted((family for family in families if family.files), key=lambda family: min(family.files))
 
 
 def settings_for(settings: Settings, foreign: Collection[str]) -> Settings:
@@ -70,9 +76,9 @@ def join_anomalies(parts: Sequence[CheckResult]) -> tuple[dict[str, Sequence[Evi
     """The anomalies of several results, and the reasons for those that all of them allow."""
     anomalies = dict[str, Sequence[Evidence]]()
     allowed = dict[str, str]()
-    for name in dict.fromkeys(name for found in parts for name in found.anomalies):
-        having = [found for found in parts if name in found.anomalies]
-        chosen = [found for found in having if name not in found.allowed] or having
+    for name in dict.fromkeys(name for part in parts for name in part.anomalies):
+        having = [part for part in parts if name in part.anomalies]
+        chosen = [result for result in having if name not in result.allowed] or having
         anomalies[name] = chain_findings(
             [(np.arange(len(part.anomalies[name])), _Labelled(part, name)) for part in chosen]
         )
@@ -96,19 +102,23 @@ class _Labelled:
 def join_results(parts: Sequence[CheckResult]) -> CheckResult:
     """The result for several families."""
     anomalies, allowed = join_anomalies(parts)
-    violated = [found for found in parts if found.verdict == "violated"]
-    not_linear = [found for found in parts if any(each.verdict == "violated" for each in found.linearizabilities)]
+    violated = [part for part in parts if part.verdict == "violated"]
+    not_linear = [
+        part
+        for part in parts
+        if any(linearizability.verdict == "violated" for linearizability in part.linearizabilities)
+    ]
     return CheckResult(
         model=LOG,
-        operations=sum(found.operations for found in parts),
-        settings=replace(parts[0].settings, partial=any(found.settings.partial for found in parts)),
+        operations=sum(part.operations for part in parts),
+        settings=replace(parts[0].settings, partial=any(part.settings.partial for part in parts)),
         anomalies=anomalies,
         allowed=allowed,
         linearizability=Linearizability("unknown", LOG, 0, ()),
-        others=tuple(each for found in parts for each in found.linearizabilities),
-        only_ends_are_stale=bool(not_linear) and all(found.only_ends_are_stale for found in not_linear),
-        shortened_logs=sum(found.shortened_logs for found in parts),
-        account=join_accounts([found.account for found in parts if found.account is not None]),
+        others=tuple(linearizability for part in parts for linearizability in part.linearizabilities),
+        only_ends_are_stale=bool(not_linear) and all(result.only_ends_are_stale for result in not_linear),
+        shortened_logs=sum(part.shortened_logs for part in parts),
+        account=join_accounts([part.account for part in parts if part.account is not None]),
         suggested_options=violated[0].suggested_options if len(violated) == 1 else (),
         has_one_order=False,
         families=tuple(parts),

@@ -18,17 +18,17 @@ MOVED_KINDS = (Kind.SEND, Kind.RECORD, Kind.ASSIGN, Kind.SUBSCRIBE, Kind.COMMIT,
 
 def restarts(history: History) -> dict[str, list[tuple[int, int]]]:
     """For each topic, the first and last event of each period in which it was deleted, and perhaps created again."""
-    found: dict[str, list[tuple[int, int]]] = {}
+    by_key: dict[str, list[tuple[int, int]]] = {}
     deleted: set[str] = set()
-    for each in topic_operations(history):
-        for topic in each.topics:
-            if each.function == DELETE and topic not in deleted:
-                found.setdefault(topic, []).append((each.begin, each.end))
+    for operation in topic_operations(history):
+        for topic in operation.topics:
+            if operation.function == DELETE and topic not in deleted:
+                by_key.setdefault(topic, []).append((operation.begin, operation.end))
                 deleted.add(topic)
-            elif each.function == CREATE and topic in deleted and each.is_certain:
-                found[topic][-1] = (found[topic][-1][0], each.end)
+            elif operation.function == CREATE and topic in deleted and operation.is_certain:
+                by_key[topic][-1] = (by_key[topic][-1][0], operation.end)
                 deleted.remove(topic)
-    return found
+    return by_key
 
 
 def separate_restarts(history: History) -> History:
@@ -85,16 +85,21 @@ def _mention(history: History, row: int, periods: list[tuple[int, int]]) -> Ment
 def _lifetimes(history: History, mentions: list[Mention]) -> Iterator[tuple[int, int | None]]:
     """The rows of one key, each with the number of deletions before it, or with None if that is not known."""
     sent: dict[tuple[int, int], list[Mention]] = {}
-    for each in mentions:
-        if each.kind == Kind.SEND and each.content[1] != NIL:
-            sent.setdefault(each.content, []).append(each)
+    for mention in mentions:
+        if mention.kind == Kind.SEND and mention.content[1] != NIL:
+            sent.setdefault(mention.content, []).append(mention)
     placed = {send.begin for sends in sent.values() for send in sends}
-    loose = [each for each in mentions if each.kind == Kind.SEND and each.begin not in placed]
-    matched = dict(_match_records(history, mentions, sent, {each.content[0] for each in loose}))
-    unsure = _unsure(loose, [each for each in mentions if each.kind == Kind.RECORD and each.row not in matched], 0)
-    commits, fetches = ([each for each in mentions if each.kind == kind] for kind in (Kind.COMMIT, Kind.FETCH))
+    loose = [mention for mention in mentions if mention.kind == Kind.SEND and mention.begin not in placed]
+    matched = dict(_match_records(history, mentions, sent, {mention.content[0] for mention in loose}))
+    unsure = _unsure(
+        loose, [mention for mention in mentions if mention.kind == Kind.RECORD and mention.row not in matched], 0
+    )
+    commits, fetches = ([mention for mention in mentions if mention.kind == kind] for kind in (Kind.COMMIT, Kind.FETCH))
     unsure |= _unsure(commits, fetches, 1)
-    return ((each.row, None if each.row in unsure else matched.get(each.row, each.lifetime)) for each in mentions)
+    return (
+        (mention.row, None if mention.row in unsure else matched.get(mention.row, mention.lifetime))
+        for mention in mentions
+    )
 
 
 def _match_records(
@@ -105,31 +110,31 @@ def _match_records(
     A record is older than its poll only if the consumer had not got that far, and no other send can have written it.
     """
     read: dict[int, tuple[int, int]] = {}
-    for each in (each for each in mentions if each.kind == Kind.RECORD):
-        value, offset = each.content
-        process = int(history.process[history.event[each.row]])
-        lifetimes = {send.lifetime for send in sent.get(each.content, ()) if send.begin < each.end}
+    for mention in (mention for mention in mentions if mention.kind == Kind.RECORD):
+        value, offset = mention.content
+        process = int(history.process[history.event[mention.row]])
+        lifetimes = {send.lifetime for send in sent.get(mention.content, ()) if send.begin < mention.end}
         position = read.get(process, (0, NONE))
-        lifetime = each.lifetime
-        ahead = [one for one in lifetimes if one is not None and (one, offset) > position]
+        lifetime = mention.lifetime
+        ahead = [lifetime for lifetime in lifetimes if lifetime is not None and (lifetime, offset) > position]
         if lifetime is not None and lifetime in lifetimes:
-            yield each.row, lifetime
+            yield mention.row, lifetime
         elif ahead or None in lifetimes:
             lifetime = ahead[0] if len(lifetimes) == len(ahead) == 1 and value not in loose_values else None
-            yield each.row, lifetime
+            yield mention.row, lifetime
         read[process] = position if lifetime is None else (lifetime, offset)
 
 
 def _unsure(writes: list[Mention], reads: list[Mention], part: int) -> set[int]:
     """The rows of writes that may have crossed a deletion, and of their reads. `part` of their contents tells which."""
     seen_in: dict[int, set[int | None]] = {}
-    for each in reads:
-        seen_in.setdefault(each.content[part], set()).add(each.lifetime)
+    for read in reads:
+        seen_in.setdefault(read.content[part], set()).add(read.lifetime)
 
     def may_cross(write: Mention) -> bool:
         is_seen_elsewhere = bool(seen_in.get(write.content[part], set()) - {write.lifetime})
         is_open = write.kind == Kind.SEND or write.outcome == EventType.INFO
         return write.outcome != EventType.FAIL and (write.lifetime is None or (is_open and is_seen_elsewhere))
 
-    crossing = {each.content[part] for each in writes if may_cross(each)}
-    return {each.row for each in (*writes, *reads) if each.content[part] in crossing}
+    crossing = {write.content[part] for write in writes if may_cross(write)}
+    return {mention.row for mention in (*writes, *reads) if mention.content[part] in crossing}

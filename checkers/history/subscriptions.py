@@ -20,8 +20,8 @@ SEEKS = ("seek_to_beginning", "seek_to_beginning?")
 def events_of(history: History, *functions: str) -> Bools:
     """Whether each event has one of some functions."""
     is_wanted = np.array([name in functions for name in history.functions.names], bool)
-    found: Bools = is_wanted[history.function]
-    return found
+    is_selected: Bools = is_wanted[history.function]
+    return is_selected
 
 
 def choices_of_partitions(history: History) -> Ints:
@@ -30,8 +30,8 @@ def choices_of_partitions(history: History) -> Ints:
     partner = history.partner[events]
     is_invoke = history.type[events] == EventType.INVOKE
     outcome = history.type[np.where(is_invoke & (partner != NONE), partner, events)]
-    found: Ints = events[(is_invoke | (partner == NONE)) & (outcome != EventType.FAIL)]
-    return found
+    choices: Ints = events[(is_invoke | (partner == NONE)) & (outcome != EventType.FAIL)]
+    return choices
 
 
 def is_subscribed(history: History, event: NDArray[Any], key: NDArray[Any], *, partial: bool) -> Bools:

@@ -49,9 +49,9 @@ class TopicOperation:
 def topic_operations(history: History) -> list[TopicOperation]:
     """The operations on topics in the order in which they began, without those whose value has no known form."""
     codes = [code for name in TOPIC_FUNCTIONS if (code := history.functions.find(name)) != NONE]
-    found: list[TopicOperation] = []
+    operations: list[TopicOperation] = []
     if not codes:
-        return found
+        return operations
     for event in np.flatnonzero(np.isin(history.function, codes)).tolist():
         begin, end = span_of(history, event)
         outcome = history.type[end] if end < len(history) else EventType.INFO
@@ -59,7 +59,7 @@ def topic_operations(history: History) -> list[TopicOperation]:
             continue
         function = history.function_name(event)
         events = sorted({begin, min(end, len(history) - 1) if end < len(history) else begin})
-        rows = [row for each in events for row in history.rows_of(each)]
+        rows = [row for event in events for row in history.rows_of(event)]
         if function in (LOG_START, DELETE_RECORDS):
             topics = []
             offsets = {int(history.key[row]): int(history.offset[row]) for row in rows if history.offset[row] >= 0}
@@ -71,42 +71,49 @@ def topic_operations(history: History) -> list[TopicOperation]:
             offsets = {}
         if topics or offsets:
             is_certain = outcome == EventType.OK or begin == end
-            found.append(TopicOperation(function, begin, end, bool(is_certain), tuple(dict.fromkeys(topics)), offsets))
-    return found
+            operations.append(
+                TopicOperation(function, begin, end, bool(is_certain), tuple(dict.fromkeys(topics)), offsets)
+            )
+    return operations
 
 
 def understood_events(history: History) -> list[int]:
     """The first events of the operations on topics whose effect is known, or is known well enough."""
     operations = topic_operations(history)
     created = {
-        topic: each.begin for each in operations if each.function == CREATE and each.is_certain for topic in each.topics
+        topic: operation.begin
+        for operation in operations
+        if operation.function == CREATE and operation.is_certain
+        for topic in operation.topics
     }
     return [
-        each.begin
-        for each in operations
-        if each.function != DELETE
-        or each.is_certain
-        or all(created.get(topic, NONE) > each.begin for topic in each.topics)
+        operation.begin
+        for operation in operations
+        if operation.function != DELETE
+        or operation.is_certain
+        or all(created.get(topic, NONE) > operation.begin for topic in operation.topics)
     ]
 
 
 def compacted_topics(history: History) -> frozenset[str]:
     """The topics that the history says are compacted."""
 
-    def says_so(each: TopicOperation) -> bool:
-        policies = (history.fields.get(event, {}).get("cleanup_policy") for event in (each.begin, each.end))
-        return each.function == COMPACT or (
-            each.function == CREATE and any("compact" in str(text) for text in policies)
+    def says_so(operation: TopicOperation) -> bool:
+        policies = (history.fields.get(event, {}).get("cleanup_policy") for event in (operation.begin, operation.end))
+        return operation.function == COMPACT or (
+            operation.function == CREATE and any("compact" in str(text) for text in policies)
         )
 
-    return frozenset(topic for each in topic_operations(history) if says_so(each) for topic in each.topics)
+    return frozenset(
+        topic for operation in topic_operations(history) if says_so(operation) for topic in operation.topics
+    )
 
 
 def log_starts(history: History) -> Iterator[tuple[int, int, int]]:
     """Yield a key, an offset, and the event from which on the messages below this offset may be gone."""
     observed: dict[int, int] = {}
-    for each in topic_operations(history):
-        for key, offset in each.offsets.items():
-            yield key, offset, each.begin if each.function == DELETE_RECORDS else observed.get(key, 0)
-            if each.function == LOG_START:
-                observed[key] = each.begin
+    for operation in topic_operations(history):
+        for key, offset in operation.offsets.items():
+            yield key, offset, operation.begin if operation.function == DELETE_RECORDS else observed.get(key, 0)
+            if operation.function == LOG_START:
+                observed[key] = operation.begin

@@ -25,14 +25,14 @@ def cached_result(name: str, cache_key: CacheKey, compute: Callable[[], bytes]) 
     """
     path = path_of(name, cache_key)
     with suppress(OSError):
-        seal, _, found = path.read_bytes().partition(b"\n")
-        if seal == digest_of((cache_key.digest, found)).encode():
-            return found
-    found = compute()
+        seal, _, result = path.read_bytes().partition(b"\n")
+        if seal == digest_of((cache_key.digest, result)).encode():
+            return result
+    result = compute()
     with suppress(OSError, UserError):
         path.parent.mkdir(parents=True, exist_ok=True)
-        write_atomically(path, f"{digest_of((cache_key.digest, found))}\n".encode() + found)
-    return found
+        write_atomically(path, f"{digest_of((cache_key.digest, result))}\n".encode() + result)
+    return result
 
 
 def path_of(name: str, cache_key: CacheKey) -> Path:
@@ -53,8 +53,8 @@ def cache_folder() -> Path:
             return folder
     folder = Path(tempfile.gettempdir()) / f"logproof-{os.getuid()}"
     folder.mkdir(mode=0o700, exist_ok=True)
-    found = folder.lstat()
-    if not S_ISDIR(found.st_mode) or found.st_uid != os.getuid() or found.st_mode & 0o022:
+    status = folder.lstat()
+    if not S_ISDIR(status.st_mode) or status.st_uid != os.getuid() or status.st_mode & 0o022:
         raise UserError(
             f"{folder}: belongs to others or can be written by them, so code cached there can't be trusted: "
             "set LOGPROOF_CACHE to a directory of your own"

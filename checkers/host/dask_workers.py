@@ -89,18 +89,18 @@ class DaskWorkers(Executor):
 
     def results(self, tasks: Sequence[Any], needed: Collection[str]) -> list[Any]:
         """The results of Dask's futures. Raises WorkerLost, instead of waiting for ever, if a needed worker is lost."""
-        found = []
+        results = []
         for task in tasks:
             while True:
                 try:
-                    found.append(task.result(SECONDS_BETWEEN_LOOKS))
+                    results.append(task.result(SECONDS_BETWEEN_LOOKS))
                     break
                 except (Exception, CancelledError) as error:
                     if not set(needed) <= self._workers():
                         raise WorkerLost from error
                     if not isinstance(error, TimeoutError):
                         raise
-        return found
+        return results
 
     # -- the same code, and workers to run it
 

@@ -79,12 +79,12 @@ def run_subject_file(subject: str, what: str, example: str) -> tuple[Path, Modul
 
 def spec_in(module: ModuleType, path: str, name: str) -> Spec:
     specs = [key for key, value in vars(module).items() if isinstance(value, Spec)]
-    there = f"the specs in it are {', '.join(specs)}" if specs else "it holds no Spec"
+    hint = f"the specs in it are {', '.join(specs)}" if specs else "it holds no Spec"
     if not hasattr(module, name):
-        raise UserError(f"{path}: has no {name}; {there}")
+        raise UserError(f"{path}: has no {name}; {hint}")
     found = getattr(module, name)
     if not isinstance(found, Spec):
-        raise UserError(f"{path}: {name} is of type {type(found).__name__}, not a Spec; {there}")
+        raise UserError(f"{path}: {name} is of type {type(found).__name__}, not a Spec; {hint}")
     return found
 
 

@@ -34,12 +34,12 @@ MODULES = (
 
 def proofs() -> Mapping[str, Proof]:
     """All proofs by name, in the order of the modules. The modules are imported only when this is called."""
-    found: dict[str, Proof] = {}
+    by_name: dict[str, Proof] = {}
     for module in MODULES:
         for proof in import_module(module).PROOFS:
-            assert proof.name not in found, f"two proofs are named {proof.name}"
-            found[proof.name] = proof
-    return found
+            assert proof.name not in by_name, f"two proofs are named {proof.name}"
+            by_name[proof.name] = proof
+    return by_name
 
 
 def find_proofs(names: list[str], *, deep: bool) -> list[Proof]:

@@ -113,21 +113,23 @@ def check_claim(claim: Claim) -> ClaimResult:
 
 def solver_with(formulas: Iterable[z3.BoolRef]) -> z3.Solver:
     """A solver that assumes the given formulas."""
-    made = solver(RLIMIT)
-    made.add(*formulas)
-    return made
+    query = solver(RLIMIT)
+    query.add(*formulas)
+    return query
 
 
 def prove_claims(claims: Sequence[Claim], broken: Sequence[tuple[str, Claim]]) -> ProofResult:
     """Check all claims, and the negative controls: claims about deliberately broken code, which must be violated."""
     started = now()
-    found = [check_claim(claim) for claim in claims]
+    results = [check_claim(claim) for claim in claims]
     controls = []
     for what, claim in broken:
         control = check_claim(claim)
         controls.append(NegativeControl(what, control.verdict == "violated", f"{control.name}: {control.detail}"))
-    verdict = worst(one.verdict for one in found) if found else "unknown"
-    detail = "\n".join(f"{one.name}: {one.verdict}: {one.detail}" for one in found if one.verdict != "holds")
-    obligations = sum(one.obligations for one in found)
-    paths = sum(one.paths for one in found)
+    verdict = worst(result.verdict for result in results) if results else "unknown"
+    detail = "\n".join(
+        f"{result.name}: {result.verdict}: {result.detail}" for result in results if result.verdict != "holds"
+    )
+    obligations = sum(result.obligations for result in results)
+    paths = sum(result.paths for result in results)
     return ProofResult(verdict, obligations, paths, now() - started, tuple(controls), detail)

@@ -81,7 +81,7 @@ def carry_out(proof: Proof, *, deep: bool) -> ProofResult:
     try:
         return proof.run(deep=deep)
     except Exception as error:  # noqa: BLE001 - an error here must not be taken for a verdict, nor end other proofs
-        said = traceback.format_exception_only(error)[-1].strip()
+        message = traceback.format_exception_only(error)[-1].strip()
         place = traceback.extract_tb(error.__traceback__)[-1]
-        detail = f"the proof has failed with an error: {said} (at {place.filename}:{place.lineno}, in {place.name})"
+        detail = f"the proof has failed with an error: {message} (at {place.filename}:{place.lineno}, in {place.name})"
         return ProofResult("unknown", 0, 0, now() - started, (), detail)

@@ -147,10 +147,10 @@ class ProgramInStep:
     def _difference(self, state: Record) -> Difference | None:
         """The first difference between the object and a state of the spec."""
         __tracebackhide__ = True
-        found = self._call("state", self.object.state)
-        if not isinstance(found, dict) or not found:
-            raise UserError(f"{name_of(self._adapter)}.state() returned {found!r}, but must return a dict of fields")
-        for name, value in found.items():
+        actual = self._call("state", self.object.state)
+        if not isinstance(actual, dict) or not actual:
+            raise UserError(f"{name_of(self._adapter)}.state() returned {actual!r}, but must return a dict of fields")
+        for name, value in actual.items():
             shape = struct_of(state).by_name.get(name)
             if shape is None:
                 known = ", ".join(struct_of(state).by_name)
@@ -161,12 +161,12 @@ class ProgramInStep:
         return None
 
     def _message(self, difference: Difference) -> str:
-        name, expected, found = difference
+        name, expected, actual = difference
         spec = self._schedule.instance.spec.name
         state = "(await system.state())" if "state" in self._awaited else "system.state()"
         what = f"after {self.steps[-1]}" if self.steps else "initially"
         return (
-            f"{name_of(self._adapter)} is out of step with {spec}: {what}, {name} is {found!r}, not {expected!r}\n"
+            f"{name_of(self._adapter)} is out of step with {spec}: {what}, {name} is {actual!r}, not {expected!r}\n"
             + self._program(f"    assert {state}[{name!r}] == {expected!r}")
         )
 
@@ -204,16 +204,16 @@ def as_python(shape: Shape, value: Any) -> object:
     return {name: as_python(inner, value.values[name]) for name, inner in shape.fields}
 
 
-def project(expected: object, found: object) -> object:
+def project(expected: object, actual: object) -> object:
     """The expected value, without what the found one may leave out."""
-    if isinstance(expected, dict) and isinstance(found, dict):
-        if unknown := found.keys() - expected.keys():
+    if isinstance(expected, dict) and isinstance(actual, dict):
+        if unknown := actual.keys() - expected.keys():
             raise UserError(f"state() has {sorted(unknown, key=str)} in a record that has {', '.join(expected)}")
-        return {name: project(expected[name], value) for name, value in found.items()}
-    if isinstance(expected, list) and isinstance(found, list | tuple):
+        return {name: project(expected[name], value) for name, value in actual.items()}
+    if isinstance(expected, list) and isinstance(actual, list | tuple):
         kept = expected
-        while len(kept) > len(found) and kept[-1] is None:
+        while len(kept) > len(actual) and kept[-1] is None:
             kept = kept[:-1]
-        inner = [project(one, other) for one, other in zip(kept, found, strict=False)] + kept[len(found) :]
-        return type(found)(inner)
+        inner = [project(one, other) for one, other in zip(kept, actual, strict=False)] + kept[len(actual) :]
+        return type(actual)(inner)
     return expected

@@ -377,10 +377,10 @@ class PartitionStates(PartitionObserver, Journal):
 
     def request_part(self, number: int) -> Part:
         """The last request for another ISR."""
-        found = self.partition.requests[number]
-        if found is None:
+        pending = self.partition.requests[number]
+        if pending is None:
             return self.requests[number], 5, state.NOTHING, 0, 0, 0, 0
-        request, response = found
+        request, response = pending
         new_member = min(request.isr - self.partition.states[request.partition_epoch].isr, default=number)
         epochs = (
             self.partition_epochs[request.partition_epoch],
@@ -391,10 +391,10 @@ class PartitionStates(PartitionObserver, Journal):
 
     def metadata_part(self, epoch: int) -> Part:
         """A record of the metadata log."""
-        found = self.partition.states[epoch]
-        leader = NONE if found.leader is None else self.index[found.leader]
+        partition_state = self.partition.states[epoch]
+        leader = NONE if partition_state.leader is None else self.index[partition_state.leader]
         column = self.metadata + 3 * self.partition_epochs[epoch]
-        return column, 3, leader, self.leader_epochs[found.leader_epoch], self.members(found.isr)
+        return column, 3, leader, self.leader_epochs[partition_state.leader_epoch], self.members(partition_state.isr)
 
     def controller_parts(self) -> tuple[Part, Part]:
         """What the controller knows, and the newest record of its log."""

@@ -95,11 +95,11 @@ class Replica:
 
     def batches_by_offset(self) -> dict[int, StoredBatch]:
         """All batches in the log, by their last offset."""
-        found = dict[int, StoredBatch]()
+        batches = dict[int, StoredBatch]()
         for data in self.log.read(self.log.log_start_offset, BYTES_MAX):
             header = peek_header(data)
-            found[header.last_offset] = StoredBatch(header, next(iter(records(data)), None))
-        return found
+            batches[header.last_offset] = StoredBatch(header, next(iter(records(data)), None))
+        return batches
 
     def committed_offsets(self) -> set[int]:
         """The offsets of the records that a consumer with isolation level read_committed receives."""

@@ -113,9 +113,9 @@ class IdempotentWrites:
         unfinished = self.producer.sequences[0].unfinished
         if not unfinished or unfinished[0].request is None or unfinished[0].encoded is None:
             return
-        found = self.replicas[self.leader].find_duplicate(unfinished[0].encoded.header)
-        if found is not None and all(found.last_offset < len(log) for log in self.logs):
-            response = Produced(Error.NONE, found.first_offset)
+        duplicate = self.replicas[self.leader].find_duplicate(unfinished[0].encoded.header)
+        if duplicate is not None and all(duplicate.last_offset < len(log) for log in self.logs):
+            response = Produced(Error.NONE, duplicate.first_offset)
             self.producer.handle_response(unfinished[0].request, response, self.now, 0)
             self._poll()
 

@@ -110,7 +110,7 @@ def describe_difference(instance: Instance, after: Record, right: Sequence[Recor
     fields = fields_of(instance, after)
     fewest = min((changes(fields, fields_of(instance, state)) for state in right), key=len)
     return "; ".join(
-        f"{path} is {there}, where {expected} would be right" for path, (there, expected) in fewest.items()
+        f"{path} is {actual}, where {expected} would be right" for path, (actual, expected) in fewest.items()
     )
 
 
@@ -118,12 +118,12 @@ def enabled_steps(
     instance: Instance, state: Record, name: str | None, given: tuple[tuple[str, int], ...]
 ) -> dict[Step, Record]:
     """The enabled steps of an action with the given parameters, each with the state after it."""
-    found = dict[Step, Record]()
+    steps = dict[Step, Record]()
     for action in instance.actions:
         if action.name == name:
             for binding in action.bindings():
                 step = instance.step(action, binding)
                 after = instance.fire(state, action, binding) if set(given) <= set(step.parameters) else None
                 if after is not None:
-                    found[step] = after
-    return found
+                    steps[step] = after
+    return steps

@@ -293,13 +293,13 @@ def writer_version() -> str:
 
 def numbers_in(value: Record | Items[Any]) -> list[int]:
     """The scalars of a record or an array, as they follow each other in memory."""
-    found = list[int]()
+    numbers = list[int]()
     for part in value.values if isinstance(value, Items) else map(value.values.get, struct_of(value).by_name):
         if isinstance(part, int):
-            found.append(part)
+            numbers.append(part)
         else:
-            found += numbers_in(cast("Record", part))
-    return found
+            numbers += numbers_in(cast("Record", part))
+    return numbers
 
 
 def write(state: Any, path: Path, value: int) -> None:

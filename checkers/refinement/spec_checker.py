@@ -102,23 +102,23 @@ class SpecChecker:
         if self.oracle is not self.states.oracle:
             self.oracle = self.states.oracle
             self.trace_check.widen(self.oracle, self.states.initial)
-        found = self.check_until(len(journal))
+        wrong_step = self.check_until(len(journal))
         self.checked = len(journal)
         self.check_count = self.check_count + 1
         if (
-            found is None
+            wrong_step is None
             and (is_last or self.check_count % self.readings_once_in == 0)
             and self.has_unreported_change()
         ):
-            found = WrongStep(self.checked - 1, UNREPORTED_CHANGE)
-        return found
+            wrong_step = WrongStep(self.checked - 1, UNREPORTED_CHANGE)
+        return wrong_step
 
     def check_until(self, position: int) -> WrongStep | None:
         """The first wrong step from the last check up to a position."""
         for oracle, start, end in self.states.sections(self.checked, position):
             self.trace_check.oracle = oracle
-            if (found := self.trace_check.check(self.states.journal[start:end], start)) is not None:
-                return found
+            if (wrong_step := self.trace_check.check(self.states.journal[start:end], start)) is not None:
+                return wrong_step
         return None
 
     def oracle_at(self, position: int) -> Oracle:
@@ -130,26 +130,26 @@ class SpecChecker:
         row = None if self.states.stopped else self.states.full_row(self.trace_check.reported.columns)
         return row is not None and bool((row != self.trace_check.reported.columns[: len(row)]).any())
 
-    def event_of(self, found: WrongStep) -> int:
+    def event_of(self, wrong_step: WrongStep) -> int:
         """The number of events up to the one with a wrong step. A change that was not told may be in the last one."""
         states = self.states
-        if found.reason == UNREPORTED_CHANGE:
+        if wrong_step.reason == UNREPORTED_CHANGE:
             return len(states.events)
-        return states.earlier[bisect_right(states.step_ends, found.position)] + 1
+        return states.earlier[bisect_right(states.step_ends, wrong_step.position)] + 1
 
-    def violation_of(self, found: WrongStep) -> Violation:
+    def violation_of(self, wrong_step: WrongStep) -> Violation:
         """A wrong step, without the details that take long to find."""
         spec = self.oracle.instance.spec.name
-        event = self.event_of(found)
-        if found.reason == UNREPORTED_CHANGE:
+        event = self.event_of(wrong_step)
+        if wrong_step.reason == UNREPORTED_CHANGE:
             row = self.states.full_row(self.trace_check.reported.columns)
             assert row is not None
             differences = self.list_differences(self.trace_check.reported.columns, row)
             what = f"the {self.system} did not tell of a change: {differences}"
             expected = "each change is a step of the spec"
             return Violation(guarantee_of(spec, ""), "changes_are_steps", self.place, expected, what, "journal", event)
-        action = self.oracle.instance.actions[self.states.journal[found.position]].name
-        what = FOUND.get(found.reason, "the result differs")
+        action = self.oracle.instance.actions[self.states.journal[wrong_step.position]].name
+        what = FOUND.get(wrong_step.reason, "the result differs")
         return replace(self.property_of(action).violated(what, self.place), event=event)
 
     def property_of(self, action: str) -> Property:
@@ -201,9 +201,9 @@ class SpecChecker:
     def differences(self, row: Array, right: Array) -> Iterator[str]:
         """The fields of a row that are not as they should be."""
         leaves = self.oracle.instance.struct.leaves()
-        for (path, shape), there, wanted in zip(leaves, row.tolist(), right.tolist(), strict=False):
-            if there != wanted:  # one of the rows may lack the history
-                values = self.show(shape, there), self.show(shape, wanted)
+        for (path, shape), actual, wanted in zip(leaves, row.tolist(), right.tolist(), strict=False):
+            if actual != wanted:  # one of the rows may lack the history
+                values = self.show(shape, actual), self.show(shape, wanted)
                 yield "{} is {}, where {} would be right".format(self.show_path(path), *values)
 
     def list_differences(self, row: Array, right: Array) -> str:

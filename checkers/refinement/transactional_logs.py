@@ -71,14 +71,14 @@ class TransactionalLogs:
 
     def internal_actions(self) -> list[InternalAction]:
         """Cleanings, whose end depends on the log; rolls of the last segment; restarts."""
-        found = list[InternalAction]()
+        actions = list[InternalAction]()
         for r, replica in enumerate(self.replicas):
             action = "clean" if replica.has_cleanable else None
-            found.append(InternalAction(f"clean(replica={r})", partial(self._clean, r), action, (("replica", r),)))
-            found.append(InternalAction(f"restart(replica={r})", partial(self._restart, r)))
+            actions.append(InternalAction(f"clean(replica={r})", partial(self._clean, r), action, (("replica", r),)))
+            actions.append(InternalAction(f"restart(replica={r})", partial(self._restart, r)))
             if replica.log.segments[-1].size_bytes:
-                found.append(InternalAction(f"roll(replica={r})", partial(replica.log.roll, 0)))
-        return found
+                actions.append(InternalAction(f"roll(replica={r})", partial(replica.log.roll, 0)))
+        return actions
 
     def _in_sync(self) -> list[Replica]:
         return [replica for r, replica in enumerate(self.replicas) if self.roles.replicas[r].in_sync]

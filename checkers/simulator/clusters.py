@@ -111,8 +111,10 @@ def lacking_for(bug: str, system: System) -> str:
 def require(name: str, value: object, allowed: Sequence[object]) -> None:
     """Raise ValueError unless an argument has one of some values."""
     if value not in allowed:
-        some = f"one of {', '.join(map(repr, allowed))}"
-        raise ValueError(f"{name}={value!r}: must be {f'{allowed[0]} to {allowed[-1]}' if len(allowed) > 5 else some}")
+        alternatives = f"one of {', '.join(map(repr, allowed))}"
+        raise ValueError(
+            f"{name}={value!r}: must be {f'{allowed[0]} to {allowed[-1]}' if len(allowed) > 5 else alternatives}"
+        )
 
 
 def producer_with(acks: Literal["all", 1, 0]) -> ProducerSettings:

@@ -57,9 +57,9 @@ def coverage_of_run(
         changing.update(checker.states.earlier)
         if checker.system == ("cluster" if has_cluster else "quorum"):
             coverage.steps.update(checker.trace_check.steps_by_action())
-    for counter, found in (
+    for counter, names in (
         (coverage.events, kinds),
         (coverage.changes, [kinds[n] for n in changing if n < len(kinds)]),
     ):
-        counter.update({str(kind.__struct_config__.tag): count for kind, count in Counter(found).items()})
+        counter.update({str(kind.__struct_config__.tag): count for kind, count in Counter(names).items()})
     return coverage

@@ -61,8 +61,8 @@ class ClusterHealing:
     def pending(self, missing: Collection[int]) -> Violation | None:
         """What a healthy system would still have to do. Clients count only if no node is missing."""
         stalled = convergence.find_stalled(self.run, missing)
-        found = convergence.find_pending(self.run, missing, stalled)
-        return found if found or missing else self.clients_pending(stalled)
+        pending = convergence.find_pending(self.run, missing, stalled)
+        return pending if pending or missing else self.clients_pending(stalled)
 
     def clients_pending(self, stalled: Collection[int] = ()) -> Violation | None:
         """What the clients of all kinds would still have to do, once the brokers have done everything."""
@@ -183,15 +183,15 @@ class QuorumHealing:
         start = len(self.run.events)
         events_max = events_max or QUORUM_EVENTS_MAX
         if missing:
-            found = self.commit_in_majority(missing, events_max)
+            violation = self.commit_in_majority(missing, events_max)
         else:
             is_right = self.advance(events_max, lambda: not self.pending() or bool(self.find_expected_stalls()))
-            found = (
+            violation = (
                 AGREE.violated(self.pending())
                 if is_right and not self.find_expected_stalls() and AGREE.fails_if(self.pending())
                 else None
             )
-        return found and replace(found, event=start, missing=missing)
+        return violation and replace(violation, event=start, missing=missing)
 
     def commit_in_majority(self, missing: tuple[int, ...], events_max: int) -> Violation | None:
         """Connect a majority, and only some of the other links.

@@ -152,5 +152,9 @@ class Ledger(Observer):
 
     def due(self, partition: int) -> Sequence[ConsumedRecord]:
         """The records that every reader must get: those that neither retention nor compaction may remove."""
-        found = [record for record in self.records(partition) if record.offset >= self.expired[partition]]
-        return list({record.key: record for record in found}.values()) if self.topics[partition].is_compacted else found
+        retained = [record for record in self.records(partition) if record.offset >= self.expired[partition]]
+        return (
+            list({record.key: record for record in retained}.values())
+            if self.topics[partition].is_compacted
+            else retained
+        )

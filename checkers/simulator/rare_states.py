@@ -234,17 +234,17 @@ class RareStates(Observer):
         header = batch.header
         state = partition.state
         if state.topic.name == TRANSACTIONS_TOPIC:
-            found = list(self.states_of_record(partition, batch))
+            states = list(self.states_of_record(partition, batch))
         elif header.base_sequence >= 0 and state.topic.name != OFFSETS_TOPIC:
-            found = []
+            states = []
             if header.base_sequence + header.record_count > INT32_MAX:
-                found.append(RareState.RECORDS_WRAP)
+                states.append(RareState.RECORDS_WRAP)
             if header.leader_epoch < state.leader_epoch:
-                found.append(RareState.RECORDS_AT_FORMER_LEADER)
+                states.append(RareState.RECORDS_AT_FORMER_LEADER)
         else:
             return
-        if found and (leader := partition.leader_in(header.leader_epoch)) is not None:
-            for one in found:
+        if states and (leader := partition.leader_in(header.leader_epoch)) is not None:
+            for one in states:
                 self.reach(one, leader.number, partition.id)
 
     def states_of_record(self, partition: Partition, batch: EncodedBatch) -> Iterator[RareState]:

@@ -63,8 +63,8 @@ class Search:
             if replay.take(step) and self.name in reported:
                 break
         for stage in self.stages:
-            found = self.look(simulation, replay, stage)
-            if violation := next((violation for violation in found if self.name in ("", violation.property)), None):
+            result = self.look(simulation, replay, stage)
+            if violation := next((violation for violation in result if self.name in ("", violation.property)), None):
                 end = bisect_left(replay.ends, violation.event) + 1 if stage is Stage.AT_AN_EVENT else None
                 return Failure(replace(plan, steps=tuple(replay.steps[:end])), violation, stage, simulation)
         return None

@@ -141,7 +141,7 @@ class Run:
             "processor": clients.processors,
             "share member": clients.share_members,
         }
-        kind = next((name for name, some in kinds.items() if clients.clients.get(node) in some), "consumer")
+        kind = next((name for name, members in kinds.items() if clients.clients.get(node) in members), "consumer")
         return f"{'operator' if node == clients.operator else kind} {node}"
 
     # -- faults that last

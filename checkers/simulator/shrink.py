@@ -49,7 +49,7 @@ def shrink(
     if (failure := search.reproduce(plan)) is None:
         return None
     fast = replace(search, stages=(failure.stage,), healing_events=HEALING_EVENTS)
-    candidates = (replace(fast, checks=some) for some in (*((check,) for check in search.checks), search.checks))
+    candidates = (replace(fast, checks=checks) for checks in (*((check,) for check in search.checks), search.checks))
     if (fastest := next((candidate for candidate in candidates if candidate.reproduce(failure.plan)), None)) is None:
         return failure
     shrinker = Shrinker(failure.plan, fastest, budget, progress)
@@ -95,12 +95,12 @@ class Shrinker:
             return False
         self.used += self.events + COSTS[self.search.stages[0]]
         try:
-            found = self.search.reproduce(plan)
+            reproduced = self.search.reproduce(plan)
         except (AssertionError, LookupError):  # a system with a bug may crash in other plans, which is another failure
-            found = None
-        is_better = found is not None and (is_simpler or len(found.plan) < len(self.plan))
-        if found is not None and is_better:
-            self.plan, self.events = found.plan, min(len(found.simulation.events), 10 * len(found.plan))
+            reproduced = None
+        is_better = reproduced is not None and (is_simpler or len(reproduced.plan) < len(self.plan))
+        if reproduced is not None and is_better:
+            self.plan, self.events = reproduced.plan, min(len(reproduced.simulation.events), 10 * len(reproduced.plan))
         if self.progress is not None:
             self.progress(len(self.plan), min(self.used / self.budget, 1))
         return is_better

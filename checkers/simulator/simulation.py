@@ -247,21 +247,21 @@ class Simulation:
     def find_in_histories(self, *, is_drained: bool) -> Iterator[Violation]:
         """What is wrong with what the clients have seen so far. `is_drained`: they could read everything."""
         for check in self.checks:
-            yield from (replace(found, event=len(self.events)) for found in check.finish(is_drained=is_drained))
+            yield from (replace(violation, event=len(self.events)) for violation in check.finish(is_drained=is_drained))
 
     @property
     def violations(self) -> list[Violation]:
         """All that has been found, the earliest first, and without the details of refused steps."""
         self._look(is_last=True)
-        found = [*(violation for _, violation in self._refused.values()), *self.state.violations.values()]
-        found = [*sorted(found, key=lambda violation: violation.event), *self._final]
-        if not found and self.scheduler.error is not None:
+        violations = [*(violation for _, violation in self._refused.values()), *self.state.violations.values()]
+        violations = [*sorted(violations, key=lambda violation: violation.event), *self._final]
+        if not violations and self.scheduler.error is not None:
             raise self.scheduler.error
-        return found
+        return violations
 
     def spec_checker_of(self, violation: Violation) -> SpecChecker | None:
         """The spec that has found one of `violations`, if a spec has."""
-        return next((checker for checker, (_, found) in self._refused.items() if found is violation), None)
+        return next((checker for checker, (_, refused) in self._refused.items() if refused is violation), None)
 
     def refused_position(self, checker: SpecChecker) -> int:
         """Where the step that a spec has refused begins in its journal."""

@@ -87,7 +87,11 @@ def arguments_that_fit(element: Any) -> Iterable[str]:
         kinds = {"Bound": "bounds", "Eventually": "liveness", "Refinement": "refines", "Ablation": "ablations"}
         return [(kinds | {"Variant": "variants", "tuple": "needs", "str": "columns"}).get(type(element).__name__, "")]
     parameters = signature(element).parameters.values()
-    states = [one for one in parameters if one.default is one.empty and one.name not in getattr(element, "domains", ())]
+    states = [
+        parameter
+        for parameter in parameters
+        if parameter.default is parameter.empty and parameter.name not in getattr(element, "domains", ())
+    ]
     return ["step_properties"] if len(states) == 2 else ["invariants", "reachable"]
 
 
@@ -136,7 +140,7 @@ def declare_bag_operators() -> None:
     def follow(name: str, checker: Any, call: ast.Call) -> Any:
         named = {keyword.arg: keyword.value for keyword in call.keywords}
         if named and named.keys() == set(("bag", "index")[len(call.args) : 1 + (name == "take")]):
-            call.args = [*call.args, *(named[one] for one in sorted(map(str, named)))]
+            call.args = [*call.args, *(named[keyword] for keyword in sorted(map(str, named)))]
             call.keywords = []
         return PRIMITIVES[getattr(import_module("logproof.specs.language"), name)](checker, call)
 

@@ -39,11 +39,11 @@ class OldModule(ModuleType):
             return sorted(names | {old for old, new in renamed.items() if new in names})
         if not name.startswith("__"):
             for module in modules:
-                found = vars(module).get(
+                value = vars(module).get(
                     renamed.get(name, name), vars(module).get(name, self) if name in PROPERTIES else self
                 )
-                if found is not self and not (isinstance(found, ModuleType) and found.__name__.startswith("logproof.")):
-                    return found
+                if value is not self and not (isinstance(value, ModuleType) and value.__name__.startswith("logproof.")):
+                    return value
         raise AttributeError(f"module {self.__name__!r} has no attribute {name!r}; see {modules[0].__name__}")
 
 
@@ -114,17 +114,17 @@ class Finder:
         if name != package and is_users:
             return None
         others = (finder for finder in sys.meta_path if getattr(finder, "__name__", "") not in (cls.__name__, STARTER))
-        found = next(filter(None, (finder.find_spec(name, path, target) for finder in others)), None)
-        if found is not None and name in AMENDMENTS:
-            found.loader = AmendedModule(found.loader)  # type: ignore[assignment]
-            return found
-        if (found is not None and is_of_the_user(found)) or not exists(places_of(name)[0]):
+        module_spec = next(filter(None, (finder.find_spec(name, path, target) for finder in others)), None)
+        if module_spec is not None and name in AMENDMENTS:
+            module_spec.loader = AmendedModule(module_spec.loader)  # type: ignore[assignment]
+            return module_spec
+        if (module_spec is not None and is_of_the_user(module_spec)) or not exists(places_of(name)[0]):
             return None
         spec = ModuleSpec(name, cls)  # type: ignore[arg-type]
         entries = sys.path if name == package else []
         folders = (Path(entry, name) for entry in entries)  # a checkout may hide them
         spec.submodule_search_locations = [
-            str(one) for one in folders if one.is_dir() and not any(one.glob("__init__.py"))
+            str(folder) for folder in folders if folder.is_dir() and not any(folder.glob("__init__.py"))
         ]
         return spec
 
@@ -148,14 +148,14 @@ STARTER: Final = "LogproofOldNames"
 """The finder in `logproof_old_names.pth`, which only hands over to `Finder`."""
 
 
-def is_of_the_user(found: ModuleSpec) -> bool:
+def is_of_the_user(module_spec: ModuleSpec) -> bool:
     """Whether a module is anything but a folder of a checkout of logproof.
 
     A folder without `__init__.py` is the user's. Old modules that it lacks are found below it, as they always were.
     """
-    if found.origin is None or not found.submodule_search_locations:
+    if module_spec.origin is None or not module_spec.submodule_search_locations:
         return True
-    return not Path(found.origin).parents[1].joinpath("logproof", "old_names").exists()
+    return not Path(module_spec.origin).parents[1].joinpath("logproof", "old_names").exists()
 
 
 def exists(module: str) -> bool:

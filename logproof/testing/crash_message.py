@@ -95,8 +95,8 @@ def format_difference(left: bytes, written: bytes) -> str:
     differing = [at for at, (one, other) in enumerate(zip(left, written, strict=False)) if one != other]
     start = differing[0] if differing else min(len(left), len(written))
     end = differing[-1] + 1 if len(left) == len(written) else None
-    found, right = (format_bytes(data[start:end]) if data[start:end] else "the end" for data in (left, written))
-    return f"at byte {start}: {found}, where the program had {right}"
+    actual, right = (format_bytes(data[start:end]) if data[start:end] else "the end" for data in (left, written))
+    return f"at byte {start}: {actual}, where the program had {right}"
 
 
 def format_bytes(data: bytes) -> str:

@@ -32,15 +32,15 @@ SHOWN = 3
 # -------------------------------------------------------------------------------------------------------- linearizable
 
 
-def linearizability_failure(history: History, found: CheckResult) -> str | None:
+def linearizability_failure(history: History, outcome: CheckResult) -> str | None:
     """Why a history can't be called linearizable, with a drawing; None if it is linearizable."""
-    for result in found.linearizabilities:
+    for result in outcome.linearizabilities:
         if result.violation is not None:
             return "\n".join(explanation(history, result, everything=False)).strip()
-    reasons = [result.reason or "unknown" for result in found.linearizabilities if result.verdict != "holds"]
-    if not found.has_one_order:
+    reasons = [result.reason or "unknown" for result in outcome.linearizabilities if result.verdict != "holds"]
+    if not outcome.has_one_order:
         reasons.append("linearizability needs to know when a topic was created again")
-    reasons += doubts(found)
+    reasons += doubts(outcome)
     return f"no verdict: {printable(' '.join(reasons))}" if reasons else None
 
 
@@ -103,27 +103,27 @@ def has(history: History, need: str) -> bool:
 
 def describe_anomalies(history: History, result: CheckResult, names: Sequence[str]) -> Iterator[str]:
     """Yield what is wrong: what became of acknowledged messages, and each anomaly with the operations involved."""
-    found = {name: evidence for name, evidence in result.anomalies.items() if name in names}
-    losses = None if LOST.isdisjoint(found) else losses_in(result)
+    anomalies = {name: evidence for name, evidence in result.anomalies.items() if name in names}
+    losses = None if LOST.isdisjoint(anomalies) else losses_in(result)
     if losses is not None:
         yield headline(losses)
         yield from describe_losses(history, losses, is_headline=False)
     involved: set[int] = set()
     reported = []
     if losses is not None and (lost := losses.example) is not None:
-        reported = [name for name in found if name in LOST]
-        yield "Found as " + ", ".join(f"{name} ({len(found[name]):,})" for name in reported) + "."
+        reported = [name for name in anomalies if name in LOST]
+        yield "Found as " + ", ".join(f"{name} ({len(anomalies[name]):,})" for name in reported) + "."
         poll = lost.later_polled if lost.successor_polled is None else lost.successor_polled
         events = (lost.acknowledged, lost.polled, lost.successor_sent, poll)
         involved = {operation_at(history, int(history.index[event])) for event in events if event is not None}
-    rest = {name: evidence for name, evidence in found.items() if name not in reported}
+    rest = {name: evidence for name, evidence in anomalies.items() if name not in reported}
     if result.account is not None and not {*OF_ACCOUNTS, "lost_write"}.isdisjoint(rest):
         yield from map(printable, describe_account(result.account, everything=False))
-    yield from map(printable, suggestions(result)) if found else ()
+    yield from map(printable, suggestions(result)) if anomalies else ()
     for name, evidence in rest.items():
         yield f"{name} ({len(evidence):,}): {EXPLANATIONS[name]}"
-        yield from (f"  {format_evidence(one)}" for one in evidence[:SHOWN])
-        involved |= {operation_at(history, index) for one in evidence[:SHOWN] for index in references(one)}
+        yield from (f"  {format_evidence(piece)}" for piece in evidence[:SHOWN])
+        involved |= {operation_at(history, index) for piece in evidence[:SHOWN] for index in references(piece)}
     operations = sorted(involved - {NONE})
     if operations:
         yield draw_timeline(Timeline(history, operations), message_look()).rstrip("\n")
@@ -131,7 +131,7 @@ def describe_anomalies(history: History, result: CheckResult, names: Sequence[st
 
 def unseen_warning(result: CheckResult) -> str:
     """What a test that names only `lost_write` is told about acknowledged messages that nobody has read."""
-    keys = "".join(f"\n  {format_evidence(one)}" for one in result.anomalies["unseen"][:SHOWN])
+    keys = "".join(f"\n  {format_evidence(evidence)}" for evidence in result.anomalies["unseen"][:SHOWN])
     return (
         "acknowledged messages were never read. That is not a lost_write, which needs a later message to be read. "
         f'If the test reads everything, they are gone: use history.assert_no("lost_write", "unseen"){keys}'

@@ -112,12 +112,12 @@ class KafkaCluster:
 
         def read() -> list[StoredRecord]:
             ids = self._control.partitions(topic)
-            found = list[StoredRecord]()
+            stored = list[StoredRecord]()
             for index in range(len(ids)) if partition is None else (partition,):
                 records = self._control.read(topic, index)
                 self._recording.poll("read", self._recording.key_of(topic, ids[0], index), 0, records)
-                found += records
-            return found
+                stored += records
+            return stored
 
         return list(self._run(read))
 

@@ -239,8 +239,8 @@ class RecordedHistory:
         __tracebackhide__ = True
         requested = resolve_model(model)
         history = self._read(requested)
-        found = self._check(history, requested, None, initial, options)
-        self._fail_if(linearizability_failure(history, found), model, initial, options)
+        result = self._check(history, requested, None, initial, options)
+        self._fail_if(linearizability_failure(history, result), model, initial, options)
 
     def assert_no(self, *anomalies: str, **options: Unpack[LogOptions]) -> None:
         """Assert that a history of logs has none of these anomalies. Without names: none that Kafka's settings forbid.
@@ -252,20 +252,20 @@ class RecordedHistory:
         __tracebackhide__ = True
         history = self._read()
         self._fail_if(require_evidence(history, anomalies, options), options=options)
-        found = self._check(history, None, None, None, options)
-        if not anomalies and not {LOG, OFFSETS} & {found.model, *(result.model for result in found.others)}:
-            self._fail_if(f"no verdict: the history has no logs, but {found.model}; use assert_linearizable()")
-        self._fail_if("\n".join(describe_anomalies(history, found, anomalies or found.forbidden)), options=options)
-        if found.shortened_logs and not anomalies:
+        outcome = self._check(history, None, None, None, options)
+        if not anomalies and not {LOG, OFFSETS} & {outcome.model, *(result.model for result in outcome.others)}:
+            self._fail_if(f"no verdict: the history has no logs, but {outcome.model}; use assert_linearizable()")
+        self._fail_if("\n".join(describe_anomalies(history, outcome, anomalies or outcome.forbidden)), options=options)
+        if outcome.shortened_logs and not anomalies:
             self._fail_if(OTHERS[SHORTENED_LOG], options=options)
         if (
-            found.uncovered.counts
-            or (found.silent_models and not anomalies)
-            or (found.account and found.account.doubts)
+            outcome.uncovered.counts
+            or (outcome.silent_models and not anomalies)
+            or (outcome.account and outcome.account.doubts)
         ):
-            self._fail_if(f"no verdict: {printable(' '.join(doubts(found)))}", options=options)
-        if "lost_write" in anomalies and "unseen" in found.forbidden:
-            warnings.warn(unseen_warning(found), stacklevel=2)
+            self._fail_if(f"no verdict: {printable(' '.join(doubts(outcome)))}", options=options)
+        if "lost_write" in anomalies and "unseen" in outcome.forbidden:
+            warnings.warn(unseen_warning(outcome), stacklevel=2)
 
     def save(self, path: str | Path) -> None:
         """Copy what was recorded so far to a file of JSON lines, which `logproof check` can check later."""

@@ -107,11 +107,11 @@ def explore_everything(instance: Instance, options: SearchOptions) -> Exploratio
     options = replace(options, properties=tuple(names))
     if not spec.liveness:
         return explore(instance, options)
-    found = check_liveness(instance, None, options)
+    liveness = check_liveness(instance, None, options)
     return replace(
-        found.exploration,
-        verdict=worst_verdict((found.exploration.verdict, *found.verdicts.values())),
-        properties=(*found.exploration.properties, *found.verdicts),
+        liveness.exploration,
+        verdict=worst_verdict((liveness.exploration.verdict, *liveness.verdicts.values())),
+        properties=(*liveness.exploration.properties, *liveness.verdicts),
     )
 
 

@@ -82,11 +82,11 @@ class ConsumerProtocolMember(GroupMember):
         unknown = self.assignment & ~self.named
         metadata = self.fetcher.metadata
         if unknown:
-            found = next(
+            topic_partitions = next(
                 (partitions for partitions in map(set_of, metadata.topics.values()) if partitions & unknown), 0
             )
-            self.named |= found
-            metadata.is_needed |= not found
+            self.named |= topic_partitions
+            metadata.is_needed |= not topic_partitions
 
     def join_again(self) -> None:
         """Be another member after having left."""

@@ -284,8 +284,8 @@ class Position:
             header = read_header(data)
             size = LENGTH_END + header[1]
             epoch = header.leader_epoch
-            found = () if header.is_transactional and is_hidden(header, aborted) else records(data[:size])
-            self.buffer += [ConsumedRecord(r.offset, r.value, r.key, epoch) for r in found if r.offset >= self.offset]
+            visible = () if header.is_transactional and is_hidden(header, aborted) else records(data[:size])
+            self.buffer += [ConsumedRecord(r.offset, r.value, r.key, epoch) for r in visible if r.offset >= self.offset]
             if header.next_offset > self.offset:
                 self.fetched = PartitionOffset(self.partition, header.next_offset, epoch)
             data = data[size:]

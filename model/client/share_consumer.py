@@ -114,15 +114,15 @@ class ShareConsumer(NetworkClient):
         elif isinstance(request, ShareAcknowledgeRequest):
             self.reported.append(Shared("confirmed", request, response, accepted, since))
         else:
-            found = (
+            decoded = (
                 record for data in response.batches if not read_header(data).is_control for record in records(data)
             )
-            got = tuple(
+            received = tuple(
                 ConsumedRecord(record.offset, record.value, record.key)
-                for record in found
+                for record in decoded
                 if record.offset in response.acquired
             )
-            self.reported.append(Shared("acquired", request, response, got, since))
+            self.reported.append(Shared("acquired", request, response, received, since))
             self.acquired = self.reported[-1] if response.acquired else None
 
     # -- events

@@ -118,9 +118,9 @@ class Cluster:
     def active_coordinator(self, group_id: str) -> Coordinator | None:
         """The coordinator of a group that can commit something."""
         partition = self.offsets_partition(group_id)
-        found = (broker.groups.coordinator_of(group_id) for broker in self.brokers)
+        coordinators = (broker.groups.coordinator_of(group_id) for broker in self.brokers)
         return next(
-            (c for c in found if c and c.is_active and partition and c.epoch == partition.committed_epoch), None
+            (c for c in coordinators if c and c.is_active and partition and c.epoch == partition.committed_epoch), None
         )
 
     # -- the metadata log

@@ -84,9 +84,9 @@ class Controller:
         """Let a topic grow to so many partitions. The new ones have as many replicas as its first one."""
         if name not in self.metadata.topics:
             return Error.UNKNOWN_TOPIC_OR_PARTITION
-        there = self.metadata.topics[name]
-        first = self.metadata.partitions[there[0]]
-        return self.add_partitions(first.topic, range(len(there), partitions), len(first.replicas), assignment)
+        existing = self.metadata.topics[name]
+        first = self.metadata.partitions[existing[0]]
+        return self.add_partitions(first.topic, range(len(existing), partitions), len(first.replicas), assignment)
 
     def delete_topic(self, name: str) -> Records | Error:
         if name not in self.metadata.topics:

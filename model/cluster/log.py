@@ -284,9 +284,9 @@ class Log:
         log = files.log
         self.files = files
         self.failure = None
-        found = (stored for segment in log.segments for stored in segment.batches())
+        stored_batches = (stored for segment in log.segments for stored in segment.batches())
         self.start_offset = start = log.log_start_offset
-        self.keep([EncodedBatch(s.header, bytes(s.data)) for s in found if s.header.next_offset > start])
+        self.keep([EncodedBatch(s.header, bytes(s.data)) for s in stored_batches if s.header.next_offset > start])
         self.set_epochs((entry.epoch, entry.start_offset) for entry in log.epochs.entries)
         self.end_offset = log.log_end_offset
         self.flushed_offset = min(self.flushed_offset, self.end_offset)

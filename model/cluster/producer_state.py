@@ -84,10 +84,10 @@ class ProducerStateManager(ABC):
 
     def find_duplicate(self, header: BatchHeader) -> SentBatch | None:
         """Where a batch was appended earlier, if that is remembered."""
-        found = self.states.duplicate_of(header)
-        if found is not None and self.switches.one_batch_remembered:
-            return found if found is self.states.entries[header.producer_id].batches[-1] else None
-        return found
+        duplicate = self.states.duplicate_of(header)
+        if duplicate is not None and self.switches.one_batch_remembered:
+            return duplicate if duplicate is self.states.entries[header.producer_id].batches[-1] else None
+        return duplicate
 
     def check(self, header: BatchHeader, first_sequence: int = 0) -> Error:
         """Whether a leader may append a batch that is no duplicate of a remembered one."""
@@ -130,8 +130,8 @@ class ProducerStateManager(ABC):
 
     def aborted_between(self, offset: int, end_offset: int) -> tuple[tuple[int, int], ...]:
         """The producer id and the first offset of each aborted transaction that reaches into a part of the log."""
-        found = () if self.switches.aborted_list_missing else self.aborted_transactions(offset, end_offset)
-        return tuple((entry.producer_id, entry.first_offset) for entry in found)
+        aborted = () if self.switches.aborted_list_missing else self.aborted_transactions(offset, end_offset)
+        return tuple((entry.producer_id, entry.first_offset) for entry in aborted)
 
     def restore_markers(self, headers: Iterable[BatchHeader]) -> None:
         """Find the markers that readers may have to wait for, which a snapshot leaves out."""

@@ -146,8 +146,8 @@ class ShareService:
             share.learn(log.start_offset, ())
         end_offset = self.end_offset(leader)
         acquired = share.acquire(lock, count, end_offset, now)
-        found = list(dict.fromkeys(batch for offset in acquired for batch in log.serve(offset, 1, end_offset)))
-        batches = tuple(batch.data for batch in (log.committed_only(found) if is_read_committed else found))
+        stored = list(dict.fromkeys(batch for offset in acquired for batch in log.serve(offset, 1, end_offset)))
+        batches = tuple(batch.data for batch in (log.committed_only(stored) if is_read_committed else stored))
         return ShareResponse(Error.NONE, leader.state.current_leader, share.start_offset, acquired, batches)
 
     def load(self, request: ShareRequest, replica: Replica, now: int) -> None:

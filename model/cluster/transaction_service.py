@@ -219,13 +219,13 @@ class TransactionService:
                 plain = ProduceRequest(ACKS_ALL, request.timeout_ms, ((partition, request.batch),))
                 broker.records.produce(request_id, plain, later, is_verified=True)
 
-        found = broker.records.check(partition, NO_EPOCH) or broker.records.read_batch(
+        result = broker.records.check(partition, NO_EPOCH) or broker.records.read_batch(
             request.batch, ACKS_ALL, broker.replicas[partition]
         )
-        if isinstance(found, Error):
-            proceed(found, now)
+        if isinstance(result, Error):
+            proceed(result, now)
         else:
-            producer = found.header.producer_id, found.header.producer_epoch
+            producer = result.header.producer_id, result.header.producer_epoch
             self.verify(self.verification_request(request, producer, partition), proceed, now)
 
     def commit_offsets(self, request_id: RequestId, request: TxnOffsetCommitRequest, now: int) -> None:

@@ -132,18 +132,18 @@ class StripedPlacer:
 
     def followers(self, leaders_turn: int, wanted: int) -> list[int]:
         """One broker from each rack in turn, starting at `offset`. The leader's rack is skipped the first time."""
-        found: list[int] = []
+        followers: list[int] = []
         turn = self.offset
         skipped_turn = leaders_turn
-        while len(found) < wanted:
+        while len(followers) < wanted:
             if turn == skipped_turn:
                 skipped_turn = -1
             else:
                 broker = self.racks[self.order[turn]].next(self.epoch)
                 if broker is not None:
-                    found.append(broker)
+                    followers.append(broker)
             turn = (turn + 1) % len(self.order)
-        return found
+        return followers
 
     def shuffle(self) -> None:
         """Shuffle the racks and the brokers in them. This happens after every unfenced broker could have led once."""

@@ -124,8 +124,8 @@ class LeaderEpochs:
 
     def last_before(self, end_offset: int) -> int:
         """The epoch of the last offset before `end_offset`, or -1."""
-        found = self.epoch_of(end_offset - 1)
-        return -1 if found is None else found
+        epoch = self.epoch_of(end_offset - 1)
+        return -1 if epoch is None else epoch
 
     def truncate_from_end(self, end_offset: int) -> None:
         """Remove the epochs that start at or after `end_offset`."""

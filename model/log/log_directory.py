@@ -38,15 +38,15 @@ class LogDirectory:
 
     def _partitions(self) -> list[TopicPartition]:
         """The partitions that have a directory, ordered by its name."""
-        found = list[TopicPartition]()
+        partitions = list[TopicPartition]()
         for name in self._disk.names(self._root):
             try:
                 partition = parse_topic_partition(name)
                 self._disk.names(join_path(self._root, name))
             except (BadFileName, NotADirectoryError):
                 continue
-            found.append(partition)
-        return found
+            partitions.append(partition)
+        return partitions
 
     def _open(self, partition: TopicPartition, now: int) -> PartitionLog:
         directory = join_path(self._root, partition.directory)

@@ -41,27 +41,27 @@ def read_batches(log: LocalLog, offset: int, bytes_max: int, end_offset: int) ->
 
     Returns at most `bytes_max` bytes, but at least one batch. The first one may start before `offset`.
     """
-    found = list[bytes]()
+    batches = list[bytes]()
     left = bytes_max
     if offset >= end_offset:
-        return found
+        return batches
     for stored in log.batches_from(offset, min(max(bytes_max, HEADER_BYTES), CHUNK_BYTES)):
         header = stored.header
         left -= header.size_bytes
-        if header.last_offset >= end_offset or (found and left < 0):
+        if header.last_offset >= end_offset or (batches and left < 0):
             break
-        found.append(bytes(stored.data))
+        batches.append(bytes(stored.data))
         if left <= 0 or header.next_offset >= end_offset:
             break
-    return found
+    return batches
 
 
 def find_time(log: LocalLog, timestamp: int, start_offset: int, end_offset: int) -> TimestampOffset | None:
     """The first record between `start_offset` and `end_offset` (exclusive) whose timestamp is at least `timestamp`."""
     for segment in log.segments[log.floor(start_offset) :]:
-        found = segment.offset_for_time(timestamp, start_offset)
-        if found is not None:
-            return found if found.offset < end_offset else None
+        result = segment.offset_for_time(timestamp, start_offset)
+        if result is not None:
+            return result if result.offset < end_offset else None
     return None
 
 
@@ -73,11 +73,11 @@ def find_aborted_transactions(log: LocalLog, start: int, end: int) -> list[Abort
 
 def select_aborted_transactions(index: Iterable[AbortedTransaction], start: int, end: int) -> list[AbortedTransaction]:
     """The entries of an index that have records or a marker between `start` and `end` (exclusive)."""
-    found = list[AbortedTransaction]()
+    selected = list[AbortedTransaction]()
     for entry in index:
         if entry.last_offset >= start and entry.first_offset < end:
-            found.append(entry)
+            selected.append(entry)
         # Transactions that end later have no records below the last stable offset of this entry.
         if entry.last_stable_offset >= end:
             break
-    return found
+    return selected

@@ -162,8 +162,8 @@ class Segment:
                 if header.base_offset < offset:
                     raise CorruptBatch("the base offset", header.base_offset, f"at least {offset}", position - start)
                 if header.size_bytes > left:
-                    there = f"at most {left - LENGTH_END}, which the file has"
-                    raise CorruptBatch("the batch length", header.batch_length, there, position - start + LENGTH_AT)
+                    allowed = f"at most {left - LENGTH_END}, which the file has"
+                    raise CorruptBatch("the batch length", header.batch_length, allowed, position - start + LENGTH_AT)
             except CorruptBatch as error:
                 raise error.relocate(start, path) from None
             if len(chunk) - (position - start) < header.size_bytes:
@@ -180,19 +180,19 @@ class Segment:
 
     def batches_from(self, offset: int, chunk_bytes: int = CHUNK_BYTES) -> Iterator[StoredBatch]:
         """Yield the batches from an offset on, beginning with the one that contains it or the next one after it."""
-        found = self._batches_near(self.offset_index.lookup(offset), chunk_bytes)
-        return dropwhile(lambda stored: stored.header.last_offset < offset, found)
+        batches = self._batches_near(self.offset_index.lookup(offset), chunk_bytes)
+        return dropwhile(lambda stored: stored.header.last_offset < offset, batches)
 
     def _batches_near(self, entry: OffsetPosition, chunk_bytes: int = CHUNK_BYTES) -> Iterator[StoredBatch]:
         """Yield the batches from that of an index entry on, or all batches if the entry has no matching batch."""
         if not entry.position:
             return self.batches(0, chunk_bytes)
-        found = self.batches(entry.position, chunk_bytes)
+        batches = self.batches(entry.position, chunk_bytes)
         try:
-            first = next(found, None)
+            first = next(batches, None)
         except CorruptBatch:
             first = None
-        return chain([first], found) if first is not None and matches_entry(first, entry) else self.batches()
+        return chain([first], batches) if first is not None and matches_entry(first, entry) else self.batches()
 
     def has_batch_of(self, entry: OffsetPosition) -> bool:
         """Whether the batch of an index entry exists."""

@@ -65,11 +65,11 @@ def check_records(header: BatchHeader, data: bytes, config: LogConfig) -> None:
         raise InvalidRecord("the timestamp type is the append time; a producer must use the creation time")
     if header.has_delete_horizon:
         raise InvalidRecord("the batch has a delete horizon; only a compaction may set one")
-    found = checked_records(header, data, min(config.max_message_bytes // RECORD_BYTES_MIN, ITEMS_MAX))
-    largest = max(record.timestamp for record in found)
+    decoded = checked_records(header, data, min(config.max_message_bytes // RECORD_BYTES_MIN, ITEMS_MAX))
+    largest = max(record.timestamp for record in decoded)
     if header.max_timestamp != largest:
         raise InvalidRecord(f"the max timestamp is {header.max_timestamp}; that of the records is {largest}")
-    if config.compacts and not header.is_control and any(record.key is None for record in found):
+    if config.compacts and not header.is_control and any(record.key is None for record in decoded):
         raise InvalidRecord("a record has no key; in a compacted log, every record needs one")
 
 

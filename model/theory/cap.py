@@ -62,13 +62,13 @@ def steps(replicas: Replicas[State], run: Run, messages: int) -> Iterator[Step[S
     states = list(replicas.start)
     for number, operation in enumerate(run):
         here = operation.replica
-        there = 1 - operation.replica
+        other = 1 - operation.replica
         before = states[here]
         yield Step(operation, before)
         is_read = operation.written is None
         states[here] = replicas.read(before) if is_read else replicas.write(before, operation.written)
         if number < messages:
-            states[there] = replicas.hear(states[there], states[here])
+            states[other] = replicas.hear(states[other], states[here])
 
 
 def every_run(values: Sequence[Any], length: int) -> Iterator[Run]:

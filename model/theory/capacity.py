@@ -74,12 +74,12 @@ def throughput(topic: Topic) -> float:
 def doublings(topic: Topic) -> Mapping[str, float]:
     """For each setting, the throughput with twice as much of it, divided by that of today."""
     now = throughput(topic)
-    found = dict[str, float]()
+    factors = dict[str, float]()
     for field in fields(topic):
         value = 2 * getattr(topic, field.name)
         if field.name == "in_flight":
             value = min(value, IN_FLIGHT_MAX)
         if field.name == "replicas":
             value = min(value, topic.brokers)
-        found[field.name] = throughput(replace(topic, **{field.name: value})) / now
-    return found
+        factors[field.name] = throughput(replace(topic, **{field.name: value})) / now
+    return factors

@@ -147,10 +147,10 @@ def changes(scheme: Scheme, failures: Failures, state: State) -> Iterator[tuple[
     for rack in range(min(failures.racks, len(state))):
         together = range(rack, len(state), failures.racks)
         running = [number for number in together if state[number] is Replica.RUNNING]
-        there = [number for number in together if state[number] is not Replica.BEHIND]
+        complete = [number for number in together if state[number] is not Replica.BEHIND]
         rate = 1 / failures.hours_between_rack_failures
         yield rate * (1 - lost), settle(scheme, with_replicas(state, running, Replica.DOWN))
-        yield rate * lost, settle(scheme, with_replicas(state, there, Replica.BEHIND))
+        yield rate * lost, settle(scheme, with_replicas(state, complete, Replica.BEHIND))
 
 
 def can_catch_up(scheme: Scheme, state: State) -> bool:
@@ -166,20 +166,20 @@ def with_replicas(state: State, numbers: Sequence[int], replica: Replica) -> Sta
 
 def forecast(scheme: Scheme, failures: Failures) -> Forecast:
     """Solve the chain."""
-    found: dict[State, int] = {(Replica.RUNNING,) * scheme.replicas: 0, LOST: 1}
+    numbers: dict[State, int] = {(Replica.RUNNING,) * scheme.replicas: 0, LOST: 1}
     rates = np.zeros((len(Replica) ** scheme.replicas + 1,) * 2)
-    waiting = list(found)
+    waiting = list(numbers)
     while waiting:
         state = waiting.pop()
         for rate, after in changes(scheme, failures, state):
-            if after not in found:
-                found[after] = len(found)
+            if after not in numbers:
+                numbers[after] = len(numbers)
                 waiting.append(after)
             if after != state:
-                rates[found[state], found[after]] += rate
-    shares = long_run_shares(rates[: len(found), : len(found)])
-    refused = sum(shares[number] for state, number in found.items() if state.count(Replica.RUNNING) < scheme.needed)
-    losses = float(shares @ rates[: len(found), found[LOST]])
+                rates[numbers[state], numbers[after]] += rate
+    shares = long_run_shares(rates[: len(numbers), : len(numbers)])
+    refused = sum(shares[number] for state, number in numbers.items() if state.count(Replica.RUNNING) < scheme.needed)
+    losses = float(shares @ rates[: len(numbers), numbers[LOST]])
     return Forecast(losses * HOURS_PER_YEAR, float(refused))
 
 

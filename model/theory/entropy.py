@@ -171,10 +171,10 @@ def refutations(symbols: Symbols, probabilities: Sequence[float], slack_bits: fl
         raise ValueError(f"the probabilities are {list(probabilities)}; they should sum to 1")
     ideal = ideal_bits(symbols, probabilities)
     data = symbols.tobytes()
-    found = []
+    problems = []
     for codec in Compression:
         bits = 8 * len(compress(codec, data))
         assert bits < OUTPUT_BITS_MAX, "the odds are stated for shorter outputs"
         if bits < ideal - slack_bits:
-            found.append(Refutation(codec, bits, ideal, 2.0 ** min(0.0, bits - ideal + log2(OUTPUT_BITS_MAX))))
-    return found
+            problems.append(Refutation(codec, bits, ideal, 2.0 ** min(0.0, bits - ideal + log2(OUTPUT_BITS_MAX))))
+    return problems

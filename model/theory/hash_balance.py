@@ -121,8 +121,8 @@ def balance_of(scheme: str, keys: int, nodes: int, owners: Owners | None = None)
     hashes = [hash_of(key) for key in range(keys)]
     before = owners(hashes, nodes)
     after = owners(hashes, nodes + 1)
-    found = Counter(before)
-    counts = tuple(found[node] for node in range(nodes))
+    loads = Counter(before)
+    counts = tuple(loads[node] for node in range(nodes))
     moved = [new for old, new in zip(before, after, strict=True) if old != new]
     to_new = moved.count(nodes)
     return Balance(scheme, nodes, counts, chi_square_p_value(counts), to_new, len(moved) - to_new)

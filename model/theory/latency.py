@@ -160,17 +160,17 @@ def latency_of(load: Load, hardware: Hardware) -> Latency:
         byte_rate * load.replicas / hardware.network_rate,
         byte_rate / hardware.disk_rate,
     )
-    found = Latency(parts, records, min(busy, 1.0))
-    return with_retries(found, load, response_time, round_trip) if load.refused and busy < 1 else found
+    latency = Latency(parts, records, min(busy, 1.0))
+    return with_retries(latency, load, response_time, round_trip) if load.refused and busy < 1 else latency
 
 
-def with_retries(found: Latency, load: Load, response_time: float, round_trip: float) -> Latency:
+def with_retries(latency: Latency, load: Load, response_time: float, round_trip: float) -> Latency:
     """The latency if some requests are refused and sent again.
 
     A stall lasts from sending a batch in vain until the partition sends as usual. An idempotent producer must also
     repeat the batches that it has sent behind the refused one, and does so one by one.
     """
-    parts, records, busy = found
+    parts, records, busy = latency
     behind = min(load.in_flight - 1, load.rate / records * round_trip) if load.acks_all else 0.0
     failures = np.arange(1, 40)
     lengths = np.cumsum(round_trip + load.backoff * np.minimum(2.0 ** (failures - 1), BACKOFF_GROWTH_MAX))

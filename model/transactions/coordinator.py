@@ -84,9 +84,11 @@ class TransactionCoordinator:
         self.observer = observer
         self.entries: dict[str, Entry] = {}
         for stored in log.read(0, log.end_offset):
-            for name, found in decode_records(stored.data):
+            for name, decoded in decode_records(stored.data):
                 is_forgotten = self.settings.switches.previous_id_not_stored
-                self.entries[name] = Entry(replace(found, previous_id=NO_PRODUCER_ID) if is_forgotten else found, now)
+                self.entries[name] = Entry(
+                    replace(decoded, previous_id=NO_PRODUCER_ID) if is_forgotten else decoded, now
+                )
         self.responses: list[tuple[RequestId, TransactionResponse]] = []
         """The responses that are ready. The caller removes what it has sent."""
         self.active_offset = self.append(Record(0, max(now, 0), b"", b"%d" % self.epoch), acks=1)

@@ -17,11 +17,11 @@ from typing import Any
 
 def name_apart(functions: Iterable[Callable[..., Any]]) -> None:
     """Extend the names of functions that have the same code with the values that distinguish them."""
-    made: dict[object, list[FunctionType]] = {}
+    by_origin: dict[object, list[FunctionType]] = {}
     for function in dict.fromkeys(functions):
         if isinstance(function, FunctionType):
-            made.setdefault((function.__code__, function.__name__), []).append(function)
-    for alike in made.values():
+            by_origin.setdefault((function.__code__, function.__name__), []).append(function)
+    for alike in by_origin.values():
         values = [tuple(values_of(function)) for function in alike]
         differ = [k for k in range(len(values[0])) if len({v[k] for v in values}) > 1]
         endings = ["".join(f"_{v[k]}" for k in differ) for v in values]

@@ -231,7 +231,7 @@ class Instance:
         for name in (name for name, shape in shapes if not holds_only_numbers(shape)):
             raise SpecError(f"{where}({name}): a parameter holds numbers, ids and sets, and no records")
         check_kinds([(self.struct.name, self.struct), *((f"{where}({name})", shape) for name, shape in shapes)])
-        numbers = tuple((show_path(path), one) for name, shape in shapes for path, one in shape.leaves((name,)))
+        numbers = tuple((show_path(path), leaf) for name, shape in shapes for path, leaf in shape.leaves((name,)))
         limit = (1 << self.storage_bits - 1) - 1
         stored = tuple((name, with_limit(shape, limit)) for name, shape in shapes)
         return BoundAction(function.__name__, self.rebind(function), function, numbers, stored)
@@ -330,9 +330,9 @@ class Instance:
         held = {value_at(state, path) for path, _ in self.struct.leaves()}
         likely = [sorted(v for v in held if s.allows(v)) for _, s in self.initial.parameters]
         guesses = itertools.islice(itertools.product(*likely), GUESSES_MAX)
-        if any(made is not None and self.encode(made) == wanted for made in map(self.initial_state, guesses)):
+        if any(initial is not None and self.encode(initial) == wanted for initial in map(self.initial_state, guesses)):
             return True
-        return any(self.encode(made) == wanted for made in self.initial_states())
+        return any(self.encode(initial) == wanted for initial in self.initial_states())
 
     def initial_state(self, binding: tuple[int, ...]) -> Record | None:
         """The state that `initial` writes for these parameters, or None if it returns False.

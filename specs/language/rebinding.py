@@ -67,21 +67,21 @@ def names_read(code: CodeType) -> tuple[tuple[str, ...], ...]:
 
     Each has the attributes that are read from it: `log.LIMIT` is ("log", "LIMIT").
     """
-    found: list[tuple[str, ...]] = []
+    names: list[tuple[str, ...]] = []
     follows = False  # whether the instruction before read a name, or an attribute of one
     for instruction in dis.get_instructions(code):
         kind = instruction.opname
         name = instruction.argval
         if follows and kind in ("LOAD_ATTR", "LOAD_METHOD"):
-            found[-1] += (name,)
+            names[-1] += (name,)
         elif kind in ("LOAD_GLOBAL", "LOAD_NAME") or (kind == "LOAD_DEREF" and name in code.co_freevars):
-            found.append((name,))
+            names.append((name,))
             follows = True
         elif kind != "EXTENDED_ARG":
             follows = False
         if isinstance(name, CodeType):
-            found += [path for path in names_read(name) if path[0] not in code.co_cellvars]
-    return tuple(found)
+            names += [path for path in names_read(name) if path[0] not in code.co_cellvars]
+    return tuple(names)
 
 
 def rebind_module(module: ModuleType, valued: Valued) -> ModuleType:

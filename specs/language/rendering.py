@@ -27,5 +27,5 @@ class Drawn:
 
 def drawings_of(record: type[Record]) -> tuple[Drawn, ...]:
     """The drawings that a Record class declares. There are none if `drawn` is an ordinary field."""
-    asked = vars(record).get("drawn", ())
-    return tuple(d for d in asked if isinstance(d, Drawn)) if isinstance(asked, tuple) else ()
+    drawn = vars(record).get("drawn", ())
+    return tuple(d for d in drawn if isinstance(d, Drawn)) if isinstance(drawn, tuple) else ()

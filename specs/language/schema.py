@@ -77,10 +77,10 @@ class Scalar:
         """All values, the lowest first."""
         if not self.has_gaps:
             return range(self.low, self.high + 1)
-        found = [value for value, _ in self.names] or [0]
+        values = [value for value, _ in self.names] or [0]
         for member in self.possible_members:
-            found += [members | 1 << member for members in found]
-        return (NONE,) * self.optional + tuple(found)
+            values += [members | 1 << member for members in values]
+        return (NONE,) * self.optional + tuple(values)
 
     @property
     def possible_members(self) -> Sequence[int]:
@@ -515,7 +515,7 @@ def make_blank(shape: Shape, value: Any) -> None:
     elif isinstance(shape, Struct) and shape.is_counted:
         slots = value.values["items"].values
         if shape.is_set and 0 < value.count < len(slots):
-            kept = [one for index, one in enumerate(value.elements) if one not in slots[:index]]
+            kept = [element for index, element in enumerate(value.elements) if element not in slots[:index]]
             slots[: len(kept)] = kept
             value.values["count"] = len(kept)
         value.values["removed"] = shape.slots.element.default()

@@ -188,7 +188,7 @@ class Spec:
             "vacuous_if_zero": PAIR,
             "may_be_vacuous": FUNCTION,
             "declared": Kind(
-                "what bound(...) or ablation(...) returned", lambda one: isinstance(one, Bound | Ablation)
+                "what bound(...) or ablation(...) returned", lambda item: isinstance(item, Bound | Ablation)
             ),
         }
         check_arguments(self, single, functions | parts)

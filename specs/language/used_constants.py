@@ -83,12 +83,12 @@ def values_read(function: FunctionType) -> Iterator[object]:
 
 def sort_by_declaration(constants: Iterable[Constant]) -> tuple[Constant, ...]:
     """Sort constants by their declaration. Raises SpecError if two of them have the same name."""
-    found = list(constants)
+    ordered = list(constants)
     named: dict[str, Constant] = {}
-    for constant in found:
+    for constant in ordered:
         other = named.setdefault(constant.name, constant)
         if other is not constant:
             places = " and at ".join(":".join(map(str, c.place)) for c in (other, constant))
             raise SpecError(f"{constant.name} is declared at {places}: give one of them another name")
-    files = list(dict.fromkeys(constant.place[0] for constant in found))
-    return tuple(sorted(found, key=lambda constant: (files.index(constant.place[0]), constant.place[1])))
+    files = list(dict.fromkeys(constant.place[0] for constant in ordered))
+    return tuple(sorted(ordered, key=lambda constant: (files.index(constant.place[0]), constant.place[1])))

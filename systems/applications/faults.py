@@ -222,9 +222,11 @@ class Planner:
         )
         overtaking = list(self._overtaken_writes(firsts if self._commits_rarely else points))
         likeliest = (*singles[:1], *self._lasting(), *overtaking[:1], *self._large_batches())
-        found = (*likeliest, *singles, *self._split_inputs(), *overtaking, *self._combined(firsts))
+        scenarios = (*likeliest, *singles, *self._split_inputs(), *overtaking, *self._combined(firsts))
         possible = [
-            scenario for scenario in dict.fromkeys(found) if all(fault.is_possible(self.traits) for fault in scenario)
+            scenario
+            for scenario in dict.fromkeys(scenarios)
+            if all(fault.is_possible(self.traits) for fault in scenario)
         ]
         scripts = [Script((scenario,)) for scenario in possible]
         if "transactions of version 2" in self.traits:

@@ -199,10 +199,10 @@ class FaultInjector:
             if fault.action == "stall" or call.broker == self.lasting.broker:
                 await self._hold(lambda: self.lasting is None, inf)
             return
-        for one in batches_in(call):
-            names = self.traffic.names_in(one)
-            if poison is None or (one.topic["name"] == poison[0] and poison[1] in names):
-                call.refused_partitions[one.topic["name"], one.number] = error_code(fault.error)
+        for requested in batches_in(call):
+            names = self.traffic.names_in(requested)
+            if poison is None or (requested.topic["name"] == poison[0] and poison[1] in names):
+                call.refused_partitions[requested.topic["name"], requested.number] = error_code(fault.error)
                 self.refused.update(names)
         if call.refused_partitions and (seconds := self.instances[0].runtime.refusal_seconds):
             await asyncio.sleep(seconds * max(self.refused.values(), default=0))
@@ -214,7 +214,9 @@ class FaultInjector:
         if fault.action == "kill before" and fault.until:
             await self._hold(lambda: fault.until in self._done, self.hold_seconds)
         self.happen(fault, instance)
-        names = [(one.topic["name"], name) for one in batches_in(call) for name in traffic.names_in(one)]
+        names = [
+            (requested.topic["name"], name) for requested in batches_in(call) for name in traffic.names_in(requested)
+        ]
         if fault.action == "kill before":
             instance.kill()
             raise Disconnect

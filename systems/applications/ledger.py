@@ -137,12 +137,12 @@ class Ledger:
                 }.values()
             ]
         left = self._before.copy()
-        found = list[tuple[str, Output]]()
+        outputs = list[tuple[str, Output]]()
         for name, output in self.outputs:
             left[name] -= 1
             if left[name] < 0:
-                found.append((name, output))
-        return found
+                outputs.append((name, output))
+        return outputs
 
     def as_due(self) -> list[Due]:
         """What this round has written, as a model for other trials."""
@@ -150,12 +150,12 @@ class Ledger:
 
     def _find_missing(self) -> None:
         left = Counter(name for name, _ in self.current)
-        found = list[Due]()
+        missing = list[Due]()
         for due in self.due:
             left[due.name] -= 1
             if left[due.name] < 0 and due.name not in self.dead_lettered:
-                found.append(due)
-        self.missing = found
+                missing.append(due)
+        self.missing = missing
 
     def loss_of(self, missing: Sequence[Due]) -> BrokenPromise:
         """The violation if some outputs will never come."""

@@ -259,11 +259,11 @@ class Searcher:
         script = self.options.script
         self.report("a run without faults")
 
-        found = list[Baseline]()
+        baselines = list[Baseline]()
 
         async def baseline() -> None:
             async with self.trial(Script((), script.transaction_version) if script else NO_FAULTS) as trial:
-                found.append(await run_baseline(trial, len(script.rounds) + 1 if script else None))
+                baselines.append(await run_baseline(trial, len(script.rounds) + 1 if script else None))
 
         async def probe() -> None:
             async with self.trial() as trial:
@@ -276,12 +276,12 @@ class Searcher:
         if not script and not search.task.is_fed:
             runs.append(probe())
         before = os.times()
-        await all_of(runs, until=lambda: any(result.doubt for result in found))
+        await all_of(runs, until=lambda: any(result.doubt for result in baselines))
         is_light = sum(os.times()[2:4]) - sum(before[2:4]) < LIGHT_SECONDS * len(runs)
         if is_light and self.options.jobs is None and not self.application.port:
             self.jobs *= 2
             self.slots = asyncio.Semaphore(self.jobs)
-        first = search.baseline = agreed(found[0], found[-1])
+        first = search.baseline = agreed(baselines[0], baselines[-1])
         search.doubt, self.habits = first.doubt, first.habits
         search.notes |= {f"without a fault, the brokers refused {refusal}": None for refusal in first.refusals}
         if first.outcome.violation is not None:
@@ -396,9 +396,9 @@ class Searcher:
 
     def keep(self, finding: FoundViolation) -> None:
         """Keep the best finding of each cause."""
-        ranked = sorted([*self.search.findings, finding], key=lambda found: (-found.repeats, -found.runs))
-        best = {self.cause(found.outcome): found for found in reversed(ranked)}
-        self.search.findings = [found for found in ranked if best[self.cause(found.outcome)] is found]
+        ranked = sorted([*self.search.findings, finding], key=lambda candidate: (-candidate.repeats, -candidate.runs))
+        best = {self.cause(candidate.outcome): candidate for candidate in reversed(ranked)}
+        self.search.findings = [candidate for candidate in ranked if best[self.cause(candidate.outcome)] is candidate]
         assert finding.outcome.violation is not None
         self.report(f"repeating and shortening a scenario in which messages are {finding.outcome.violation.kind}")
 
@@ -429,14 +429,14 @@ class Searcher:
             for rounds in dict.fromkeys(((*calm, ()), (*calm, scenario), script.rounds)):
                 again = again or await self.repeats_of(script._replace(rounds=rounds), kind)
         while again and not self.options.script and (smaller := list(simpler(again[0].script))):
-            tried = await all_of(self.repeats_of(one, kind) for one in smaller)
+            tried = await all_of(self.repeats_of(candidate, kind) for candidate in smaller)
             if len(best := max(tried, key=len)) < REPEATS:
                 break
             again = best
         if again and kind == "stuck" and self.search.planned and not again[0].happened and len(script.rounds) == 1:
             right = "if it has a fixed port, or files outside LOGPROOF_DIRECTORY, use --jobs 1"
-            said = again[0].printed.rpartition("\n")[2]
-            self.search.doubt = f"it worked at first, but not in later trials{said and f' ({said})'}; {right}"
+            last_line = again[0].printed.rpartition("\n")[2]
+            self.search.doubt = f"it worked at first, but not in later trials{last_line and f' ({last_line})'}; {right}"
         elif again or kind != "stuck":
             self.search.findings = [finding for finding in self.search.findings if finding.outcome is not suspect]
             self.keep(FoundViolation(again[0] if again else suspect, len(again), REPEATS))

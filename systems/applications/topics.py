@@ -55,13 +55,13 @@ class Topics:
 
     def places_of(self, messages: Sequence[Message]) -> dict[Place, list[Message]]:
         """The messages of each partition. Those without a key go to the partitions in turn."""
-        found = defaultdict[Place, list[Message]](list)
+        places = defaultdict[Place, list[Message]](list)
         for number, message in enumerate(messages):
             partitions = self.task.partitions[message.topic]
-            found[
+            places[
                 message.topic, number % partitions if message.key is None else partition_of(message.key, partitions)
             ].append(message)
-        return found
+        return places
 
     def begin(self, messages: Sequence[Message]) -> None:
         """Begin a round. Its messages have no offsets yet, even if an earlier round had the same ones."""

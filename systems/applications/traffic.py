@@ -125,7 +125,7 @@ class Traffic:
             self._note_positions(instance, call)
         elif call.api == "Metadata":
             self.looked_up.update(topic["name"] for topic in body["topics"] or () if topic["name"])
-        self.written |= {one.topic["name"] for one in batches_in(call)}
+        self.written |= {requested.topic["name"] for requested in batches_in(call)}
         own = set(traits_of(call))
         self.traits |= own if self.kind_of(call) != "Produce elsewhere" or not self.task.outputs else set()
         return own | (self.traits & {"group", "classic group"})
@@ -148,14 +148,16 @@ class Traffic:
 
     def kind_of(self, call: Call) -> str:
         """What a request is counted as."""
-        if call.api == "Produce" and not any(one.topic["name"] in self.task.outputs for one in batches_in(call)):
+        if call.api == "Produce" and not any(
+            requested.topic["name"] in self.task.outputs for requested in batches_in(call)
+        ):
             return "Produce elsewhere"
         return call.api
 
     def count(self, call: Call) -> Point:
         """Note a request that may get a fault."""
         api = self.kind_of(call)
-        names = tuple(name for one in batches_in(call) for name in self.names_in(one))
+        names = tuple(name for requested in batches_in(call) for name in self.names_in(requested))
         self._counts[api] += 1
         point = Point(api, self._counts[api])
         subject = subject_of(call, names)
@@ -170,24 +172,30 @@ class Traffic:
             )
         return point
 
-    def names_in(self, one: RequestedPartition) -> list[str]:
+    def names_in(self, requested: RequestedPartition) -> list[str]:
         """The names of the outputs in a batch."""
-        topic = one.topic["name"]
+        topic = requested.topic["name"]
         names = []
         with suppress(CorruptBatch):
-            for record in records(bytes(one.fields["records"] or b"")):
+            for record in records(bytes(requested.fields["records"] or b"")):
                 value = self._codec.decode(topic, record.value)
-                names.append(name_of(self.task, Output(topic, one.number, record.key, value)))
+                names.append(name_of(self.task, Output(topic, requested.number, record.key, value)))
         return names
 
     def note_sequences(self, call: Call) -> None:
         """Note a batch with new records and the sequence number of an earlier one, which a broker takes for a retry."""
         if not call.is_carried_out or call.refused_partitions:
             return
-        for one in batches_in(call):
+        for requested in batches_in(call):
             with suppress(CorruptBatch):
-                header, names = read_header(bytes(one.fields["records"] or b"")), self.names_in(one)
-                key = one.topic["name"], one.number, header.producer_id, header.producer_epoch, header.base_sequence
+                header, names = read_header(bytes(requested.fields["records"] or b"")), self.names_in(requested)
+                key = (
+                    requested.topic["name"],
+                    requested.number,
+                    header.producer_id,
+                    header.producer_epoch,
+                    header.base_sequence,
+                )
                 if header.producer_id >= 0 and self._sequenced.setdefault(key, names) != names:
                     self.traits.add("reused sequence")
 
@@ -231,7 +239,9 @@ def traits_of(call: Call) -> Iterator[Trait]:
         yield ACKS.get(body["acks"], "acks=all")
         yield "write outside a transaction" if body["transactional_id"] is None else "transactions"
         with suppress(CorruptBatch):
-            if any(read_header(bytes(one.fields["records"] or b"")).producer_id < 0 for one in batches_in(call)):
+            if any(
+                read_header(bytes(requested.fields["records"] or b"")).producer_id < 0 for requested in batches_in(call)
+            ):
                 yield "no idempotence"
     elif call.api == "EndTxn":
         yield "transactions"
@@ -253,4 +263,6 @@ def subject_of(call: Call, names: tuple[str, ...]) -> str:
         return ", ".join(name[:NAME_MAX] for name in names[:SHOWN_MAX]) + more
     index, key = ("partition", "fetch_offset") if call.api == "Fetch" else ("partition_index", "committed_offset")
     named = call.partitions(call.body["topics"], "partitions", index)
-    return ", ".join(sorted(f"{one.topic['name']}-{one.number} at {one.fields[key]}" for one in named))
+    return ", ".join(
+        sorted(f"{requested.topic['name']}-{requested.number} at {requested.fields[key]}" for requested in named)
+    )

@@ -79,13 +79,13 @@ def load(target: object) -> tuple[Assignor, Traits]:
         entry = CATALOGUE[target]
         note = f"`logproof prove assignor_{target.replace('-', '_')}` runs its proof."
         return entry.assign, Traits(entry.protocol is Protocol.COOPERATIVE, entry.protocol is Protocol.EAGER, (note,))
-    found = find(target) if isinstance(target, str) else target
-    if package := client_of(found):
-        assignor = ClientAssignor(found, package)
+    loaded = find(target) if isinstance(target, str) else target
+    if package := client_of(loaded):
+        assignor = ClientAssignor(loaded, package)
         return assignor, assignor.traits()
-    if isinstance(found, type) or not callable(found):
+    if isinstance(loaded, type) or not callable(loaded):
         raise UserError(f"{target}: must be a function, or an assignor class of kafka-python or aiokafka")
-    return PlainFunction(found), Traits()
+    return PlainFunction(loaded), Traits()
 
 
 def describe_error(error: BaseException) -> str:

@@ -388,8 +388,8 @@ class Client:
             pass
         elif kind == "coordinator":
             response = self.require(ANY, "FindCoordinator", {"key": key, "coordinator_keys": [key], "key_type": number})
-            found = first(response, "coordinators") if "coordinators" in response else response
-            self.routes[route] = found["host"], found["port"]
+            coordinator = first(response, "coordinators") if "coordinators" in response else response
+            self.routes[route] = coordinator["host"], coordinator["port"]
         elif kind == "controller":
             response = self.send_request(ANY, "Metadata", {"topics": []})
             usable = {

@@ -140,8 +140,8 @@ class Group:
         for _ in self.stage.cluster.attempts(seconds):
             if protocol.beat(survivor) or survivor.generation != generation:
                 return self._change(name, None)
-        found = f"{name} is still a member after {seconds:.0f} s, and its session was {protocol.session_ms // 1000} s"
-        raise Violated("never_expired", found, GROUP)
+        problem = f"{name} is still a member after {seconds:.0f} s, and its session was {protocol.session_ms // 1000} s"
+        raise Violated("never_expired", problem, GROUP)
 
     def respawn(self, name: str) -> str:
         """A member crashes, and a new process joins at once. The rebalance must not wait for the old one for ever."""
@@ -227,8 +227,8 @@ class Group:
                 raise Violated("static_member_rebalanced", f"in its own place, {stuck}", GROUP) from None
             raise
         if not may_rebalance and (new.generation, new.owned) != (old.generation, old.owned):
-            found = f"it had {sorted(old.owned)} in generation {old.generation}; in {new.generation}, {reported}"
-            raise Violated("static_member_rebalanced", found, GROUP)
+            problem = f"it had {sorted(old.owned)} in generation {old.generation}; in {new.generation}, {reported}"
+            raise Violated("static_member_rebalanced", problem, GROUP)
         self._expect_fenced(old)
         return reported
 
@@ -252,8 +252,8 @@ class Group:
         request = self.stage.offset_fields(partition, self.stage.next_offset()) | fields
         if error := error_of(self.stage.client.send_request(self.stage.coordinator(), "OffsetCommit", request)):
             return f"refused with {error_name(error)}"
-        found = f"the commit of {name} in generation {fields['generation_id']} is accepted"
-        raise Violated("stale_commit_accepted", found, Place("t", partition, "g"))
+        problem = f"the commit of {name} in generation {fields['generation_id']} is accepted"
+        raise Violated("stale_commit_accepted", problem, Place("t", partition, "g"))
 
     def outside_commit(self, name: str) -> str:
         """While it is a member, a tool that resets offsets commits without a member id or a generation."""
@@ -267,8 +267,8 @@ class Group:
         if self._protocol_of(name).beat(member):
             stage.oracle.commit(0, offset, is_certain=True)
             raise Skipped(f"{name} may have expired before the commit")
-        found = f"a commit without a generation is accepted while {name} is a member"
-        raise Violated("outside_commit_accepted", found, Place("t", 0, "g"))
+        problem = f"a commit without a generation is accepted while {name} is a member"
+        raise Violated("outside_commit_accepted", problem, Place("t", 0, "g"))
 
     def former_owner(self) -> tuple[int, str, int]:
         """A partition, and the id and the generation of a member that has lost it."""

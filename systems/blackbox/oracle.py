@@ -195,9 +195,9 @@ class Oracle:
         new = writes[0]
         for before in self.writes_to(new.partition):
             if before.offset is not None and 0 <= offset <= before.offset and before.state == "committed":
-                found = f"{new.name} gets offset {offset}, and {before.name} had {before.offset} before"
+                problem = f"{new.name} gets offset {offset}, and {before.name} had {before.offset} before"
                 rule = "retry_not_recognized" if new.is_idempotent and new.copies > 1 else "nonmonotonic_send"
-                raise Violated(rule, found, Place("t", new.partition))
+                raise Violated(rule, problem, Place("t", new.partition))
         for index, write in enumerate(writes):
             write.is_acknowledged = True
             write.offset = offset + index if offset >= 0 else None
@@ -247,24 +247,24 @@ class Oracle:
         """Check what read_uncommitted returns, from the start of the log if it `is_whole`."""
         self.check_records(partition, fetched.records)
         place = Place("t", partition)
-        there = {record.offset: name_of(record) for record in fetched.records}
-        if there and max(there) >= fetched.end:
-            found = f"offset {max(there)} is returned, and the high watermark is {fetched.end}"
-            raise Violated("read_beyond_high_watermark", found, place)
+        stored = {record.offset: name_of(record) for record in fetched.records}
+        if stored and max(stored) >= fetched.end:
+            problem = f"offset {max(stored)} is returned, and the high watermark is {fetched.end}"
+            raise Violated("read_beyond_high_watermark", problem, place)
         for write in filter(self.must_stay, self.writes_to(partition)):
-            offsets = [offset for offset, name in there.items() if name == write.name]
+            offsets = [offset for offset, name in stored.items() if name == write.name]
             is_passed = not is_whole and (write.offset is None or write.offset < fetched.start)
             if not (is_passed or write.offset in offsets or (write.offset is None and offsets)):
                 reported = f"{write.name} was {'acknowledged' if write.is_acknowledged else 'read'} at {write.offset}"
                 if offsets and write.is_idempotent and write.copies > 1:
                     raise Violated("retry_not_recognized", f"{reported}, and is at {offsets[0]}", place)
-                found = f"is at {offsets[0]}" if offsets else f"is not in the log, which ends at {fetched.end}"
+                problem = f"is at {offsets[0]}" if offsets else f"is not in the log, which ends at {fetched.end}"
                 may_pass = write.offset is None or write.offset >= fetched.end
-                raise Violated(self.loss_of(write), f"{reported}, and {found}", place, may_pass=may_pass)
+                raise Violated(self.loss_of(write), f"{reported}, and {problem}", place, may_pass=may_pass)
         if is_whole and fetched.start < self.log_starts[partition]:
-            found = f"the log starts at {fetched.start}, and it started at {self.log_starts[partition]} before"
-            raise Violated("log_start_regression", found, place, may_pass=True)
-        for offset, name in there.items():
+            problem = f"the log starts at {fetched.start}, and it started at {self.log_starts[partition]} before"
+            raise Violated("log_start_regression", problem, place, may_pass=True)
+        for offset, name in stored.items():
             write = self.writes[name]
             write.is_read = True
             write.offset = offset if write.offset is None else write.offset
@@ -291,8 +291,8 @@ class Oracle:
             if write.name not in given and self.must_stay(write) and is_passed:
                 raise Violated("committed_unseen", f"read_committed goes past {at}, which is committed", place)
             if write.name not in given and self.must_stay(write) and not is_blocked:
-                found = f"read_committed stops at {fetched.end}, before {at}, and no transaction before that is open"
-                raise Violated("hanging_transaction", found, place, may_pass=True)
+                problem = f"read_committed stops at {fetched.end}, before {at}, and no transaction before that is open"
+                raise Violated("hanging_transaction", problem, place, may_pass=True)
 
     def is_blocked(self, write: Write) -> bool:
         """Whether an open transaction begins before a record."""
@@ -313,8 +313,8 @@ class Oracle:
         """
         transaction.state = state
         if state == "committed" and transaction.passed_over:
-            found = f"the commit succeeds, and read_committed has gone past {transaction.passed_over} before"
-            raise Violated("committed_unseen", found)
+            problem = f"the commit succeeds, and read_committed has gone past {transaction.passed_over} before"
+            raise Violated("committed_unseen", problem)
         if state == "aborted":
             return
         for partition, (offset, commits) in transaction.offsets.items():
@@ -341,16 +341,16 @@ class Oracle:
             if not any(transaction.offsets and transaction.state == "open" for transaction in self.transactions):
                 raise Violated("hanging_transaction", "the offset stays unstable", place, may_pass=True)
             return
-        said = "no offset is told" if reported == NO_OFFSET else f"offset {reported} is told"
+        actual = "no offset is told" if reported == NO_OFFSET else f"offset {reported} is told"
         if reported in staged and staged[reported].state in ("open", "aborted") and reported not in register.allowed:
-            raise Violated("uncommitted_offset_told", f"{said}, whose transaction is {staged[reported].state}", place)
+            raise Violated("uncommitted_offset_told", f"{actual}, whose transaction is {staged[reported].state}", place)
         if reported not in register.allowed:
             is_lost = register.rule == "wrong_offset" and self.is_disturbed(register.faults)
             right = " or ".join(str(offset) for offset in sorted(register.allowed) if offset != NO_OFFSET) or "none"
             may_pass = register.rule == "offset_outlives_topic" or (bool(staged) and not is_stable)
-            found = f"{said}, and {right} is committed"
-            raise Violated("offset_lost" if is_lost else register.rule, found, place, may_pass=may_pass)
+            problem = f"{actual}, and {right} is committed"
+            raise Violated("offset_lost" if is_lost else register.rule, problem, place, may_pass=may_pass)
         if is_stable and any(not self.is_disturbed(transaction.faults) for transaction in pending):
-            raise Violated("unstable_offset_told", f"{said}, while an open transaction has another one", place)
+            raise Violated("unstable_offset_told", f"{actual}, while an open transaction has another one", place)
         if is_stable or not staged:
             register.allowed = {reported}

@@ -281,8 +281,8 @@ class Producer:
             Reader(stage).look(0)
             if sent.writes[0].is_read:
                 return f"broker {node} passes {sent} on"
-        found = f"broker {node} acknowledges {sent}, which the leader does not have"
-        raise Violated("former_leader_accepts", found, may_pass=True)
+        problem = f"broker {node} acknowledges {sent}, which the leader does not have"
+        raise Violated("former_leader_accepts", problem, may_pass=True)
 
     def compress(self, codec: int) -> str:
         """Write a batch to t-1 with gzip, snappy, lz4 or zstd."""

@@ -101,7 +101,7 @@ class Replay:
         self._differs = False
 
     def play(self, sequence: list[tuple[str, int, Fields]], responses: list[Fields]) -> Compared:
-        found = list[tuple[str, list[str]]]()
+        differing = list[tuple[str, list[str]]]()
         joined = math.inf
         try:
             player = Player(self.prefix, self._create(has_records=any(api == "Produce" for api, _, _ in sequence)))
@@ -116,7 +116,7 @@ class Replay:
                     if now() > joined + SILENCE_SECONDS:
                         break
                     joined = began if api in ("JoinGroup", "ConsumerGroupHeartbeat") else joined
-                    found.append((api, lines))
+                    differing.append((api, lines))
                     if not any(re.match(r"[^:]*error_code: |: ", line) for line in lines):
                         continue
                 if not READS.search(api):
@@ -124,8 +124,8 @@ class Replay:
         except (Stuck, CorruptBatch) as error:
             self.problem = str(error)
         finally:
-            self._clean_up({api for api, _ in found})
-        return found
+            self._clean_up({api for api, _ in differing})
+        return differing
 
     def _create(self, *, has_records: bool) -> Any:
         """The id of a new $t. The records are of 1970, so retention would remove them."""
@@ -245,7 +245,7 @@ class Replay:
 def compare_protocol(runner: Runner, *, is_strict: bool = False) -> Comparison:
     """Play all sequences. If differences count, one that differs gets a second try: a slow broker's timers may fire."""
     sequences = recorded_sequences()
-    found = dict[tuple[str, str], Difference]()
+    by_place = dict[tuple[str, str], Difference]()
     stored = sum(len(responses) for _, responses in sequences)
     if problem := runner.make_ready():
         return Comparison(stored, 0, [], problem)
@@ -262,7 +262,7 @@ def compare_protocol(runner: Runner, *, is_strict: bool = False) -> Comparison:
     for api, lines in compared:
         named = {re.sub(r"\[.*\]", "[]", line.partition(": ")[0]).lstrip("."): line for line in reversed(lines)}
         for name, line in named.items():
-            old = found.get((api, name), Difference(api, name, line.partition(": ")[2], 0))
-            found[api, name] = old._replace(responses=old.responses + 1)
+            old = by_place.get((api, name), Difference(api, name, line.partition(": ")[2], 0))
+            by_place[api, name] = old._replace(responses=old.responses + 1)
     problem = runner.target.failure() or next(filter(None, problems), "")
-    return Comparison(stored, len(compared), sorted(found.values()), problem)
+    return Comparison(stored, len(compared), sorted(by_place.values()), problem)

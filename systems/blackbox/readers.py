@@ -75,8 +75,10 @@ class Reader:
                 try:
                     reported = Reader(stage, version, size).read()
                 except Violated as violated:
-                    found = violated.violation
-                    raise Violated(found.property, f"with Fetch {version}{how}, {found.found}", found.place) from None
+                    violation = violated.violation
+                    raise Violated(
+                        violation.property, f"with Fetch {version}{how}, {violation.found}", violation.place
+                    ) from None
         if stage.has_one_leader():
             for isolation in (UNCOMMITTED, COMMITTED):
                 stage.eventually(partial(self._read_both, isolation))
@@ -91,8 +93,8 @@ class Reader:
             start, _, right = alone[index]
             if (given := self.records_in(data, start, isolation)[0]) != right[: len(given)]:
                 names = (" ".join(map(name_of, records)) or "nothing" for records in (given, right))
-                found = "a fetch of both partitions returns {}, and a fetch of this one {}".format(*names)
-                raise Violated("phantom_read", found, Place("t", index), may_pass=True)
+                problem = "a fetch of both partitions returns {}, and a fetch of this one {}".format(*names)
+                raise Violated("phantom_read", problem, Place("t", index), may_pass=True)
 
     def seek(self, number: int) -> str:
         """Read from the record with this number on."""
@@ -120,8 +122,8 @@ class Reader:
         if kept is not None and kept.offset is not None and not 0 <= start <= kept.offset:
             records = self.fetch(partition, kept.offset, UNCOMMITTED).records
             if kept.name in map(name_of, records):
-                found = f"{start} is told as the start, and {kept.name} can be read at {kept.offset}"
-                raise Violated("wrong_lookup", found, Place("t", partition), may_pass=True)
+                problem = f"{start} is told as the start, and {kept.name} can be read at {kept.offset}"
+                raise Violated("wrong_lookup", problem, Place("t", partition), may_pass=True)
         return max(start, 0)
 
     def check_topic_exists(self) -> None:
@@ -199,8 +201,8 @@ class Reader:
             return
         data = self._fetch_once(partition, offset, isolation, FETCH_BYTES)
         if data is not None and self.records_in(data, offset, isolation)[1] > offset:
-            found = f"a fetch at offset {offset} gets no batch that is larger than its limit"
-            raise Violated("fetch_stalls", found, Place("t", partition), may_pass=True)
+            problem = f"a fetch at offset {offset} gets no batch that is larger than its limit"
+            raise Violated("fetch_stalls", problem, Place("t", partition), may_pass=True)
 
     def records_in(self, data: Fields, position: int, isolation: int) -> tuple[list[Record], int]:
         """The records of a response that an application gets, and the next position."""
@@ -249,10 +251,10 @@ class Reader:
                 and write.offset is not None
                 and (reported := self.list_offset(0, LATEST, COMMITTED)) > write.offset
             ):
-                found = (
+                problem = (
                     f"read_committed is told {reported} as the end, and {write.name} at {write.offset} is not committed"
                 )
-                raise Violated("wrong_lookup", found, place)
+                raise Violated("wrong_lookup", problem, place)
         return "all offsets are found"
 
     def _look_up_times(self, records: Sequence[Record]) -> None:
@@ -268,8 +270,8 @@ class Reader:
                 record.offset for record in records if record.timestamp == max(record.timestamp for record in records)
             ]
             if (reported := self.list_offset(0, NEWEST)) not in newest:
-                found = f"offset {reported} is told for the highest timestamp, which is at {newest[0]}"
-                raise Violated("wrong_lookup", found, Place("t", 0))
+                problem = f"offset {reported} is told for the highest timestamp, which is at {newest[0]}"
+                raise Violated("wrong_lookup", problem, Place("t", 0))
 
     def offsets(self) -> str:
         """Ask for the stable offsets of the group."""
@@ -329,9 +331,9 @@ class Reader:
         def look() -> None:
             for partition in self.stage.client.describe(self.stage.topic)[0]["partitions"] or [{}]:
                 if not partition or set(partition["isr_nodes"]) != set(partition["replica_nodes"]):
-                    found = f"{partition.get('isr_nodes')} of {partition.get('replica_nodes')} are in sync"
+                    problem = f"{partition.get('isr_nodes')} of {partition.get('replica_nodes')} are in sync"
                     raise Violated(
-                        "isr_stays_small", found, Place("t", partition.get("partition_index")), may_pass=True
+                        "isr_stays_small", problem, Place("t", partition.get("partition_index")), may_pass=True
                     )
 
         self.stage.eventually(look, 4 * self.stage.settle)
@@ -350,5 +352,5 @@ class Reader:
         fields = self.fetch_fields({0: 0}, current_leader_epoch=old["leader_epoch"])
         if error := error_of(stage.client.send_request(stage.leader(0), "Fetch", fields, final=[74])):
             return f"refused with {error_name(error)}"
-        found = f"a fetch of epoch {old['leader_epoch']} is served in epoch {new['leader_epoch']}"
-        raise Violated("stale_epoch_served", found, Place("t", 0))
+        problem = f"a fetch of epoch {old['leader_epoch']} is served in epoch {new['leader_epoch']}"
+        raise Violated("stale_epoch_served", problem, Place("t", 0))

@@ -214,10 +214,10 @@ class RealClient:
         if not consumer.assignment():
             raise NoProgress(f"librdkafka gets no partitions in {self._seconds:.0f} s ({last_error})")
         missing = names_of([record for records in left.values() for record in records])
-        found = f"librdkafka does not get {missing} in {self._seconds:.0f} s ({last_error})"
+        problem = f"librdkafka does not get {missing} in {self._seconds:.0f} s ({last_error})"
         if dropped_versions(self.stage.cluster):
-            raise NoProgress(found)
-        raise Violated("client_misreads", found)
+            raise NoProgress(problem)
+        raise Violated("client_misreads", problem)
 
 
 def check_next(message: Foreign, left: list[Record]) -> None:
@@ -225,5 +225,5 @@ def check_next(message: Foreign, left: list[Record]) -> None:
     due = left.pop(0) if left else None
     if due is None or (message.offset(), message.key(), message.value()) != (due.offset, due.key, due.value):
         right = "nothing" if due is None else f"{name_of(due)} at {due.offset}"
-        found = f"librdkafka gets {message.value()!r:.40} at offset {message.offset()}, and {right} is next"
-        raise Violated("client_misreads", found, Place("t", message.partition()))
+        problem = f"librdkafka gets {message.value()!r:.40} at offset {message.offset()}, and {right} is next"
+        raise Violated("client_misreads", problem, Place("t", message.partition()))

@@ -206,8 +206,8 @@ class ClassicProtocol:
     def _check_subscription(self, member: Member, joined: Fields) -> None:
         """After `rejoin`, a generation has an assignor of the member, and its leader gets the new metadata."""
         if member.user_data and joined["protocol_name"] not in member.assignors:
-            found = f"{member.name} is told the assignor {joined['protocol_name']}, which it has not offered"
-            raise Violated("subscription_ignored", found, GROUP)
+            problem = f"{member.name} is told the assignor {joined['protocol_name']}, which it has not offered"
+            raise Violated("subscription_ignored", problem, GROUP)
         reported = {listed["member_id"]: listed["metadata"] for listed in joined["members"] or ()}
         for other in self.group.members.values():
             if other.user_data and other.id in reported and reported[other.id] != self._subscription(other):
@@ -251,8 +251,8 @@ class ClassicProtocol:
         owned = frozenset(partition for topic in topics for partition in topic["partitions"])
         for other in self.group.members.values():
             if other is not member and other.generation == generation and (both := other.owned & owned):
-                found = f"{member.name} and {other.name} get t-{min(both)} in generation {generation}"
-                raise Violated("two_owners", found, GROUP)
+                problem = f"{member.name} and {other.name} get t-{min(both)} in generation {generation}"
+                raise Violated("two_owners", problem, GROUP)
         if not owned and len(self._listed.get(generation, ())) == len(self.group.members) <= len(
             self.group.stage.partitions
         ):
@@ -267,12 +267,12 @@ class ClassicProtocol:
         if len(set(instances)) < len(instances):
             raise Violated("static_member_twice", f"generation {generation} has {' and '.join(instances)}", GROUP)
         if generation < max(self._listed, default=0) or len(self._listed.setdefault(generation, ids)) != len(ids):
-            found = f"generation {generation} begins after {max(self._listed)}, with other members"
-            raise Violated("generation_reused", found, GROUP)
+            problem = f"generation {generation} begins after {max(self._listed)}, with other members"
+            raise Violated("generation_reused", problem, GROUP)
         for other in self.group.members.values():
             if other.generation not in (None, generation) and now() - began < 0.9 * REBALANCE_MS / 1000:
-                found = f"{leader.name} begins generation {generation} while {other.name} has {sorted(other.owned)}"
-                raise Violated("assigned_before_revoked", found, GROUP)
+                problem = f"{leader.name} begins generation {generation} while {other.name} has {sorted(other.owned)}"
+                raise Violated("assigned_before_revoked", problem, GROUP)
         self.leader, names = leader.id, {member.id: member.name for member in self.group.members.values()}
         plan = []
         count = len(self.group.stage.described["partitions"])
@@ -321,8 +321,8 @@ class ConsumerProtocol:
             error = error_of(response := self._send(member, member.generation or 0))
             has_missed_one = copies + member.client.copies == 2 and not self.group.stage.oracle.faults
             if error == ErrorCode.fenced_member_epoch and has_missed_one:
-                found = f"{member.name} is fenced because it has missed the response with its next epoch"
-                raise Violated("lost_response_fences", found, GROUP)
+                problem = f"{member.name} is fenced because it has missed the response with its next epoch"
+                raise Violated("lost_response_fences", problem, GROUP)
         if error:
             return error
         self._take(member, response)
@@ -337,8 +337,8 @@ class ConsumerProtocol:
         is_member = self.group.members.get(member.name) is member
         for other in self.group.members.values():
             if is_member and other is not member and (both := other.owned & member.assigned):
-                found = f"{member.name} gets t-{min(both)}, which {other.name} has not given up"
-                raise Violated("two_owners", found, GROUP)
+                problem = f"{member.name} gets t-{min(both)}, which {other.name} has not given up"
+                raise Violated("two_owners", problem, GROUP)
         member.owned |= member.assigned
 
     def leave(self, member: Member) -> int:
@@ -366,10 +366,10 @@ class ConsumerProtocol:
                 member.revoked |= due[member.name] - member.assigned
                 member.owned -= due[member.name] - member.assigned
         else:
-            found = "; ".join(
+            problem = "; ".join(
                 f"{member.name} has {sorted(member.owned)} in epoch {member.generation}" for member in members
             )
-            raise Violated("never_stable", f"after {seconds:.0f} s, {found}", GROUP)
+            raise Violated("never_stable", f"after {seconds:.0f} s, {problem}", GROUP)
         for member in members:
             if back := member.revoked & member.owned:
                 raise Violated("needless_revocation", f"{member.name} gives up t-{min(back)}, and gets it back", GROUP)

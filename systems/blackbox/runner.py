@@ -491,9 +491,9 @@ class Runner:
         results: dict[int, Played] = {}
         for faults, indexes in sorted(batches.items()):
             for at in range(0, len(indexes), SCRIPTS_AT_ONCE):
-                some = indexes[at : at + SCRIPTS_AT_ONCE]
+                batch = indexes[at : at + SCRIPTS_AT_ONCE]
                 results |= zip(
-                    some, self._play_together([scripts[index] for index in some], faults, settle), strict=True
+                    batch, self._play_together([scripts[index] for index in batch], faults, settle), strict=True
                 )
         return [results[index] for index in range(len(scripts))]
 

@@ -98,8 +98,8 @@ class Player:
                 self.known["$sequence"] = self.sent[value["index"]]
             fields = {name: self._filled(item) for name, item in value.items()}
             return self._batch(**fields["$batch"]) if "$batch" in fields else fields
-        if isinstance(value, str) and (found := re.fullmatch(r"(\$[a-z$]+)([-+]1)?", value)):
-            return self.known[found[1]] + int(found[2]) if found[2] else self.known[found[1]]
+        if isinstance(value, str) and (match := re.fullmatch(r"(\$[a-z$]+)([-+]1)?", value)):
+            return self.known[match[1]] + int(match[2]) if match[2] else self.known[match[1]]
         return value
 
     def _batch(self, count: int, time: int, codec: int, damage: str, **stamp: int) -> bytes:
@@ -126,8 +126,8 @@ class Player:
             return {key: self.normal(item, key) for key, item in value.items() if key not in LOCAL}
         if isinstance(value, list) and name not in PLACED:
             own = [item for item in value if not FOREIGN.search(self._order_of(item))]
-            found = [self.normal(item) for item in (own if name == "synonyms" else sorted(own, key=self._order_of))]
-            return sorted(found, key=lambda producer: producer["producer_id"]) if name == "active_producers" else found
+            items = [self.normal(item) for item in (own if name == "synonyms" else sorted(own, key=self._order_of))]
+            return sorted(items, key=lambda producer: producer["producer_id"]) if name == "active_producers" else items
         if name == "records":
             headers = (header for header, _ in split_batches(value or b""))
             return [

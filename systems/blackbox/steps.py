@@ -108,9 +108,9 @@ def parse_step(text: str) -> Step:
     text = " ".join(text.split())
     if text in BROKER_FAULTS:
         return Step(fault=text)
-    if (found := STEP.fullmatch(text)) is None or found[2] not in ACTIONS:
+    if (match := STEP.fullmatch(text)) is None or match[2] not in ACTIONS:
         raise ValueError(f"must be one of {', '.join(BROKER_FAULTS)}, or an action of one of {', '.join(ACTIONS)}")
-    client, kind, action, number, fault = found.groups()
+    client, kind, action, number, fault = match.groups()
     if (numbers := ACTIONS[kind].get(action)) is None:
         raise ValueError(f"the actions of {client} are {', '.join(ACTIONS[kind])}")
     if int(number) not in numbers if number else numbers:
@@ -156,10 +156,10 @@ class SavedScript(NamedTuple):
 
 def read_script(node: Node) -> SavedScript:
     """The script in a file. Raises UserError."""
-    if "kind" not in (found := node.mapping()) or found["kind"].value != KIND:
+    if "kind" not in (members := node.mapping()) or members["kind"].value != KIND:
         node.refuse("is no script that `verify --start` has saved, so it can't be played on a broker")
-    if "version" in found and not 1 <= found["version"].integer() <= FORMAT_VERSION:
-        found["version"].refuse(f"must be 1 to {FORMAT_VERSION}; a higher one needs a newer logproof")
+    if "version" in members and not 1 <= members["version"].integer() <= FORMAT_VERSION:
+        members["version"].refuse(f"must be 1 to {FORMAT_VERSION}; a higher one needs a newer logproof")
     fields = node.fields(("kind", "version", "steps"), ("guarantee", "property", "nodes"))
     steps = []
     if not 0 < len(items := fields["steps"].items()) <= STEPS_MAX:

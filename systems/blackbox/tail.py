@@ -70,8 +70,8 @@ class Tail:
         response = stage.client.require(stage.leader(0), "OffsetForLeaderEpoch", {"replica_id": -1, "topics": [topic]})
         end = first(response, "topics", "partitions")["end_offset"]
         if end < self.positions[0]:
-            found = f"epoch {self.last_epoch} is told to end at {end}, and it has offset {self.positions[0] - 1}"
-            raise Violated("wrong_lookup", found, Place("t", 0), may_pass=True)
+            problem = f"epoch {self.last_epoch} is told to end at {end}, and it has offset {self.positions[0] - 1}"
+            raise Violated("wrong_lookup", problem, Place("t", 0), may_pass=True)
 
     def _catch_up(self, client: Client) -> None:
         oracle = self.stage.oracle
@@ -79,9 +79,9 @@ class Tail:
         for write in filter(oracle.must_stay, oracle.writes.values()):
             if write.partition in self.positions and write.name not in self.seen:
                 position = self.positions[write.partition]
-                found = f"a consumer that waits at offset {position} has not got {write.name} at {write.offset}"
+                problem = f"a consumer that waits at offset {position} has not got {write.name} at {write.offset}"
                 rule = "poll_skip" if position > (write.offset or 0) else "fetch_stalls"
-                raise Violated(rule, found, Place("t", write.partition), may_pass=rule == "fetch_stalls")
+                raise Violated(rule, problem, Place("t", write.partition), may_pass=rule == "fetch_stalls")
 
     def _request(self, client: Client) -> Fields:
         changed = {number: offset for number, offset in self.positions.items() if self.in_session.get(number) != offset}

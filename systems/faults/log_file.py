@@ -36,8 +36,8 @@ class LogFile:
         """Wait for the first line after a position that matches a pattern. Raises TimeoutError if none appears."""
         end = now() + seconds
         while now() < end:
-            if found := self.lines(pattern, since):
-                return found[0]
+            if lines := self.lines(pattern, since):
+                return lines[0]
             Event().wait(LOOK_SECONDS)
         raise TimeoutError(f"{self.path.name}: no line with {pattern!r} in {seconds:.0f} s")
 

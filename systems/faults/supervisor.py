@@ -33,13 +33,13 @@ def keep(output: int, kept_bytes: int, data: bytes) -> None:
 
 def children() -> list[int]:
     """The processes whose parent this is, if the system tells."""
-    found = []
+    pids = []
     for name in filter(str.isdigit, os.listdir("/proc") if sys.platform == "linux" else ()):
         with suppress(OSError, IndexError), open(f"/proc/{name}/stat", "rb") as file:
             parent = int(file.read().rpartition(b")")[2].split()[1])
             if parent == os.getpid():
-                found.append(int(name))
-    return found
+                pids.append(int(name))
+    return pids
 
 
 def send(group: int, number: int) -> None:

@@ -188,13 +188,13 @@ def settle(coordinator: CheckedCoordinator, consumers: Consumers, plan: Plan) ->
     return CoordinatorViolation(f"{UNSETTLED}, although the group is {coordinator.state(GROUP).get('state')}", plan)
 
 
-def shrink(coordinator: CheckedCoordinator, found: CoordinatorViolation) -> CoordinatorViolation:
+def shrink(coordinator: CheckedCoordinator, violation: CoordinatorViolation) -> CoordinatorViolation:
     """Show a problem with as few steps as possible, and then with the longest stretch."""
-    smallest = found
+    smallest = violation
 
     def attempt(plan: Plan) -> bool:
         nonlocal smallest
-        again = find_again(coordinator, plan, found)
+        again = find_again(coordinator, plan, violation)
         smallest = again or smallest
         return again is not None
 
@@ -234,19 +234,21 @@ def begin_dynamic(plan: Plan, consumer: int) -> Plan:
     return plan._replace(static=tuple(is_static and number != consumer for number, is_static in enumerate(plan.static)))
 
 
-def find_again(coordinator: CheckedCoordinator, plan: Plan, found: CoordinatorViolation) -> CoordinatorViolation | None:
+def find_again(
+    coordinator: CheckedCoordinator, plan: Plan, violation: CoordinatorViolation
+) -> CoordinatorViolation | None:
     """A problem of the same kind in another run, if there is one."""
     consumers = perform(coordinator, plan)
-    if found.reason.startswith(UNSETTLED):
+    if violation.reason.startswith(UNSETTLED):
         return settle(coordinator, consumers, plan)
-    if found.compaction is None:
+    if violation.compaction is None:
         reasons = (*(f"{crash} in {crash.place}" for crash in consumers.crashes), *coordinator.problems)
-        return next((p for reason in reasons if (p := CoordinatorViolation(reason, plan)).kind == found.kind), None)
+        return next((p for reason in reasons if (p := CoordinatorViolation(reason, plan)).kind == violation.kind), None)
     if not consumers.log or any(crash.has_written for crash in consumers.crashes):
         return None
     whole = load(coordinator, consumers.log, GROUP)
-    for compaction in compactions(len(consumers.log), removes_tombstones=found.compaction.removes_tombstones):
+    for compaction in compactions(len(consumers.log), removes_tombstones=violation.compaction.removes_tombstones):
         reason = problem(coordinator, consumers.log, compaction, whole, GROUP)
-        if reason is not None and (again := CoordinatorViolation(reason, plan, compaction)).kind == found.kind:
+        if reason is not None and (again := CoordinatorViolation(reason, plan, compaction)).kind == violation.kind:
             return again
     return None

@@ -92,7 +92,7 @@ class Contents(NamedTuple):
 def read_log(folder: Path) -> StoredLog:
     """Read a log. Raises UserError with file and offset for damaged records and those without a group."""
     segments = segments_in(folder)
-    found = list[StoredRecord]()
+    stored_records = list[StoredRecord]()
     end = 0
     for path in segments:
         if int(path.stem) < end:
@@ -110,15 +110,15 @@ def read_log(folder: Path) -> StoredLog:
                 refuse_false_length(path, data, at, end)
                 if path != segments[-1]:
                     raise UserError(f"{path}: ends within the batch at offset {end}") from None
-                return StoredLog(found, IncompleteBatch(path.name, end, len(data) - at))
+                return StoredLog(stored_records, IncompleteBatch(path.name, end, len(data) - at))
             except CorruptBatch as error:
                 raise UserError(f"{path}: the batch at offset {end} is damaged: {error}") from None
             for record in batch:
                 refuse_other_topic(path, record)
-            found += batch
+            stored_records += batch
             at = at + header.size_bytes
             end = header.next_offset
-    return StoredLog(found, None)
+    return StoredLog(stored_records, None)
 
 
 def segments_in(folder: Path) -> list[Path]:

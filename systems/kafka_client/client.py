@@ -233,11 +233,11 @@ class KafkaClient:
     def committed_offsets(self, keys: Sequence[str]) -> Mapping[str, int | None]:
         """The committed offsets of the group."""
         requested = [self._partition(key) for key in keys]
-        found = self._call(self._consumer.committed, requested, timeout=self._settings.timeout_seconds)
-        for partition in found:
+        committed = self._call(self._consumer.committed, requested, timeout=self._settings.timeout_seconds)
+        for partition in committed:
             if partition.error is not None:
                 raise Refused(partition.error.name())
-        return {self._key(p.topic, p.partition): p.offset if p.offset >= 0 else None for p in found}
+        return {self._key(p.topic, p.partition): p.offset if p.offset >= 0 else None for p in committed}
 
     def end_offsets(self, keys: Sequence[str]) -> Mapping[str, int]:
         """The end offsets according to the leaders. With read_committed, these are the last stable offsets."""

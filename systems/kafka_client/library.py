@@ -127,9 +127,9 @@ def make_topics(at: Endpoint, topics: Topics, seconds: float = 30.0) -> None:
 
 def _find_unready_topic(at: Endpoint, admin: Foreign, topics: Topics) -> str | None:
     """The first topic with a missing partition or leader, or None."""
-    found = admin.list_topics(timeout=10).topics
+    metadata = admin.list_topics(timeout=10).topics
     for name in topics.names:
-        partitions = found[at.prefix + name].partitions.values() if at.prefix + name in found else ()
+        partitions = metadata[at.prefix + name].partitions.values() if at.prefix + name in metadata else ()
         if len(partitions) != topics.partitions or any(p.leader < 0 or p.error for p in partitions):
             return name
     return None
@@ -160,9 +160,9 @@ def leader_of(at: Endpoint, key: str, seconds: float = 30.0) -> int:
     end = now() + seconds
     while now() < end:
         with suppress(library().KafkaException, KeyError):
-            found = admin.list_topics(at.prefix + topic, timeout=5)
-            leader = int(found.topics[at.prefix + topic].partitions[partition].leader)
-            if leader in found.brokers:
+            metadata = admin.list_topics(at.prefix + topic, timeout=5)
+            leader = int(metadata.topics[at.prefix + topic].partitions[partition].leader)
+            if leader in metadata.brokers:
                 return leader
         Event().wait(PAUSE_SECONDS)
     raise UserError(f"{at.bootstrap}: {key} has no leader after {seconds:.0f} s")

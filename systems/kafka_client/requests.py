@@ -140,14 +140,14 @@ def reassign(port: int, topic: str, partition: int, replicas: Sequence[int]) -> 
 def describe_topic(port: int, topic: str | None) -> tuple[tuple[int, ...], dict[int, PartitionState]]:
     """The brokers that a broker knows, and the partitions of a topic (none if `topic` is None)."""
     response = send_request(port, "Metadata", 1, topics=[] if topic is None else [{"name": topic}])
-    found = {
+    partitions = {
         partition["partition_index"]: PartitionState(
             partition["leader_id"], tuple(partition["replica_nodes"]), tuple(partition["isr_nodes"])
         )
         for described in response["topics"]
         for partition in described["partitions"]
     }
-    return tuple(broker["node_id"] for broker in response["brokers"]), found
+    return tuple(broker["node_id"] for broker in response["brokers"]), partitions
 
 
 def find_coordinator(port: int, group: str) -> int:

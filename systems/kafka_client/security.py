@@ -112,7 +112,7 @@ def tls_settings(given: Properties) -> dict[str, str]:
     trusted = store("ssl.truststore.location", value("ssl.truststore.password"))
     own = store("ssl.keystore.location", value("ssl.key.password") or value("ssl.keystore.password"), needs_key=True)
     inline = read_pem(value("ssl.certificate.pem") + value("ssl.key.pem"))
-    found = {
+    tls = {
         "ssl.ca.pem": trusted.certificates or read_pem(value("ssl.truststore.certificates")).certificates,
         "ssl.certificate.pem": own.certificates
         or inline.certificates
@@ -120,4 +120,4 @@ def tls_settings(given: Properties) -> dict[str, str]:
         "ssl.key.pem": own.key or inline.key or store("ssl.key.location").key,
         HOST_CHECK: "none" if HOST_CHECK in given and value(HOST_CHECK).lower() in ("", "none") else "",
     }
-    return {name: text for name, text in found.items() if text}
+    return {name: text for name, text in tls.items() if text}

@@ -67,7 +67,7 @@ class Field(NamedTuple):
 @cache
 def layout_of(schema: type) -> tuple[Field, ...]:
     """The fields of an entity."""
-    found = list[Field]()
+    layout = list[Field]()
     for field in dataclasses.fields(schema):
         options = (field.type, *typing.get_args(field.type))
         parts = (*options, *(inner for option in options for inner in typing.get_args(option)))
@@ -81,8 +81,8 @@ def layout_of(schema: type) -> tuple[Field, ...]:
             default //= timedelta(milliseconds=1)
         is_nullable = type(None) in options
         default = None if field.name == "error_message" else default
-        found.append(Field(field.name, kind, nested, is_array, is_nullable, field.metadata.get("tag"), default))
-    return tuple(found)
+        layout.append(Field(field.name, kind, nested, is_array, is_nullable, field.metadata.get("tag"), default))
+    return tuple(layout)
 
 
 def steps_of(schema: type) -> Iterator[tuple[Any, ...]]:

@@ -137,7 +137,7 @@ class Control:
             raise UserError(f"{topic}-{index}: the leader responds with {result.error.name}")
         return int(result.base_offset)
 
-    async def write_transaction(self, topic: str, index: int, found: Sequence[Record], *, commits: bool) -> int:
+    async def write_transaction(self, topic: str, index: int, new_records: Sequence[Record], *, commits: bool) -> int:
         """Append records in a transaction of their own. Returns their offset."""
 
         async def send_request(broker: int, request: Request) -> Any:
@@ -153,7 +153,7 @@ class Control:
         begun = await send_request(coordinator, InitTransactionsRequest(name, (NO_PRODUCER_ID, NO_EPOCH), version=1))
         producer = begun.producer_id, begun.producer_epoch
         await send_request(coordinator, AddPartitionsToTxnRequest(name, producer, partition, version=1))
-        batch = encode(Batch(0, found, producer=Producer(*producer, 0), is_transactional=True))
+        batch = encode(Batch(0, new_records, producer=Producer(*producer, 0), is_transactional=True))
         write = TransactionalProduceRequest(name, round(WAIT_SECONDS * 1000), partition, batch, version=1)
         offset = (await send_request(self.leader(topic, index), write)).base_offset
         await send_request(coordinator, EndTxnRequest(name, producer, commits, version=1))

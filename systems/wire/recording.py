@@ -122,15 +122,18 @@ class Recording:
         response = await serve()
         if call.api == "Fetch" and response is not None and has_response:
             requested = call.partitions(call.body["topics"], "partitions", "partition")
-            for one, reply in zip(requested, responses_in(response, "partitions"), strict=True):
-                if reply["records"] and (key := self._key(call, one)):
+            for entry, reply in zip(requested, responses_in(response, "partitions"), strict=True):
+                if reply["records"] and (key := self._key(call, entry)):
                     batches = (batch for header, batch in split_batches(reply["records"]) if not header.is_control)
-                    found = (record for batch in batches for record in records(batch))
-                    self.poll(call.client_id, key, one.fields["fetch_offset"], found)
+                    fetched = (record for batch in batches for record in records(batch))
+                    self.poll(call.client_id, key, entry.fields["fetch_offset"], fetched)
         return response
 
     async def _produce(self, call: Call, serve: Serve, *, has_response: bool) -> Fields | None:
-        sends = [self._send(call, one) for one in call.partitions(call.body["topic_data"], "partition_data", "index")]
+        sends = [
+            self._send(call, requested)
+            for requested in call.partitions(call.body["topic_data"], "partition_data", "index")
+        ]
         offsets = [-1] * len(sends)
         try:
             response = await serve()
@@ -141,17 +144,19 @@ class Recording:
             for batch, offset in zip(sends, offsets, strict=True):
                 self.complete(batch, offset, is_acknowledged=has_response and call.body["transactional_id"] is None)
 
-    def _send(self, call: Call, one: RequestedPartition) -> list[Send]:
+    def _send(self, call: Call, requested: RequestedPartition) -> list[Send]:
         try:
-            return self.send(key, bytes(one.fields["records"] or b"")) if (key := self._key(call, one)) else []
+            return (
+                self.send(key, bytes(requested.fields["records"] or b"")) if (key := self._key(call, requested)) else []
+            )
         except CorruptBatch:
             return []
 
-    def _key(self, call: Call, one: RequestedPartition) -> str | None:
-        name = one.topic["name"]
-        if one.partition is None or name.startswith("__"):
+    def _key(self, call: Call, requested: RequestedPartition) -> str | None:
+        name = requested.topic["name"]
+        if requested.partition is None or name.startswith("__"):
             return None
-        return self.key_of(name, call.metadata.topics[name][0], one.number)
+        return self.key_of(name, call.metadata.topics[name][0], requested.number)
 
 
 def responses_in(response: Fields, key: str) -> Iterator[Fields]:

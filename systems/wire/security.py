@@ -71,14 +71,16 @@ def new_certificate(hosts: Iterable[str]) -> tuple[ssl.SSLContext, bytes]:
 
 def credentials_of(users: Mapping[str, str]) -> Credentials:
     """The credentials of users with passwords, for both kinds of SCRAM. Raises UserError if a login can't work."""
-    found = Credentials()
+    credentials = Credentials()
     if users:
         library("scramp")
     for name, password in users.items():
         if not (isinstance(name, str) and isinstance(password, str) and name and password):  # type: ignore[redundant-expr]
             raise UserError(f"user {name!r} needs a name and a password, both as text")
-        found[name] = {mechanism: Credential.of_password(mechanism, name, password) for mechanism in MECHANISMS[1:]}
-    return found
+        credentials[name] = {
+            mechanism: Credential.of_password(mechanism, name, password) for mechanism in MECHANISMS[1:]
+        }
+    return credentials
 
 
 class Login:

@@ -103,10 +103,10 @@ def _run_change(client: Client, operation: Operation, start: Mapping[str, int]) 
 
 
 def _poll_value(records: Sequence[Record]) -> Json:
-    found: dict[str, list[Json]] = {}
+    by_key: dict[str, list[Json]] = {}
     for record in records:
-        found.setdefault(record.key, []).append([record.offset, record.value])
-    return ["poll", found]
+        by_key.setdefault(record.key, []).append([record.offset, record.value])
+    return ["poll", by_key]
 
 
 def _send_all(client: Sender, pairs: list[tuple[str, int]], done: list[Any], first: int) -> list[SendResult]:

@@ -79,8 +79,8 @@ def draw_plan(workload: Workload) -> Plan:
     return Plan(workload, tuple(clients), tuple(_draw_faults(workload, rng)))
 
 
-def _first_flags(some: int, count: int) -> np.ndarray[tuple[int], np.dtype[np.bool_]]:
-    return np.arange(count) < some
+def _first_flags(set_count: int, count: int) -> np.ndarray[tuple[int], np.dtype[np.bool_]]:
+    return np.arange(count) < set_count
 
 
 def _draw_faults(workload: Workload, rng: np.random.Generator) -> Iterator[FaultPlan]:

@@ -65,12 +65,12 @@ class PartitionAudit:
     @property
     def whole(self) -> list[Path]:
         """The copies that have all committed records, and no damage of their own."""
-        sound = (one for one in self.audits if one.findings.is_faithful and one.end >= self.committed)
-        return [one.copy.path for one in sound if not self.diverges_early(one)]
+        sound = (audit for audit in self.audits if audit.findings.is_faithful and audit.end >= self.committed)
+        return [partition.copy.path for partition in sound if not self.diverges_early(partition)]
 
     def diverges_early(self, audit: CopyAudit) -> bool:
         """Whether the tail that a copy has to truncate begins below what is committed."""
-        tails = (one.offset or 0 for one in audit.findings.shown if one.kind == "uncommitted tail")
+        tails = (finding.offset or 0 for finding in audit.findings.shown if finding.kind == "uncommitted tail")
         return any(offset < self.committed for offset in tails)
 
 
@@ -97,9 +97,9 @@ def verdict_of(findings: Findings) -> VerdictName:
 
 def audit_disks(paths: Sequence[Path], options: AuditOptions) -> DiskAudit:
     """Audit log directories, or directories of single partitions. Raises UserError; see `Discovery`."""
-    found = Discovery(paths)
-    copies = found.copies
-    directories = list(found.directories.values())
+    discovery = Discovery(paths)
+    copies = discovery.copies
+    directories = list(discovery.directories.values())
     total = sum(copy.size_bytes for copy in copies)
     done = 0
 
@@ -122,7 +122,7 @@ def audit_disks(paths: Sequence[Path], options: AuditOptions) -> DiskAudit:
     check_commits(partitions)
     for directory in directories:
         check_directory(directory, [copy for copy in copies if copy.directory is directory])
-    others = (*(directory.findings for directory in directories), found.outside)
+    others = (*(directory.findings for directory in directories), discovery.outside)
     brokers = sum(directory.is_of_broker for directory in directories)
     return DiskAudit(tuple(partitions), others, total, conclusion_of(partitions, others, brokers))
 
@@ -139,23 +139,23 @@ def check_directory(directory: LogDirectory, copies: Sequence[Copy]) -> None:
 
 def conclusion_of(partitions: Sequence[PartitionAudit], others: Sequence[Findings], directories: int) -> Conclusion:
     """The verdict with its account."""
-    audits = [audit for one in partitions for audit in one.audits]
+    audits = [audit for partition in partitions for audit in partition.audits]
     unread = Findings()
-    for name, count in Counter(one.partition.directory for one in partitions).items():
+    for name, count in Counter(partition.partition.directory for partition in partitions).items():
         if count > 1:
             unread.skip(name, "other id")
-    for one in (one for one in partitions if len(one.audits) == 1):
-        unread.skip(one.partition.directory, "single")
+    for unreplicated in (partition for partition in partitions if len(partition.audits) == 1):
+        unread.skip(unreplicated.partition.directory, "single")
     findings = (*others, *(audit.findings for audit in audits), unread)
     examined = (
         Examined(directories, "log directory", plural="log directories"),
         Examined(sum(bool(audit.segments) for audit in audits), "replica"),
         Examined(sum(len(audit.segments) for audit in audits), "segment"),
         Examined(sum(audit.batches for audit in audits), "batch", plural="batches"),
-        Examined(sum(each.snapshots for each in findings), "snapshot"),
+        Examined(sum(finding.snapshots for finding in findings), "snapshot"),
     )
-    scope = Scope(examined, (*(omission for each in findings for omission in each.not_examined), NEVER_KNOWN))
-    return Conclusion(scope, is_violated=any(each.has("damage") for each in findings))
+    scope = Scope(examined, (*(omission for finding in findings for omission in finding.not_examined), NEVER_KNOWN))
+    return Conclusion(scope, is_violated=any(finding.has("damage") for finding in findings))
 
 
 def copies_by_partition(copies: Sequence[Copy]) -> Iterator[list[Copy]]:
@@ -218,12 +218,12 @@ def report_gaps(audit: CopyAudit, cleaned: int | None) -> None:
 def check_commits(partitions: Sequence[PartitionAudit]) -> None:
     """Report committed offsets beyond the end of all copies. A group would skip the next records that are written."""
     by_name: dict[TopicPartition, list[CopyAudit]] = defaultdict(list)
-    for one in partitions:
-        by_name[one.partition] += one.audits
-    for one in (one for one in partitions if one.partition.topic == OFFSETS_TOPIC):
+    for audited in partitions:
+        by_name[audited.partition] += audited.audits
+    for audited in (audited for audited in partitions if audited.partition.topic == OFFSETS_TOPIC):
         from logproof.checkers.audit.disks.committed_offsets import commits_in  # noqa: PLC0415 - it loads slowly
 
-        source = max(one.audits, key=lambda audit: (audit.findings.is_faithful, audit.epoch, audit.end))
+        source = max(audited.audits, key=lambda audit: (audit.findings.is_faithful, audit.epoch, audit.end))
         for commit in commits_in(source.copy):
             logs = by_name.get(commit.partition, [])
             logs = [

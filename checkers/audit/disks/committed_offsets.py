@@ -65,7 +65,9 @@ def latest_values(copy: Copy) -> dict[bytes, Stored]:
         if row[ATTRIBUTES] & CONTROL_BIT:
             written = pending.pop(row[PRODUCER], {})
             if row[MARKER] == ControlType.COMMIT:  # of two commits, the later record counts, not the later marker
-                latest |= {key: one for key, one in written.items() if key not in latest or latest[key][3] < one[3]}
+                latest |= {
+                    key: entry for key, entry in written.items() if key not in latest or latest[key][3] < entry[3]
+                }
             continue
         target = pending[row[PRODUCER]] if row[ATTRIBUTES] & TRANSACTIONAL_BIT else latest
         try:

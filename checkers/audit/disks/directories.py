@@ -50,14 +50,14 @@ class LogDirectory:
         data = self.findings.read(self.path / META)
         if data is None:
             return None
-        found = {name: setting.value for name, setting in parse_properties(data.decode("latin-1"), META).items()}
-        node = found.get("broker.id" if found.get("version", "0") == "0" else "node.id", "")
-        lacks_cluster = found.get("version") == "1" and not found.get("cluster.id")
-        if found.get("version", "0") not in ("0", "1") or not node.lstrip("-").isdecimal() or lacks_cluster:
+        properties = {name: setting.value for name, setting in parse_properties(data.decode("latin-1"), META).items()}
+        node = properties.get("broker.id" if properties.get("version", "0") == "0" else "node.id", "")
+        lacks_cluster = properties.get("version") == "1" and not properties.get("cluster.id")
+        if properties.get("version", "0") not in ("0", "1") or not node.lstrip("-").isdecimal() or lacks_cluster:
             text = "it should have version=0 and a broker.id, or version=1, a node.id and a cluster.id"
             self.findings.add(DiskFinding("damaged file", self.path / META, text))
             return None
-        return found.get("cluster.id") or None
+        return properties.get("cluster.id") or None
 
     def noted(self, partition: TopicPartition) -> int | None:
         """The offset up to which the checkpoints say that the log of a partition has records."""
@@ -69,7 +69,7 @@ def read_checkpoint(path: Path, findings: Findings, parse: Callable[[bytes, str]
     """What a checkpoint has, or None if that is not known. What is wrong with it goes to the findings."""
     data = findings.read(path)
     try:
-        found = None if data is None else parse(data, "")
+        entries = None if data is None else parse(data, "")
     except CorruptCheckpoint as error:
         findings.add(DiskFinding("damaged file", path, str(error).partition(": ")[2]))
         return None
@@ -78,4 +78,4 @@ def read_checkpoint(path: Path, findings: Findings, parse: Callable[[bytes, str]
     if data and not data.endswith(b"\n"):
         findings.add(DiskFinding("damaged file", path, "its last line is cut off"))
         return None
-    return found
+    return entries

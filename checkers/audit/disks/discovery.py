@@ -150,12 +150,12 @@ class Discovery:
         A broker that deletes a partition renames its directory, and removes its recovery point at once. It rewrites the
         high watermarks later, and never if no partition is left.
         """
-        there = {match[1] + "-" + match[2] for name in names if (match := SET_ASIDE.fullmatch(name))}
-        there |= {name for name in names if directory.path.resolve() / name in self._copies}
+        set_aside = {match[1] + "-" + match[2] for name in names if (match := SET_ASIDE.fullmatch(name))}
+        set_aside |= {name for name in names if directory.path.resolve() / name in self._copies}
         marks = directory.offsets[HIGH_WATERMARK] or {}
         points = directory.offsets[RECOVERY_POINT]
-        is_stale = points is not None and not any(partition.directory in there for partition in marks)
-        for partition in missing_from(there, marks, points or {}):
+        is_stale = points is not None and not any(partition.directory in set_aside for partition in marks)
+        for partition in missing_from(set_aside, marks, points or {}):
             path = directory.path / partition.directory
             offset = directory.noted(partition)
             may_be_deleted = is_stale and partition not in (points or {})
@@ -169,10 +169,10 @@ class Discovery:
             )
 
 
-def missing_from(there: set[str], *checkpoints: dict[TopicPartition, int]) -> Iterator[TopicPartition]:
+def missing_from(present: set[str], *checkpoints: dict[TopicPartition, int]) -> Iterator[TopicPartition]:
     """The partitions of some checkpoints whose names are not there, in order."""
     return iter(
-        sorted({partition for offsets in checkpoints for partition in offsets if partition.directory not in there})
+        sorted({partition for offsets in checkpoints for partition in offsets if partition.directory not in present})
     )
 
 

@@ -121,27 +121,27 @@ class Indexes:
             rows[:, BASE] <= self.by_offset.offsets[first:end]
         )
         lasts = np.ascontiguousarray(table[:, LAST])  # or each search would copy it
-        some, rows = self.by_offset.within(table, lasts)
+        slots, rows = self.by_offset.within(table, lasts)
         # Up to 3.9.0, the cleaner notes the last record that it keeps. Before 2.0, brokers note the first of a batch.
-        offsets = self.by_offset.offsets[some]
+        offsets = self.by_offset.offsets[slots]
         is_within = (rows[:, BASE] <= offsets) & is_rewritten(rows)
-        is_first = (rows[:, BASE] == offsets) & (rows[:, POSITION] == self.positions[some])
-        self.by_offset.is_right[some] = self.is_start[some] & ((rows[:, LAST] == offsets) | is_within | is_first)
-        some, rows = self.by_time.within(table, lasts)
-        self.by_time.is_right[some] = rows[:, TIME] == self.by_time.entries["time"][some]
+        is_first = (rows[:, BASE] == offsets) & (rows[:, POSITION] == self.positions[slots])
+        self.by_offset.is_right[slots] = self.is_start[slots] & ((rows[:, LAST] == offsets) | is_within | is_first)
+        slots, rows = self.by_time.within(table, lasts)
+        self.by_time.is_right[slots] = rows[:, TIME] == self.by_time.entries["time"][slots]
         self.compare_aborts(table, lasts, transactions)
 
     def compare_aborts(self, table: Table, lasts: Table, transactions: Any) -> None:
         """Confirm the entries of the transaction index. The log may have lost the first batches of a transaction."""
-        some, rows = self.aborted.within(table, lasts)
-        entries = self.aborted.entries[some]
+        slots, rows = self.aborted.within(table, lasts)
+        entries = self.aborted.entries[slots]
         transaction_starts = transactions[0]
         starts, before = transactions[:, np.minimum(np.searchsorted(lasts, entries["offset"]), len(table) - 1)]
         is_marker = (rows[:, MARKER] == ControlType.ABORT) & (rows[:, PRODUCER] == entries["producer"])
         begins_right = (before < entries["first"]) & (entries["first"] <= np.where(starts < 0, rows[:, BASE], starts))
-        self.aborted.is_right[some] = is_marker & (entries["version"] == 0) & begins_right
-        self.transaction_starts[some] = starts
-        self.follow_search(some, rows, starts)
+        self.aborted.is_right[slots] = is_marker & (entries["version"] == 0) & begins_right
+        self.transaction_starts[slots] = starts
+        self.follow_search(slots, rows, starts)
         aborts = np.flatnonzero(transaction_starts >= 0)
         aborts = aborts[table[aborts, MARKER] == ControlType.ABORT]
         unlisted = aborts[~np.isin(table[aborts, BASE], entries["offset"])][:1] if len(aborts) else aborts
@@ -172,8 +172,8 @@ class Indexes:
             return SearchEnd(int(highest[before]), self.aborted, int(some.start + ends[:before].argmax()))
 
         for k in np.flatnonzero((starts >= 0) & (starts < highest[:-1]))[:1].tolist():
-            if (found := search_end(k)) is not None:
-                self.hidden.append((found, int(starts[k])))
+            if (search := search_end(k)) is not None:
+                self.hidden.append((search, int(starts[k])))
         self.search_end = search_end(len(starts))
 
     def follow_search_to_end(self, end: int) -> None:
@@ -181,12 +181,12 @@ class Indexes:
         reaching = np.flatnonzero((self.aborted.entries["stable"] >= end) & self.aborted.is_right)
         if not len(reaching):
             return
-        self.search_end = found = SearchEnd(end, self.aborted, int(reaching[0]))
-        later = self.transaction_starts[found.slot + 1 :]
+        self.search_end = search = SearchEnd(end, self.aborted, int(reaching[0]))
+        later = self.transaction_starts[search.slot + 1 :]
         if (later >= 0).any() and not any(
-            lookup.aborted is self.aborted and lookup.slot == found.slot for lookup, _ in self.hidden
+            lookup.aborted is self.aborted and lookup.slot == search.slot for lookup, _ in self.hidden
         ):
-            self.hidden.append((found, int(later[later >= 0][0])))
+            self.hidden.append((search, int(later[later >= 0][0])))
 
     def finish(self, next_offset: int, next_segment: int | None) -> None:
         """Report what is wrong. The indexes of an open segment may be ahead of its batches, or behind them."""
@@ -202,9 +202,9 @@ class Indexes:
         if len(beyond) and not self.is_open:
             self.aborted.report_stable(int(beyond[0]), "is beyond the segment")
         if self.by_offset.is_sorted:
-            for found, first in self.hidden:
+            for search, first in self.hidden:
                 says = f"hides the aborted transaction from offset {first}, so consumers can get its records"
-                found.aborted.report_stable(found.slot, f"{says} (see logproof findings hidden-abort)")
+                search.aborted.report_stable(search.slot, f"{says} (see logproof findings hidden-abort)")
         listed = int(self.aborted.offsets.max(initial=-1))
         if not self.aborted.is_read:
             return

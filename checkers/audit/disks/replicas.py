@@ -80,14 +80,14 @@ class Comparison:
     def report(self, *, is_compacted: bool) -> None:
         """Add findings to the copies. One that agrees with most copies is not blamed for a difference."""
         faults = {pair: rows for pair, rows in self.differences.items() if self.is_fault(pair, *rows)}
-        for one, audit in enumerate(self.audits):
-            differing = [other for first, other in faults if first == one]
+        for number, audit in enumerate(self.audits):
+            differing = [other for first, other in faults if first == number]
             if differing:
-                offset = min(faults[one, other][0][BASE] for other in differing)
+                offset = min(faults[number, other][0][BASE] for other in differing)
                 present = [k for k, other in enumerate(self.audits) if other.start <= offset < other.end]
                 if 2 * len(differing) >= len(present):
-                    self.add("replicas differ", (one, differing[0]), "")
-            for pair in (pair for pair in self.differences.keys() - faults.keys() if pair[0] == one):
+                    self.add("replicas differ", (number, differing[0]), "")
+            for pair in (pair for pair in self.differences.keys() - faults.keys() if pair[0] == number):
                 own, theirs = self.differences[pair]
                 if own[EPOCH] < theirs[EPOCH] and not audit.findings.counts["uncommitted tail"]:
                     is_known = audit.high_watermark is not None

@@ -128,9 +128,9 @@ class SegmentReader:
         while position + HEADER_BYTES <= self.size:
             self.cover(position, HEADER_BYTES)
             view = self.view(position)
-            found = find_header(view, self.next_offset)
-            position += found if found >= 0 else len(view) - HEADER_BYTES + 1
-            if found >= 0:
+            header_at = find_header(view, self.next_offset)
+            position += header_at if header_at >= 0 else len(view) - HEADER_BYTES + 1
+            if header_at >= 0:
                 if self.cover_batch(position) and state_of(self.view(position), 0) == SOUND:
                     return position
                 position += 1

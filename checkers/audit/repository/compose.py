@@ -38,7 +38,7 @@ VARIABLE: Final = re.compile(r"\$\{(\w+)(?::?-([^${}]*)|:?\?[^}]*)?\}|\$(\w+)")
 
 def read_compose(document: Properties, path: Path) -> Iterator[Declaration]:
     """The cluster, if a service is a broker, and the topics of KAFKA_CREATE_TOPICS."""
-    names = dict.fromkeys(found[1] for key in document if (found := SERVICE.fullmatch(key)))
+    names = dict.fromkeys(match[1] for key in document if (match := SERVICE.fullmatch(key)))
     dotenv = _read_variables(path.with_name(".env")) if names else {}
     nodes = {}
     places = []
@@ -117,8 +117,8 @@ def _read_variables(path: Path) -> dict[str, Property]:
 
 
 def _interpolate(setting: Property, dotenv: Properties) -> Property:
-    def fill(found: re.Match[str]) -> str:
-        return text_in(dotenv, found[1] or found[3]) or found[2] or found[0]
+    def fill(match: re.Match[str]) -> str:
+        return text_in(dotenv, match[1] or match[3]) or match[2] or match[0]
 
     return replace(setting, value=VARIABLE.sub(fill, setting.value))
 

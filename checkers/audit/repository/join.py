@@ -66,8 +66,8 @@ def with_only(cluster: ClusterFacts, names: Sequence[str]) -> ClusterFacts:
     """With the named topics only, if any is named."""
     topics = []
     for name in dict.fromkeys(names):
-        found = [topic for topic in cluster.topics if topic.name.partition(" ")[0] == name]
-        topics += found or [TopicFacts(name, problem="no file declares it")]
+        named_topics = [topic for topic in cluster.topics if topic.name.partition(" ")[0] == name]
+        topics += named_topics or [TopicFacts(name, problem="no file declares it")]
     return replace(cluster, topics=topics or cluster.topics)
 
 

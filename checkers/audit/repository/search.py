@@ -63,19 +63,19 @@ class Repository:
         self._read = {file.resolve() for path in given for file in files_of(path)}
         self._given = frozenset(self._read)
         named = [path for path in paths if not path.is_dir()]
-        found = [file for path in paths if path.is_dir() for file in self._files_below(path)]
-        self._called_modules = {folder for path in (*named, *found) for folder in _modules_called_by(path)}
+        files = [file for path in paths if path.is_dir() for file in self._files_below(path)]
+        self._called_modules = {folder for path in (*named, *files) for folder in _modules_called_by(path)}
         for path in named:
             self._add_file(path)
-        for path in found:
+        for path in files:
             self._add_found_file(path)
-        for path in reversed(found):  # modules before their parent
+        for path in reversed(files):  # modules before their parent
             if path.name in MANIFESTS:
                 self._add_framework(path)
                 self._add_defaults(path)
         # Compose applies these without being asked.
         overrides = [path.with_suffix(f".override{suffix}") for path in named for suffix in YAML]
-        candidates = [path for path in (*named, *found, *overrides) if path.suffix.lower() in YAML]
+        candidates = [path for path in (*named, *files, *overrides) if path.suffix.lower() in YAML]
         self.declarations = with_overlays(self.declarations, candidates)
 
     def _skip(self, what: object, reason: str, rule: str = "") -> None:
@@ -126,8 +126,8 @@ class Repository:
             unread = [OF_REPLICATION if topics else OF_TOPICS]
         else:
             unread = [OF_PRODUCERS, OF_TOPICS, OF_CODE]
-        for found in filter(None, (pattern.search(text) for pattern in unread)):
-            line = text.count("\n", 0, found.start()) + 1
+        for match in filter(None, (pattern.search(text) for pattern in unread)):
+            line = text.count("\n", 0, match.start()) + 1
             self._skip(
                 f"{path}, line {line}", "it configures a producer or a topic in code, or in a form that is not read"
             )
@@ -217,19 +217,19 @@ def _declarations_in_yaml(path: Path, text: str) -> Iterator[Declaration]:
         if plain == text:
             raise
         return
-    found = list(read_strimzi(documents))
+    declarations = list(read_strimzi(documents))
     for document in documents:
-        found += read_compose(document, path)
-        found += read_helm(document, str(path))
+        declarations += read_compose(document, path)
+        declarations += read_helm(document, str(path))
     has_cluster = any(
-        isinstance(declaration, DeclaredCluster) and declaration.name == str(path) for declaration in found
+        isinstance(declaration, DeclaredCluster) and declaration.name == str(path) for declaration in declarations
     )
-    found += read_script(plain, str(path), str(path) if has_cluster else None)
-    if found and (template := TEMPLATE_LINE.search(text)):
+    declarations += read_script(plain, str(path), str(path) if has_cluster else None)
+    if declarations and (template := TEMPLATE_LINE.search(text)):
         line = text.count("\n", 0, template.start()) + 1
         yield NotExamined(f"{path}, line {line}", "the template can't be resolved; audit the output of helm template")
-        found = [
+        declarations = [
             replace(declaration, has_unread_settings=True) if isinstance(declaration, DeclaredCluster) else declaration
-            for declaration in found
+            for declaration in declarations
         ]
-    yield from found
+    yield from declarations

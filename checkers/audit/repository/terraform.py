@@ -107,7 +107,11 @@ def _config(node: Node, values: dict[str, Node], depth: int = 0) -> dict[str, No
         return {name.replace("_", "."): expression for name, expression in node.entries().items()}
     if node.tree.data == "function_call" and node.text.startswith("merge(") and depth < 2:
         arguments = node.parts()[-1].parts()
-        return {name: expression for each in arguments for name, expression in _config(each, values, depth + 1).items()}
+        return {
+            name: expression
+            for argument in arguments
+            for name, expression in _config(argument, values, depth + 1).items()
+        }
     return dict.fromkeys((MIN_ISR, UNCLEAN), node)
 
 

@@ -87,8 +87,13 @@ class SettingsAudit:
         """The topics to which a harm, or `BY_SETTINGS`, can happen with some producer."""
         lines = (line for section in self.sections for line in section.topics.items())
         if harm == BY_SETTINGS:
-            return {name for found, names in lines if found.failures("lost") and not found.needs_elr for name in names}
-        return {name for found, names in lines if found.failures(cast("Harm", harm)) for name in names}
+            return {
+                name
+                for assessment, names in lines
+                if assessment.failures("lost") and not assessment.needs_elr
+                for name in names
+            }
+        return {name for assessment, names in lines if assessment.failures(cast("Harm", harm)) for name in names}
 
     @property
     def verdict(self) -> VerdictName:
@@ -186,12 +191,14 @@ def assess_topics(
     topics: Sequence[TopicFacts], producer: Producer, cluster: ClusterFacts
 ) -> dict[Assessment, list[str]]:
     """The topics by their assessments, the worst first."""
-    found = defaultdict[Assessment, list[str]](list)
+    by_assessment = defaultdict[Assessment, list[str]](list)
     for topic in topics:
         for assessment in assess_topic(topic, producer, cluster):
-            found[assessment].append(topic.name)
+            by_assessment[assessment].append(topic.name)
     return dict(
-        sorted(found.items(), key=lambda line: ([not line[0].failures(harm) for harm in HARMS], line[0].brokers))
+        sorted(
+            by_assessment.items(), key=lambda line: ([not line[0].failures(harm) for harm in HARMS], line[0].brokers)
+        )
     )
 
 

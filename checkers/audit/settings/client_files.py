@@ -127,12 +127,12 @@ def read_own_file(path: Path, named: str | None) -> tuple[list[Client], Scope]:
 def merge_profiles(path: Path, kind: str, library: str, settings: list[Settings]) -> list[Client]:
     """A client for each role, and another one for the profiles with which it has other settings."""
     same: dict[tuple[str, tuple[tuple[str, str], ...]], list[Settings]] = {}
-    for each in settings:
-        values = tuple(sorted((name, setting.value) for name, setting in each.properties.items()))
-        same.setdefault((each.role, values), []).append(each)
+    for variant in settings:
+        values = tuple(sorted((name, setting.value) for name, setting in variant.properties.items()))
+        same.setdefault((variant.role, values), []).append(variant)
     clients = []
     for first, *others in same.values():
-        profiles = " or ".join(each.profile for each in (first, *others) if each.profile)
+        profiles = " or ".join(profile.profile for profile in (first, *others) if profile.profile)
         name = ", ".join(filter(None, (str(path), first.role, profiles and f"profile {profiles}")))
         client = client_of(name, library, first.properties, is_producer=first.is_producer)
         client = replace(client, framework=kind, prefix=first.prefix, notes=first.notes)

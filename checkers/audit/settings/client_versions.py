@@ -61,8 +61,8 @@ def _java_in(text: str) -> str | None:
         ("spring-kafka", ((2, 8), (2, 8, 4), (4,))),
         (r"spring-boot-starter-parent|spring-boot-dependencies|org\.springframework\.boot", ((2, 6), (2, 6, 5), (4,))),
     ):
-        if "kafka" in text and (found := re.search(rf"(?:{name}){VERSION}", text)):
-            reached = [first for first in firsts if _numbers(found[1]) >= first]
+        if "kafka" in text and (matched := re.search(rf"(?:{name}){VERSION}", text)):
+            reached = [first for first in firsts if _numbers(matched[1]) >= first]
             return ("java-2", "java-3.0.0", "java-3", "java")[len(reached)]
     return None
 
@@ -82,12 +82,12 @@ def libraries_in(manifest: Path) -> Iterator[str]:
             yield library
         return
     yield from (library for pattern, library in OTHERS.items() if re.search(pattern, text))
-    if found := re.search(r"kafka[-_]python(-ng)?(?:\[.*?\])?[ =~>^\"]*(<?)=?([0-9][0-9.]*)?", text):
-        version = _numbers(found[3] or "3")
-        if found[1] or version < (2, 2):
+    if match := re.search(r"kafka[-_]python(-ng)?(?:\[.*?\])?[ =~>^\"]*(<?)=?([0-9][0-9.]*)?", text):
+        version = _numbers(match[3] or "3")
+        if match[1] or version < (2, 2):
             yield "kafka-python-2.1"
         else:
-            yield "kafka-python-2" if version < (3,) or found[2] else "kafka-python"
+            yield "kafka-python-2" if version < (3,) or match[2] else "kafka-python"
 
 
 def library_beside(path: Path, family: str | None) -> tuple[str, str] | None:
@@ -95,12 +95,12 @@ def library_beside(path: Path, family: str | None) -> tuple[str, str] | None:
     fitting = ("kafka-python", "aiokafka") if family == "kafka-python" else (family or "",)
     for folder in path.absolute().parents[:FOLDERS_MAX]:
         manifests = [folder / name for name in MANIFESTS if (folder / name).is_file()]
-        found = {
+        libraries = {
             library: manifest.name
             for manifest in manifests
             for library in libraries_in(manifest)
             if library.startswith(fitting)
         }
-        if found or (folder / ".git").exists():
-            return next(iter(found.items())) if len(found) == 1 else None
+        if libraries or (folder / ".git").exists():
+            return next(iter(libraries.items())) if len(libraries) == 1 else None
     return None

@@ -123,8 +123,8 @@ class Client:
 
     def value(self, name: str) -> str:
         """A setting by Java's name, in lower case. Empty if the file lacks it."""
-        found = self.properties.get(name) or self.properties.get(name.replace(".", "_"))
-        return "" if found is None else found.value.lower()
+        setting = self.properties.get(name) or self.properties.get(name.replace(".", "_"))
+        return "" if setting is None else setting.value.lower()
 
     def own_name(self, name: str) -> str:
         """What the client's library or its framework calls a setting of producers."""
@@ -218,15 +218,15 @@ def producer_of(given: Properties, library: Library, in_flight: int) -> Producer
     )
 
 
-def choice_of(found: Property | None, name: str) -> Acks | bool | None:
+def choice_of(setting: Property | None, name: str) -> Acks | bool | None:
     """The value of a setting that has few."""
-    if found is not None and found.value.lower() not in VALUES[name]:
-        found.refuse("must be all, -1, 0 or 1" if name == ACKS else "must be true or false")
-    return None if found is None else VALUES[name][found.value.lower()]
+    if setting is not None and setting.value.lower() not in VALUES[name]:
+        setting.refuse("must be all, -1, 0 or 1" if name == ACKS else "must be true or false")
+    return None if setting is None else VALUES[name][setting.value.lower()]
 
 
-def count_of(found: Property | None, *, least: int, default: int) -> int:
+def count_of(setting: Property | None, *, least: int, default: int) -> int:
     """The value of a setting that is a number."""
-    if found is not None and not (re.fullmatch(r"\d{1,19}", found.value) and int(found.value) >= least):
-        found.refuse(f"must be a whole number, {least} or more")
-    return default if found is None else int(found.value)
+    if setting is not None and not (re.fullmatch(r"\d{1,19}", setting.value) and int(setting.value) >= least):
+        setting.refuse(f"must be a whole number, {least} or more")
+    return default if setting is None else int(setting.value)

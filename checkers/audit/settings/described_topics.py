@@ -64,40 +64,40 @@ class Reader:
         """Read a line. Returns whether it is one of the tools'."""
         last = self._last
         self._last = None
-        if found := TOPIC.fullmatch(text):
-            self._add_topic(place, found)
-        elif found := PARTITION.fullmatch(text):
-            self._add_partition(found)
-        elif found := FEATURE.fullmatch(text):
-            self.features[found[1]] = int(found[2]) if found[2].isdecimal() else 1
+        if match := TOPIC.fullmatch(text):
+            self._add_topic(place, match)
+        elif match := PARTITION.fullmatch(text):
+            self._add_partition(match)
+        elif match := FEATURE.fullmatch(text):
+            self.features[match[1]] = int(match[2]) if match[2].isdecimal() else 1
         elif self.groups.add(place, text):
             return True
         elif not is_harmless(text) or "Topic:" in text:
             self.unread.append(f"{place}: it is not a line of kafka-topics --describe")
             if last is not None:  # the terminal may have broken the line of its settings
                 last.config.clear()
-        return found is not None
+        return match is not None
 
-    def _add_topic(self, place: str, found: re.Match[str]) -> None:
-        config = dict(SETTING.findall(found[5] or ""))
-        config = config if not found[2] or any(name.startswith("redpanda.") for name in config) else DEFAULTS | config
-        topic = self._last = self.topics.setdefault(found[1], Described())
+    def _add_topic(self, place: str, match: re.Match[str]) -> None:
+        config = dict(SETTING.findall(match[5] or ""))
+        config = config if not match[2] or any(name.startswith("redpanda.") for name in config) else DEFAULTS | config
+        topic = self._last = self.topics.setdefault(match[1], Described())
         if topic.count is not None and (topic.count, topic.replicas, topic.config) != (
-            int(found[3]),
-            int(found[4]),
+            int(match[3]),
+            int(match[4]),
             config,
         ):
-            raise UserError(f"{place}: describes {found[1]} again, in another way; give one state of one cluster")
-        topic.count = int(found[3])
-        topic.replicas = int(found[4])
+            raise UserError(f"{place}: describes {match[1]} again, in another way; give one state of one cluster")
+        topic.count = int(match[3])
+        topic.replicas = int(match[4])
         topic.config = config
 
-    def _add_partition(self, found: re.Match[str]) -> None:
-        others = dict(re.findall(rf"([A-Z][A-Za-z ]*): ?(N/A|true|{IDS})", found[6]))
+    def _add_partition(self, match: re.Match[str]) -> None:
+        others = dict(re.findall(rf"([A-Z][A-Za-z ]*): ?(N/A|true|{IDS})", match[6]))
         absent = ids_in(others.get("Adding Replicas", "")) + ids_in(others.get("Observers", ""))
-        replicas = tuple(broker for broker in ids_in(found[4]) if broker not in absent)
-        isr = () if found[3] in ("none", "-1") else ids_in(found[5])
-        self.topics.setdefault(found[1], Described()).partitions[int(found[2])] = Placement(replicas, isr)
+        replicas = tuple(broker for broker in ids_in(match[4]) if broker not in absent)
+        isr = () if match[3] in ("none", "-1") else ids_in(match[5])
+        self.topics.setdefault(match[1], Described()).partitions[int(match[2])] = Placement(replicas, isr)
         # N/A only says that the tool has asked with Metadata, whose response has no such field.
         self.has_elr |= others.get("Elr", "") not in ("", "N/A")
 

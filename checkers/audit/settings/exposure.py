@@ -92,15 +92,15 @@ CONDITIONS: Final[Mapping[str, tuple[Callable[[Usage], bool], tuple[str, ...]]]]
         Usage.has_old_transactions, ("replaced-coordinator", "delayed-marker", "fenced-successor"),
     ),
     "transactions of aiokafka": (
-        lambda usage: any(one.is_transactional for one in usage.clients_of("aiokafka")),
+        lambda usage: any(client.is_transactional for client in usage.clients_of("aiokafka")),
         ("aiokafka-partial-commit", "aiokafka-unfenced-commit"),
     ),
     "transactions of kafka-python": (
-        lambda usage: any(one.is_transactional for one in usage.clients_of("kafka-python")),
+        lambda usage: any(client.is_transactional for client in usage.clients_of("kafka-python")),
         ("kafka-python-aborted-offsets", "kafka-python-unfenced-commit"),
     ),
     "transactions of librdkafka": (
-        lambda usage: any(one.is_transactional for one in usage.clients_of("librdkafka")),
+        lambda usage: any(client.is_transactional for client in usage.clients_of("librdkafka")),
         ("librdkafka-reused-sequence",),
     ),
     "consumers of aiokafka": (

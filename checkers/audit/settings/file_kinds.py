@@ -63,7 +63,7 @@ def read_documents(path: Path) -> list[Properties]:
         return parse_yaml(text, str(path))
     if NESTED.search(text):
         raise UserError(f"{path}: has the layout of YAML, which programs would read line by line; name it .yml")
-    starts = [0, *(found.start() for found in NEXT_DOCUMENT.finditer(text))]
+    starts = [0, *(match.start() for match in NEXT_DOCUMENT.finditer(text))]
     return [
         parse_properties("\n" * text.count("\n", 0, start) + text[start:end], str(path))
         for start, end in zip(starts, [*starts[1:], len(text)], strict=True)
@@ -74,12 +74,12 @@ def kind_of(path: Path, documents: Sequence[Properties]) -> str:
     """One of the `AUDITED_KINDS`, or `PLAIN`. Raises UserError for any other."""
     names = {name: setting for document in documents for name, setting in document.items()}
     for kind, pattern in KINDS.items():
-        if found := next(filter(re.compile(pattern).fullmatch, names), None):
+        if matching_name := next(filter(re.compile(pattern).fullmatch, names), None):
             if kind in AUDITED_KINDS:
                 return kind
             if QUARKUS in kind and any(name.endswith("kafka.bootstrap.servers") for name in names):
                 return QUARKUS
-            raise UserError(f"{names[found].place}: this is {kind}; {what_is_right()}")
+            raise UserError(f"{names[matching_name].place}: this is {kind}; {what_is_right()}")
     known = sum(map(is_of_clients, names))
     if not known or 3 * known < len(names):
         share = f"only {known} of its {len(names)} settings are" if known else "has no setting"

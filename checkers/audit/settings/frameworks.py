@@ -135,7 +135,7 @@ def attached_channels(settings: Properties, path: Path) -> tuple[list[str], tupl
 
 def channels_in(settings: Properties) -> list[tuple[str, str]]:
     """The direction and the name of each channel. A name may have dots if it was quoted, or has a connector."""
-    rests = [(found[1], found[2]) for name in settings if (found := CHANNEL.fullmatch(name))]
+    rests = [(match[1], match[2]) for name in settings if (match := CHANNEL.fullmatch(name))]
     named = [(direction, rest.removesuffix(".connector")) for direction, rest in rests if rest.endswith(".connector")]
     others = [
         (direction, rest.partition(".")[0])
@@ -150,7 +150,7 @@ def read_framework(path: Path, kind: str, program: Program | None = None) -> tup
     rule = "the audit is of what the files say"
     skipped = [NotExamined(f"what overrides {path}", "code, the environment and arguments are not read", rule)]
     profiles: dict[str, Properties] = {
-        "": {name: setting for each in read_documents(path) for name, setting in each.items()}
+        "": {name: setting for document in read_documents(path) for name, setting in document.items()}
     }
     if kind in (SPRING, CLOUD_STREAM, "Micronaut"):
         profiles = dict(spring_profiles(path))

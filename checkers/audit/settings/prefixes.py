@@ -90,8 +90,8 @@ def _layers(program: Program, settings: Properties) -> Iterator[tuple[str, ...]]
     if TRANSACTION_PREFIX in settings:  # then all bindings share one producer
         yield (*program.prefixes, f"{BINDER}transaction.producer.configuration.")
         return
-    own = dict.fromkeys(found[0] for name in settings if (found := re.match(program.own_prefix, name)))
-    bindings = {found[1] for name in settings if (found := re.search(r"\.bindings\.([^.]+)\.", name))}
+    own = dict.fromkeys(match[0] for name in settings if (match := re.match(program.own_prefix, name)))
+    bindings = {match[1] for name in settings if (match := re.search(r"\.bindings\.([^.]+)\.", name))}
     outputs = {name for name in bindings if not re.search(r"in[0-9]+$|input", name)}
     has_all_outputs = bool(outputs) and all(any(f".{name}." in prefix for prefix in own) for name in outputs)
     if not has_all_outputs and "kafka.producers.default." not in own:

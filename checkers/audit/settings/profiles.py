@@ -44,16 +44,16 @@ def files_of(path: Path) -> list[Path]:
 
 def profile_of(path: Path) -> str | None:
     """The profile in the name of a file."""
-    return found[1] if (found := APPLICATION.fullmatch(path.name)) else None
+    return match[1] if (match := APPLICATION.fullmatch(path.name)) else None
 
 
 def spring_name(name: str) -> str:
     """Spring ignores case, dashes and underscores in its own names, but not in the keys of a map of properties."""
-    found = OWN_NAME.fullmatch(name)
-    if found is None:
+    match = OWN_NAME.fullmatch(name)
+    if match is None:
         return name
-    own = re.sub(r"[-_]", "", found[1].lower())
-    return f"{own}.properties.{re.sub(r'[][]', '', found[3])}" if found[2] else own
+    own = re.sub(r"[-_]", "", match[1].lower())
+    return f"{own}.properties.{re.sub(r'[][]', '', match[3])}" if match[2] else own
 
 
 def spring_profiles(path: Path) -> Iterator[tuple[str, Properties]]:
@@ -133,9 +133,9 @@ def quarkus_profiles(path: Path) -> dict[str, Properties]:
 def resolve(settings: Properties) -> Properties:
     """The settings with each `${NAME:DEFAULT}` replaced by the setting of that name, or else by its default."""
 
-    def fill(found: re.Match[str]) -> str:
-        other = settings.get(found[1]) or settings.get(spring_name(found[1]))
-        return other.value[:200] if other is not None else found[0] if found[2] is None else found[2]
+    def fill(match: re.Match[str]) -> str:
+        other = settings.get(match[1]) or settings.get(spring_name(match[1]))
+        return other.value[:200] if other is not None else match[0] if match[2] is None else match[2]
 
     def value_of(text: str) -> str:
         for _ in range(5):  # a value may refer to one that refers to another

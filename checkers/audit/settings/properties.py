@@ -65,15 +65,15 @@ def read_text(path: Path) -> str:
 
 def parse_properties(text: str, name: str, *, has_escapes: bool = True) -> Properties:
     """The settings in a text, in order; of equal names, the last one. Backslashes are escapes only for Java."""
-    found = dict[str, Property]()
+    properties = dict[str, Property]()
     for number, line in logical_lines(text, has_escapes=has_escapes):
         key, value = ENTRY.findall(line)[0]
         if has_escapes:
             key = unescape(key)
             value = unescape(value)
-        found.pop(key, None)
-        found[key] = Property(key, value.strip(), f"{name}, line {number}")
-    return found
+        properties.pop(key, None)
+        properties[key] = Property(key, value.strip(), f"{name}, line {number}")
+    return properties
 
 
 def logical_lines(text: str, *, has_escapes: bool) -> Iterator[tuple[int, str]]:

@@ -291,9 +291,9 @@ class SimulatedDisk:
         return node
 
     def _file(self, path: str) -> CachedFile:
-        found = self._files_by_path.get(path)
-        if found is not None and not self._crashed:
-            return found
+        file = self._files_by_path.get(path)
+        if file is not None and not self._crashed:
+            return file
         node = self._node(split_path(path), path)
         if isinstance(node, Directory):
             raise IsADirectoryError(errno.EISDIR, "is a directory", path)

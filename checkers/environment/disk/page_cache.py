@@ -97,9 +97,9 @@ class CachedFile:
 
     def content_once_flushed(self) -> bytes:
         """The content of the medium when everything unflushed has reached it."""
-        found = self.durable[:]
-        self._write_unflushed(found)
-        return bytes(found)
+        content = self.durable[:]
+        self._write_unflushed(content)
+        return bytes(content)
 
     def _write_unflushed(self, medium: bytearray) -> None:
         """Write the unflushed sectors and the length to the content of a medium."""
@@ -136,8 +136,8 @@ class CachedFile:
     def overwrite(self, position: int, data: bytes) -> None:
         """Overwrite bytes on the medium and in the cache, up to the end of the file."""
         for content in (self.content, self.durable):
-            there = min(len(data), max(len(content) - position, 0))
-            content[position : position + there] = data[:there]
+            overlap = min(len(data), max(len(content) - position, 0))
+            content[position : position + overlap] = data[:overlap]
 
     def rot(self, position: int, bit: int) -> None:
         """Flip a bit, on the medium and in the cache."""
@@ -183,8 +183,8 @@ class _Crash:
         content = bytearray(self._file.durable[: self._length])
         content.extend(bytes(self._length - len(content)))
         for start in sorted(start for start in self._file.versions if start < self._length):
-            found = self._one_of(self._versions(start), start)
-            content[start : start + len(found)] = found
+            version = self._one_of(self._versions(start), start)
+            content[start : start + len(version)] = version
         assert len(content) == self._length
         return bytes(content)
 
@@ -195,15 +195,15 @@ class _Crash:
         """
         width = self._width(start)
         newer = self._file.versions[start]
-        found: list[bytes | None] = [version.content[:width].ljust(width, b"\0") for version in reversed(newer)]
+        versions: list[bytes | None] = [version.content[:width].ljust(width, b"\0") for version in reversed(newer)]
         if not self._in_gap(start):
-            found.append(bytes(self._file.durable[start : start + width]))
+            versions.append(bytes(self._file.durable[start : start + width]))
         elif self._file.medium.journal is Journal.WRITEBACK:
-            found.append(None)
+            versions.append(None)
         else:
             at_least = self._file.lengths[self._length]
-            found = found[: 1 + sum(version.change > at_least for version in newer)]
-        return list(dict.fromkeys(found))
+            versions = versions[: 1 + sum(version.change > at_least for version in newer)]
+        return list(dict.fromkeys(versions))
 
     def _width(self, start: int) -> int:
         return min(self._file.medium.sector_bytes, self._length - start)

@@ -64,7 +64,7 @@ def open_recorded(calls: Calls, file: Any, mode: str, options: dict[str, Any]) -
     is_text = "b" not in mode
     buffering = options.get("buffering", -1)
     as_text = [options.get(name) for name in ("encoding", "errors", "newline")]
-    if not is_text and ("t" in mode or any(one is not None for one in as_text)):
+    if not is_text and ("t" in mode or any(argument is not None for argument in as_text)):
         raise ValueError("a binary file takes no encoding, errors or newline argument")
     if buffering == 0 and is_text:
         raise ValueError("can't have unbuffered text I/O")

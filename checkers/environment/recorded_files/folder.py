@@ -96,8 +96,8 @@ class RecordedFolder:
             size = self._disk.size(path)
             length = size if length is None else length
             with suppress(PermissionError), (self.root / path).open("rb") as file:
-                found = file.seek(0, os.SEEK_END), file.seek(position), file.read(length)
-                if found != (size, position, self._disk.read(path, position, length)):
+                actual = file.seek(0, os.SEEK_END), file.seek(position), file.read(length)
+                if actual != (size, position, self._disk.read(path, position, length)):
                     self._refuse_change(path)
 
     def check_mapped(self) -> None:
@@ -107,9 +107,11 @@ class RecordedFolder:
 
     def difference(self) -> str | None:
         """A file that differs from what the recorded changes lead to; None if there is none."""
-        found = dict(read_folder(self.root))
+        on_disk = dict(read_folder(self.root))
         expected = dict(self._disk.image)
-        return next((path for path in sorted({*found, *expected}) if found.get(path, 0) != expected.get(path, 0)), None)
+        return next(
+            (path for path in sorted({*on_disk, *expected}) if on_disk.get(path, 0) != expected.get(path, 0)), None
+        )
 
     # ------------------------------------------------------------------------------------------------------------ paths
 
@@ -219,19 +221,19 @@ def flags_of(fd: int) -> int:
 
 def files_open_for_writing() -> list[Identity]:
     """The files that this process has open for writing, as far as the operating system lists them."""
-    found = []
+    paths = []
     for entry in Path("/dev/fd").glob("*"):
         with suppress(OSError):  # the descriptor of the listing itself is closed
             if flags_of(int(entry.name)) & (os.O_WRONLY | os.O_RDWR):
                 status = os.fstat(int(entry.name))
-                found.append((status.st_dev, status.st_ino))
-    return found
+                paths.append((status.st_dev, status.st_ino))
+    return paths
 
 
 def read_folder(root: Path) -> Image:
     """All files below a folder, as an image of a disk. A directory comes before its contents."""
-    found = sorted(root.rglob("*"), key=lambda path: path.relative_to(root).parts)
-    return tuple((path.relative_to(root).as_posix(), None if path.is_dir() else path.read_bytes()) for path in found)
+    paths = sorted(root.rglob("*"), key=lambda path: path.relative_to(root).parts)
+    return tuple((path.relative_to(root).as_posix(), None if path.is_dir() else path.read_bytes()) for path in paths)
 
 
 def write_folder(root: Path, image: Image) -> None:

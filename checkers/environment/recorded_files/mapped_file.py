@@ -24,9 +24,9 @@ def mapping_class(check_of: Callable[[int], Callable[[], None] | None]) -> type:
         check: Callable[[], None] | None
 
         def __new__(cls, fileno: int, *arguments: Any, **options: Any) -> Any:
-            made = super().__new__(cls, fileno, *arguments, **options)
-            made.check = None if fileno == -1 else check_of(fileno)
-            return made
+            mapping = super().__new__(cls, fileno, *arguments, **options)
+            mapping.check = None if fileno == -1 else check_of(fileno)
+            return mapping
 
     def checked(name: str) -> Callable[..., Any]:
         def method(self: Map, *arguments: Any) -> Any:

@@ -27,16 +27,16 @@ from logproof.checkers.explore.search.hash_table import (
 Array = np.ndarray[Any, np.dtype[Any]]
 
 
-def locate(rows: Array, table: Array, states: Array, found: Array) -> bool:
-    """Store the position of each row in `found`. Returns False if a row is not in the hash table.
+def locate(rows: Array, table: Array, states: Array, positions: Array) -> bool:
+    """Store the position of each row in `positions`. Returns False if a row is not in the hash table.
 
     `hash_table.rebuild` must have filled the table.
     """
-    return bool(_locate(rows, table, states, found, np.empty(len(rows), np.uint64)))
+    return bool(_locate(rows, table, states, positions, np.empty(len(rows), np.uint64)))
 
 
 @machine_code
-def _locate(rows: Array, table: Array, states: Array, found: Array, hashes: Array) -> bool:
+def _locate(rows: Array, table: Array, states: Array, positions: Array, hashes: Array) -> bool:
     """See `locate`. `hashes` has room for the hash of each row."""
     count = rows.shape[0]
     length = table.shape[0]
@@ -49,8 +49,8 @@ def _locate(rows: Array, table: Array, states: Array, found: Array, hashes: Arra
             slot = table[first_slot(hashes[n + PREFETCH_DISTANCE // 2], length)]
             if slot != 0:
                 prefetch(states, position_in(slot))
-        found[n] = position_of(rows, n, hashes[n], table, states)
-        if found[n] < 0:
+        positions[n] = position_of(rows, n, hashes[n], table, states)
+        if positions[n] < 0:
             return False
     return True
 

@@ -158,8 +158,8 @@ class _Builder:
         """For a chunk of states: the number of edges of each, their targets, and their labels."""
         high = min(low + CHUNK_SIZE, len(self.states))
         degrees = np.zeros(high - low, np.int32)
-        found = list(self.expand(low, high, degrees))
-        return degrees, np.concatenate([to for to, _ in found]), np.concatenate([by for _, by in found])
+        expanded = list(self.expand(low, high, degrees))
+        return degrees, np.concatenate([to for to, _ in expanded]), np.concatenate([by for _, by in expanded])
 
     def expand(self, low: int, high: int, degrees: Array) -> Iterator[tuple[Array, Array]]:
         """The targets and labels of the edges of some states, one buffer at a time."""
@@ -179,10 +179,10 @@ class _Builder:
 
     def positions(self, rows: Array) -> Array:
         """The numbers of packed states."""
-        found = np.empty(len(rows), np.int32)
-        complete = graph_algorithms.locate(rows, self.table, self.states, found)
+        positions = np.empty(len(rows), np.int32)
+        complete = graph_algorithms.locate(rows, self.table, self.states, positions)
         assert complete, "a step leads to a state that the search did not find"
-        return found
+        return positions
 
 
 def labels_of(graph: StateGraph, functions: tuple[Callable[..., bool], ...]) -> tuple[int, ...]:

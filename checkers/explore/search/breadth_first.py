@@ -227,10 +227,10 @@ class Search:
         """Insert the initial states, up to the limit of states. They are level 0."""
         size = self.tasks[0].rows_max
         pieces = (rows[k : k + size] for rows in initial_rows(self.instance) for k in range(0, len(rows), size))
-        while not self.is_full() and (some := list(islice(pieces, len(self.tasks)))):
-            tasks = self.tasks[: len(some)]
+        while not self.is_full() and (group := list(islice(pieces, len(self.tasks)))):
+            tasks = self.tasks[: len(group)]
             pool = self.store.pool_for_round()
-            self.run_parallel([partial(t.canonicalise, rows, pool) for t, rows in zip(tasks, some, strict=True)])
+            self.run_parallel([partial(t.canonicalise, rows, pool) for t, rows in zip(tasks, group, strict=True)])
             self.insert(tasks)
             self.report_progress()
         self.counters.depth = -1
@@ -347,8 +347,8 @@ class Search:
 
     def queue_length(self) -> int:
         """How many states were found but not expanded yet."""
-        found = sum(int(p.filled if self.options.hash_bits else p.known - p.end) for p in self.store.partitions)
-        return found + sum(high - low for _, low, high in self.chunks)
+        queued = sum(int(p.filled if self.options.hash_bits else p.known - p.end) for p in self.store.partitions)
+        return queued + sum(high - low for _, low, high in self.chunks)
 
     def report_progress(self, queue: int | None = None) -> None:
         """Call the user's progress function, if there is one."""

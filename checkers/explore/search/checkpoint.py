@@ -257,10 +257,10 @@ class Checkpoint:
             return
         store = self.search.store
         name = "table" if self.search.options.hash_bits else "states"
-        found = np.concatenate([p.table for p in store.partitions]) if name == "table" else store.all_states()
+        array = np.concatenate([p.table for p in store.partitions]) if name == "table" else store.all_states()
         with self.opened() as (_, file):
             saved = np.concatenate([file[f"{name}{number}"] for number in range(len(self.search.store.partitions))])
-            if not contains_rows(found, saved[saved[:, 0] != 0] if name == "table" else saved):
+            if not contains_rows(array, saved[saved[:, 0] != 0] if name == "table" else saved):
                 raise SavedStatesMissing(
                     f"--checkpoint {self.path}: this search does not reach all of its states, so it was saved for "
                     "other initial states, bounds or code; use those, or another file; the file is unchanged"

@@ -37,9 +37,9 @@ def initial_refinement(properties: Properties) -> Violated | Unknown | None:
     many = properties.refinements and compiled_initial(instance) is not None
     for index, refinement in enumerate(instance.spec.refines):
         if refinement.name in properties.refinements:
-            found = check_compiled(instance, index) if many else check_in_python(instance, refinement)
-            if found is not None:
-                return lack_of_room(instance, refinement, found.trace) or found
+            result = check_compiled(instance, index) if many else check_in_python(instance, refinement)
+            if result is not None:
+                return lack_of_room(instance, refinement, result.trace) or result
     return None
 
 

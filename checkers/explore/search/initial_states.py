@@ -69,12 +69,12 @@ def compiled_rows(instance: Instance, compiled: CompiledSpec) -> Iterator[Array]
         rows = np.zeros((CHUNK_SIZE, instance.packing.words), np.uint64)
         last = min(first + CHUNK_SIZE, bindings)
         try:
-            made = compiled.module.initial(first, last, rows, states, scratch, control, at, given)
+            count = compiled.module.initial(first, last, rows, states, scratch, control, at, given)
         except FAULTS as error:
             raise failure(instance, int(at[0])) from error
-        if made:
+        if count:
             there_is_one = True
-            yield rows[:made]
+            yield rows[:count]
     if not there_is_one:
         raise instance.without_initial_state()
 

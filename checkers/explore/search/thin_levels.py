@@ -36,7 +36,7 @@ def search_thin_levels(
     pool = store.pool_for_round()
     expanding = [task.prepare(p.rows(), control, (number, 0, 0), pool) for number, p in partitions]
     inserting = [partition.prepare_insert((buffers.out, buffers.filled, 1, number)) for number, partition in partitions]
-    calls = tuple((some[0].address, np.array([c.words for c in some], np.uint64)) for some in (expanding, inserting))
+    calls = tuple((phase[0].address, np.array([c.words for c in phase], np.uint64)) for phase in (expanding, inserting))
     places = np.array([(p.begin, p.end, p.known, p.known + store.room_in(p)) for p in store.partitions], np.int64)
     memory = (task.filled, task.report, np.zeros(RESULT_WORDS, np.int64))
     levels = run_levels(calls, places, memory, counts, limits)

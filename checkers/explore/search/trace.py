@@ -43,9 +43,9 @@ class EnginesDisagree(Exception):
         )
 
 
-def confirm(found: Iterable[T], finding: str) -> T:
+def confirm(candidates: Iterable[T], finding: str) -> T:
     """The first of what plain Python finds. Raises EnginesDisagree if there is none."""
-    for first in found:
+    for first in candidates:
         return first
     raise EnginesDisagree(finding)
 
@@ -154,8 +154,8 @@ def fault_violation(instance: Instance, trace: Trace, checked: tuple[str, ...] |
         if isinstance(verdict, Violated):
             return verdict
         unknown = unknown or verdict
-    if found := unknown or mapping_violation(instance, trace):
-        return found
+    if violation := unknown or mapping_violation(instance, trace):
+        return violation
     for step_property in instance.spec.step_properties:
         for step, after in instance.steps(before):
             if step_property.__name__ in (checked or ()) and not instance.predicate(step_property)(before, after):
@@ -191,9 +191,9 @@ def mapping_violation(instance: Instance, trace: Trace) -> Violated | Unknown | 
             error = caught_fault(partial(check.map_state, after))
             if error is not None and full_container(error):
                 return verdict_on_fault(error, trace, step)
-            found = check.check_step(before, after)
-            if found.fault:
-                return Violated(refinement.name, trace.extend(step, after), str(found))
+            result = check.check_step(before, after)
+            if result.fault:
+                return Violated(refinement.name, trace.extend(step, after), str(result))
         error = caught_fault(partial(take_upper_steps, check, before))
         if error is not None and full_container(error):
             return verdict_on_fault(error, trace, refinement.name)

@@ -48,7 +48,9 @@ class Findings:
     @property
     def shortest(self) -> ViolatingState | None:
         """The violation with the shortest counterexample: one of a state comes before one of a step."""
-        return min(self.violations, key=lambda one: (one.reason in STEP_VIOLATIONS, one.words), default=None)
+        return min(
+            self.violations, key=lambda violation: (violation.reason in STEP_VIOLATIONS, violation.words), default=None
+        )
 
 
 class Buckets:
@@ -133,7 +135,7 @@ class Expander:
         task = self.task
         findings = self.findings
         low = 0
-        while low < len(states) and not any(one.reason in STATE_VIOLATIONS for one in findings.violations):
+        while low < len(states) and not any(violation.reason in STATE_VIOLATIONS for violation in findings.violations):
             task.run(states, self.control, (0, low, min(low + CHUNK_SIZE, len(states))))
             low = task.stopped
             reason = int(task.report[successors.REASON])

@@ -124,9 +124,9 @@ class Sieve:
             while len(rest):
                 if not held:
                     table.fill(0)
-                some = rest[: self.room - held]
+                piece = rest[: self.room - held]
                 rest = rest[self.room - held :]
-                held = add_distinct(some, table, self.states, held)
+                held = add_distinct(piece, table, self.states, held)
                 if held == self.room:
                     yield self.unknown(table, held, read_known())
                     held = 0

@@ -103,7 +103,7 @@ class OnWorkers:
 
     def call_all(self, method: Callable[..., object], *arguments: object) -> list[Any]:
         """The futures of the same call of all holders."""
-        return [self.cluster.submit_to(address, method, one, *arguments) for address, one in self.holders.items()]
+        return [self.cluster.submit_to(address, method, holder, *arguments) for address, holder in self.holders.items()]
 
     def deliver(self, expanded: list[Any], receiver: str, attempt: int) -> Any:
         """Let a worker insert what all have for it. Each part is cut out where it is, so that only it travels."""
@@ -241,4 +241,4 @@ class Holder:
 
 def size_of(states: States) -> int:
     """The bytes of some states."""
-    return sum(some.nbytes for some in states.values())
+    return sum(state.nbytes for state in states.values())

@@ -97,13 +97,13 @@ def examine_code(instance: Instance, kinds: Sequence[str] | None, *, allows_doub
     """The symmetry that the code of a spec allows. Raises SpecError."""
     from logproof.checkers.explore.symmetry.scalarsets import examine  # noqa: PLC0415 - for a quick start
 
-    found = examine(instance, checks_code=True, allows_doubts=allows_doubts, kinds=kinds)
-    doubted = tuple(dict.fromkeys(name for name, _ in found.doubts))
-    generate_module(Form(instance, Options(found.symmetry, doubted=doubted)))  # for its refusals; most searches use it
-    notes = [f"{OFF} {kind}: {reason}; {reason.obstacle.value}" for kind, reason in found.reasons]
-    places = {(doubt.file, doubt.line): doubt for doubt in sorted(doubt for _, doubt in found.doubts)}
+    result = examine(instance, checks_code=True, allows_doubts=allows_doubts, kinds=kinds)
+    doubted = tuple(dict.fromkeys(name for name, _ in result.doubts))
+    generate_module(Form(instance, Options(result.symmetry, doubted=doubted)))  # for its refusals; most searches use it
+    notes = [f"{OFF} {kind}: {reason}; {reason.obstacle.value}" for kind, reason in result.reasons]
+    places = {(doubt.file, doubt.line): doubt for doubt in sorted(doubt for _, doubt in result.doubts)}
     notes += [f"{CHECKED}: {doubt}; to avoid that, {doubt.obstacle.value}" for doubt in places.values()]
-    return Choice(found.symmetry, doubted, tuple(notes))
+    return Choice(result.symmetry, doubted, tuple(notes))
 
 
 @lru_cache(maxsize=1)

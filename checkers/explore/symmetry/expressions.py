@@ -97,17 +97,17 @@ def operand_of(walk: Walk, node: ast.expr) -> Number:
 
 def truth_of(walk: Walk, value: Value, node: ast.expr) -> Number:
     """A number that is tested for its truth."""
-    found = as_number(walk, value, node)
-    if found is None:
+    number = as_number(walk, value, node)
+    if number is None:
         return boolean()
     walk.defer(
         node,
-        found.role,
+        number.role,
         lambda meaning: isinstance(meaning, Subset),
         f"{code(node)} is a condition, but its value is",
         Obstacle.CONDITION,
     )
-    return found
+    return number
 
 
 def value_constant(walk: Walk, node: ast.Constant) -> Value:
@@ -141,8 +141,8 @@ def value_tuple(walk: Walk, node: ast.Tuple) -> Value:
 
 def value_attribute(walk: Walk, node: ast.Attribute) -> Value:
     """The value of a field."""
-    found = field_of(walk, node)
-    return found if isinstance(found, UnknownValue) else load(walk, *found, node)
+    field = field_of(walk, node)
+    return field if isinstance(field, UnknownValue) else load(walk, *field, node)
 
 
 def field_of(walk: Walk, node: ast.Attribute) -> tuple[Shape, Path] | UnknownValue:
@@ -172,8 +172,8 @@ def field_in(walk: Walk, base: Value, node: ast.Attribute) -> tuple[Shape, Path]
 
 def value_subscript(walk: Walk, node: ast.Subscript) -> Value:
     """The value of an element of an array, a sequence, a bag or a constant tuple."""
-    found = element_of(walk, node)
-    return load(walk, *found, node) if isinstance(found, tuple) else found
+    element = element_of(walk, node)
+    return load(walk, *element, node) if isinstance(element, tuple) else element
 
 
 def element_of(walk: Walk, node: ast.Subscript) -> tuple[Shape, Path] | Value:
@@ -237,11 +237,11 @@ def value_boolop(walk: Walk, node: ast.BoolOp) -> Value:
     for before, operand in zip(node.values, node.values[1:], strict=False):
         assume(walk, before, holds=isinstance(node.op, ast.And))
         unset = walk.flow.unset
-        found = evaluate(walk, operand)
+        outcome = evaluate(walk, operand)
         walk.flow.unset |= unset
         if not is_tested:
-            walk.use_alike(result, found, node)
-        result = Number(result.role, min(result.low, found.low), max(result.high, found.high), object())
+            walk.use_alike(result, outcome, node)
+        result = Number(result.role, min(result.low, outcome.low), max(result.high, outcome.high), object())
     walk.flow.facts, walk.flow.messages = facts, messages & walk.flow.messages
     return result
 
@@ -251,16 +251,16 @@ def value_ifexp(walk: Walk, node: ast.IfExp) -> Value:
     condition_of(walk, node.test)
     facts = walk.flow.facts
     messages = walk.flow.messages
-    found = []
+    branches = []
     for branch, holds in ((node.body, True), (node.orelse, False)):
         walk.flow.facts = dict(facts)
         walk.flow.messages = messages
         assume(walk, node.test, holds=holds)
         unset = walk.flow.unset
-        found.append(value_of(walk, branch))
+        branches.append(value_of(walk, branch))
         walk.flow.unset |= unset
     walk.flow.facts, walk.flow.messages = facts, messages & walk.flow.messages
-    return merge_values(walk, found[0], found[1], node)
+    return merge_values(walk, branches[0], branches[1], node)
 
 
 def assume(walk: Walk, node: ast.expr, *, holds: bool) -> None:
@@ -381,10 +381,10 @@ def quantifier_result(walk: Walk, node: ast.Call, element: ast.expr, function: o
         return boolean()
     if function not in (sum, min, max):
         return walk.remark_unknown_code(node)
-    found = [number_of(walk, element), *(number_of(walk, k.value) for k in node.keywords)]
-    if function is not sum and len(found) == 1:
+    operands = [number_of(walk, element), *(number_of(walk, k.value) for k in node.keywords)]
+    if function is not sum and len(operands) == 1:
         walk.note(node, "finding")  # the range may be empty
-    numbers = [number for number in found if number is not None]
+    numbers = [number for number in operands if number is not None]
     for number in numbers:
         walk.use_as_number(number, node)
     if function is sum or not numbers:

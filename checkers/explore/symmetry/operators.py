@@ -58,8 +58,8 @@ FOR_RECORDS = "for records write `in`, len, include and discard"
 
 def operands_of(walk: Walk, node: ast.Call) -> list[Number]:
     """The arguments of an operator on numbers, or an empty list if one is not a number."""
-    found = [number_of(walk, argument) for argument in (*node.args, *(k.value for k in node.keywords))]
-    return [n for n in found if n is not None] if None not in found else []
+    operands = [number_of(walk, argument) for argument in (*node.args, *(k.value for k in node.keywords))]
+    return [n for n in operands if n is not None] if None not in operands else []
 
 
 # ----------------------------------------------------------------------------------------------------------------- sets
@@ -71,17 +71,17 @@ def set_operands_of(walk: Walk, node: ast.Call) -> list[Number]:
     if any(map(counted_shape, values.values())):
         walk.error(node, f"{code(node.func)} takes a set of numbers or ids: {FOR_RECORDS}")
         return []
-    found = [as_number(walk, value, argument) for argument, value in values.items()]
-    return [n for n in found if n is not None] if None not in found else []
+    operands = [as_number(walk, value, argument) for argument, value in values.items()]
+    return [n for n in operands if n is not None] if None not in operands else []
 
 
 def set_and_member(walk: Walk, node: ast.Call) -> tuple[Number, Number] | None:
     """The arguments of an operator that takes a set and a member."""
-    found = set_operands_of(walk, node)
-    if len(found) != 2:
+    operands = set_operands_of(walk, node)
+    if len(operands) != 2:
         return None
-    walk.use_alike(found[0], Number(Role(Subset(found[1].role)), 0, 0, None), node)
-    return found[0], found[1]
+    walk.use_alike(operands[0], Number(Role(Subset(operands[1].role)), 0, 0, None), node)
+    return operands[0], operands[1]
 
 
 def contains(walk: Walk, node: ast.Call) -> Value:
@@ -92,10 +92,10 @@ def contains(walk: Walk, node: ast.Call) -> Value:
 
 def insert(walk: Walk, node: ast.Call) -> Value:
     """The operator `insert`."""
-    found = set_and_member(walk, node)
-    if found is None:
+    operands = set_and_member(walk, node)
+    if operands is None:
         return UnknownValue()
-    members, member = found
+    members, member = operands
     if member.low < 0:
         walk.note(node, "finding")
     high = all_ones(max(members.high, bit(member.high), 0))
@@ -104,27 +104,27 @@ def insert(walk: Walk, node: ast.Call) -> Value:
 
 def remove(walk: Walk, node: ast.Call) -> Value:
     """The operator `remove`."""
-    found = set_and_member(walk, node)
-    if found is None:
+    operands = set_and_member(walk, node)
+    if operands is None:
         return UnknownValue()
-    if found[1].low < 0:
+    if operands[1].low < 0:
         walk.note(node, "finding")
-    return Number(found[0].role, min(found[0].low, 0), found[0].high, object())
+    return Number(operands[0].role, min(operands[0].low, 0), operands[0].high, object())
 
 
 def is_subset(walk: Walk, node: ast.Call) -> Value:
     """The operator `is_subset`."""
-    found = operands_of(walk, node)
-    if len(found) == 2:
-        walk.use_alike(found[0], found[1], node)
-        walk.use_as_bits(found[0], node)
+    operands = operands_of(walk, node)
+    if len(operands) == 2:
+        walk.use_alike(operands[0], operands[1], node)
+        walk.use_as_bits(operands[0], node)
     return boolean()
 
 
 def count(walk: Walk, node: ast.Call) -> Value:
     """The operator `count`."""
-    for found in set_operands_of(walk, node):
-        walk.use_as_bits(found, node)
+    for operand in set_operands_of(walk, node):
+        walk.use_as_bits(operand, node)
     return plain_number(0, 62)
 
 
@@ -133,21 +133,24 @@ def count(walk: Walk, node: ast.Call) -> Value:
 
 def container_of(walk: Walk, node: ast.Call) -> tuple[Struct, Path] | None:
     """The sequence or bag that an operator is called with. If it is another value, an error is reported."""
-    found = value_of(walk, node.args[0]) if node.args else Nothing()
-    if isinstance(found, Place) and isinstance(found.shape, Struct) and found.shape.is_counted:
-        return found.shape, found.path
-    if not isinstance(found, UnknownValue):
-        is_on_set = isinstance(found, Number) and called_function(walk, node) in (language.include, language.discard)
+    container = value_of(walk, node.args[0]) if node.args else Nothing()
+    if isinstance(container, Place) and isinstance(container.shape, Struct) and container.shape.is_counted:
+        return container.shape, container.path
+    if not isinstance(container, UnknownValue):
+        is_on_set = isinstance(container, Number) and called_function(walk, node) in (
+            language.include,
+            language.discard,
+        )
         hint = "; for a set of numbers or ids, assign the result of insert or remove" if is_on_set else ""
-        walk.error(node, f"{code(node)} takes a sequence or a bag, not {describe(found)}{hint}")
+        walk.error(node, f"{code(node)} takes a sequence or a bag, not {describe(container)}{hint}")
     return None
 
 
 def is_full(walk: Walk, node: ast.Call) -> Value:
     """The operator `is_full`."""
-    found = container_of(walk, node)
-    if found is not None:
-        walk.note(node, "read", (*found[1], COUNT))
+    container = container_of(walk, node)
+    if container is not None:
+        walk.note(node, "read", (*container[1], COUNT))
     return boolean()
 
 
@@ -170,39 +173,39 @@ def add(walk: Walk, node: ast.Call) -> Value:
 
     An id field that can't be NONE has the first id.
     """
-    found = container_of(walk, node)
-    if found is None:
+    container = container_of(walk, node)
+    if container is None:
         return UnknownValue()
     if len(node.args) > 1:
         return walk.error(
             node, f"{code(node)}: add takes only the container; for a given element, write include or append"
         )
-    new = load(walk, found[0].slots.element, place_for_one(walk, *found, node), node)
+    new = load(walk, container[0].slots.element, place_for_one(walk, *container, node), node)
     if isinstance(new, Place):
         note_unset_ids(walk, new, node)
-    elif isinstance(new, Number) and any(first_ids(found[0].slots.element)):
+    elif isinstance(new, Number) and any(first_ids(container[0].slots.element)):
         walk.remark_asymmetry(node, f"{code(node)} adds the first id", Obstacle.UNSET, new.role.meaning)
     return new
 
 
 def append(walk: Walk, node: ast.Call) -> Value:
     """The operator `append`, which adds a number or a copy of a record."""
-    found = container_of(walk, node)
+    container = container_of(walk, node)
     value = value_of(walk, node.args[1]) if len(node.args) == 2 else UnknownValue()
-    if found is None or isinstance(value, UnknownValue):
+    if container is None or isinstance(value, UnknownValue):
         return Nothing()
-    path = place_for_one(walk, *found, node)
-    store_element(walk, found[0], path, value, node)
+    path = place_for_one(walk, *container, node)
+    store_element(walk, container[0], path, value, node)
     walk.note(node, "write", path)
     return Nothing()
 
 
 def include(walk: Walk, node: ast.Call) -> Value:
     """The operator `include`. Several calls leave the same messages in any order."""
-    found = container_of(walk, node)
+    container = container_of(walk, node)
     value = value_of(walk, node.args[1]) if len(node.args) == 2 else UnknownValue()
-    if found is not None and not isinstance(value, UnknownValue):
-        struct, path = found
+    if container is not None and not isinstance(value, UnknownValue):
+        struct, path = container
         store_element(walk, struct, (*path, MESSAGES if struct.is_bag else "items", object()), value, node)
         walk.require_ids(path)
         walk.note(node, "finding")
@@ -212,10 +215,10 @@ def include(walk: Walk, node: ast.Call) -> Value:
 
 def discard(walk: Walk, node: ast.Call) -> Value:
     """The operator `discard`. Several calls leave the same elements in any order."""
-    found = container_of(walk, node)
+    container = container_of(walk, node)
     value = value_of(walk, node.args[1]) if len(node.args) == 2 else UnknownValue()
-    if found is not None:
-        struct, path = found
+    if container is not None:
+        struct, path = container
         any_element = load(walk, struct.slots.element, (LocalRecord(walk.tick()),), node)  # only for its type
         compare(walk, ast.Eq, any_element, value, node)
         walk.note(node, "write", path, "discard")
@@ -247,11 +250,11 @@ def store_element(walk: Walk, struct: Struct, path: Path, value: Value, node: as
 
 def take(walk: Walk, node: ast.Call) -> Value:
     """The operator `take`, which removes an element and changes the indexes of others."""
-    found = container_of(walk, node)
+    container = container_of(walk, node)
     index = number_of(walk, node.args[1]) if len(node.args) == 2 else None
-    if found is None or index is None:
+    if container is None or index is None:
         return UnknownValue()
-    struct, path = found
+    struct, path = container
     use_as_slot(walk, struct, path, index, node)
     walk.note(node, "finding")
     walk.note(node, "write", path)
@@ -285,17 +288,17 @@ def forget_taken(walk: Walk, path: Path, index: Hashable) -> None:
 
 def truncate(walk: Walk, node: ast.Call) -> Value:
     """The operator `truncate`. In a bag, it would keep arbitrary messages."""
-    found = container_of(walk, node)
+    container = container_of(walk, node)
     length = number_of(walk, node.args[1]) if len(node.args) == 2 else None
-    if found is not None and length is not None:
+    if container is not None and length is not None:
         walk.use_as_number(length, node)
-        walk.require_ids(found[1])
-        if found[0].is_bag and length.constant != 0:
+        walk.require_ids(container[1])
+        if container[0].is_bag and length.constant != 0:
             walk.remark(node, f"{code(node)} keeps the first messages", walk.kinds, Obstacle.BAG_ORDER)
         walk.note(node, "finding")
-        walk.note(node, "write", found[1])
-        note_moves(walk, *found)
-        walk.flow.messages = frozenset(m for m in walk.flow.messages if m[1] != found[1])
+        walk.note(node, "write", container[1])
+        note_moves(walk, *container)
+        walk.flow.messages = frozenset(m for m in walk.flow.messages if m[1] != container[1])
     return Nothing()
 
 
@@ -304,13 +307,13 @@ def truncate(walk: Walk, node: ast.Call) -> Value:
 
 def extreme(walk: Walk, node: ast.Call) -> Value:
     """The functions `min` and `max`."""
-    found = operands_of(walk, node)
-    for number in found:
+    operands = operands_of(walk, node)
+    for number in operands:
         walk.use_as_number(number, node)
-    if not found or len(node.args) == 1:
+    if not operands or len(node.args) == 1:
         return walk.remark_unknown_code(node)
     choose: Callable[..., float] = min if called_function(walk, node) is min else max
-    return plain_number(choose(n.low for n in found), choose(n.high for n in found))
+    return plain_number(choose(n.low for n in operands), choose(n.high for n in operands))
 
 
 def range_of(walk: Walk, node: ast.Call) -> Value:
@@ -329,8 +332,8 @@ def absolute(walk: Walk, node: ast.Call) -> Value:
 
 def as_int(walk: Walk, node: ast.Call) -> Value:
     """The function `int`, which does not change the value."""
-    found = operands_of(walk, node)
-    return found[0] if len(found) == 1 else UnknownValue()
+    operands = operands_of(walk, node)
+    return operands[0] if len(operands) == 1 else UnknownValue()
 
 
 def as_bool(walk: Walk, node: ast.Call) -> Value:
@@ -342,7 +345,7 @@ def as_bool(walk: Walk, node: ast.Call) -> Value:
 
 def length(walk: Walk, node: ast.Call) -> Value:
     """The function `len`."""
-    found = value_of(walk, node.args[0]) if len(node.args) == 1 else Nothing()
-    if isinstance(found, UnknownValue):
-        return found
-    return length_of(walk, found, node) or walk.error(node, f"{code(node)}: {describe(found)} has no length")
+    container = value_of(walk, node.args[0]) if len(node.args) == 1 else Nothing()
+    if isinstance(container, UnknownValue):
+        return container
+    return length_of(walk, container, node) or walk.error(node, f"{code(node)}: {describe(container)} has no length")

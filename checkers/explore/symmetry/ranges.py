@@ -33,21 +33,21 @@ def constant_result(kind: type[ast.operator], left: int, right: int) -> int | No
 
 def result_range(kind: type[ast.operator], left: Range, right: Range) -> Range:
     """The range of the result of an operation."""
-    found = ANY
+    result = ANY
     if kind is ast.Add:
-        found = left[0] + right[0], left[1] + right[1]
+        result = left[0] + right[0], left[1] + right[1]
     elif kind is ast.Sub:
-        found = left[0] - right[1], left[1] - right[0]
+        result = left[0] - right[1], left[1] - right[0]
     elif kind is ast.Mult and all(map(isfinite, (*left, *right))):
         products = [a * b for a in left for b in right]
-        found = min(products), max(products)
+        result = min(products), max(products)
     elif kind is ast.Mod and right[0] > 0:
-        found = 0, right[1] - 1
+        result = 0, right[1] - 1
     elif kind is ast.FloorDiv and right[0] > 0 and left[0] >= 0:
-        found = 0, left[1]
+        result = 0, left[1]
     elif kind in (ast.BitAnd, ast.BitOr, ast.BitXor):
-        found = range_of_bits(kind, left, right)
-    return found
+        result = range_of_bits(kind, left, right)
+    return result
 
 
 def range_of_bits(kind: type[ast.operator], left: Range, right: Range) -> Range:

@@ -68,8 +68,8 @@ class Role:
     @property
     def meaning(self) -> Meaning | None:
         """What the value stands for, or None if that is not known yet. A set of plain numbers is plain."""
-        found = self.root()._meaning
-        return PLAIN if isinstance(found, Subset) and found.element.meaning == PLAIN else found
+        meaning = self.root()._meaning
+        return PLAIN if isinstance(meaning, Subset) and meaning.element.meaning == PLAIN else meaning
 
     def join(self, other: Role) -> None:
         """Unify two roles, at least one of which has no meaning yet."""

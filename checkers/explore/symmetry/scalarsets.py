@@ -94,12 +94,12 @@ def errors_in(instance: Instance) -> tuple[Remark, ...]:
 
 def remarks_on_refinements(instance: Instance, kinds: Mapping[str, int]) -> set[Remark]:
     """All errors in the mappings and the upper specs, and the reasons why ids of some kinds can't be renamed."""
-    found: set[Remark] = set()
+    remarks: set[Remark] = set()
     for refinement in instance.spec.refines:
         upper = upper_instance(instance, refinement)
         mapping = CalledFunction(refinement.mapping, "a refinement mapping", (instance.struct, upper.struct))
         shared = {kind: n for kind, n, _ in ids_in(upper.struct) if kind in kinds}
-        found |= remarks_on_functions(instance, [mapping], kinds) | remarks_on_functions(
+        remarks |= remarks_on_functions(instance, [mapping], kinds) | remarks_on_functions(
             upper, functions_of(upper), shared
         )
         first = set(dict(first_ids(upper.struct)).values())
@@ -107,11 +107,11 @@ def remarks_on_refinements(instance: Instance, kinds: Mapping[str, int]) -> set[
         for kind, members in shared.items():
             if members != kinds[kind]:
                 text = f"there are {kinds[kind]} ids of kind {kind}, and {members} in {name}"
-                found.add(remark_at(refinement.mapping, text, (kind,), obstacle=Obstacle.UPPER_SPEC))
+                remarks.add(remark_at(refinement.mapping, text, (kind,), obstacle=Obstacle.UPPER_SPEC))
             elif kind in first:
                 text = f"{kind} is also an id of {name}, where the first one may be a default"
-                found.add(remark_at(refinement.mapping, text, (kind,), obstacle=Obstacle.UPPER_SPEC))
-    return found
+                remarks.add(remark_at(refinement.mapping, text, (kind,), obstacle=Obstacle.UPPER_SPEC))
+    return remarks
 
 
 def remarks_on_functions(
@@ -119,32 +119,32 @@ def remarks_on_functions(
 ) -> set[Remark]:
     """The errors and reasons in some functions."""
     remarks: set[Remark] = set()
-    for one in functions:
-        if isinstance(one.function, FunctionType):
-            remarks |= remarks_on_function(instance, one, one.function, kinds)
+    for function in functions:
+        if isinstance(function.function, FunctionType):
+            remarks |= remarks_on_function(instance, function, function.function, kinds)
     return remarks
 
 
 def remarks_on_function(
-    instance: Instance, one: CalledFunction, function: FunctionType, kinds: Mapping[str, int]
+    instance: Instance, called: CalledFunction, function: FunctionType, kinds: Mapping[str, int]
 ) -> set[Remark]:
     """The errors and reasons in one function."""
     walk = Walk(instance, kinds, value_call)
-    records = [Place(struct, (name,)) for struct, name in zip(one.records, ("state", "after"), strict=False)]
+    records = [Place(struct, (name,)) for struct, name in zip(called.records, ("state", "after"), strict=False)]
     values: list[Value] = [*records]
-    for name, shape in one.parameters:
+    for name, shape in called.parameters:
         values.append(
             any_of(walk, name, shape, function) if isinstance(shape, Scalar) else Place(shape, (f"({name})",))
         )
     try:
         source = source_for_search(function, len(values))
     except SpecError as error:
-        states = "the state" if len(one.records) == 1 else "two states, the one before and the one after"
+        states = "the state" if len(called.records) == 1 else "two states, the one before and the one after"
         takes, _, rest = str(error).removeprefix(f"{function.__name__} ").partition(";")
-        return {remark_at(function, f"{takes}; {one.role} takes {states}" if rest else takes)}
+        return {remark_at(function, f"{takes}; {called.role} takes {states}" if rest else takes)}
     try:
-        is_verdict = one.role in ("an invariant", "a step property")
-        is_writer = one.role in ("`initial`", "a refinement mapping")
+        is_verdict = called.role in ("an invariant", "a step property")
+        is_writer = called.role in ("`initial`", "a refinement mapping")
         follow_from_search(walk, source, values, may_return_nothing=is_writer, is_verdict=is_verdict)
     except TooLongError:
         text = "it is recursive, or calls too many functions"
@@ -160,10 +160,10 @@ def initial_remarks(instance: Instance, symmetry: Symmetry) -> set[Remark]:
     function = instance.initial.source
     states = list(islice(instance.initial_states(), INITIAL_MAX + 1))
     if len(states) > INITIAL_MAX:
-        one = CalledFunction(function, "`initial`", (instance.struct,), instance.initial.shapes)
-        found = {remark for remark in remarks_on_functions(instance, [one], dict(symmetry.kinds)) if remark.kinds}
+        called = CalledFunction(function, "`initial`", (instance.struct,), instance.initial.shapes)
+        remarks = {remark for remark in remarks_on_functions(instance, [called], dict(symmetry.kinds)) if remark.kinds}
         first = set(dict(first_ids(instance.struct)).values()) & dict(symmetry.kinds).keys()
-        return found | {
+        return remarks | {
             remark_at(function, "an id field may have the first id as its default", (kind,), obstacle=Obstacle.INITIAL)
             for kind in first
         }
@@ -227,10 +227,10 @@ def obstacles_and_doubts(instance: Instance, kinds: Mapping[str, int]) -> tuple[
     """The errors and reasons that only the author can remove, and the doubts with the names of their functions."""
     obstacles = remarks_on_refinements(instance, kinds)
     doubts = set()
-    for one in functions_of(instance):
-        for remark in remarks_on_functions(instance, [one], kinds):
+    for function in functions_of(instance):
+        for remark in remarks_on_functions(instance, [function], kinds):
             if remark.obstacle.is_doubt:
-                doubts.add((one.function.__name__, remark))
+                doubts.add((function.function.__name__, remark))
             else:
                 obstacles.add(remark)
     return obstacles, doubts

@@ -145,11 +145,11 @@ def assign(walk: Walk, target: ast.expr, expression: ast.expr) -> None:
         items = value.items if isinstance(value, Table) else ()
         if len(items) != len(target.elts):
             walk.remark_unknown_code(target)
-        for one, item in zip(target.elts, items, strict=False):
-            if isinstance(item, Place) and not isinstance(one, ast.Name):
+        for element, item in zip(target.elts, items, strict=False):
+            if isinstance(item, Place) and not isinstance(element, ast.Name):
                 text = "records are copied one after the other, which does not swap them: write an assignment for each"
                 walk.error(target, text)
-            store(walk, one, item, None)
+            store(walk, element, item, None)
         return
     path = store(walk, target, value, how)
     own = [e for e in walk.effects[start:] if e.what == "read" and e.path == path]
@@ -206,18 +206,18 @@ def store(walk: Walk, target: ast.expr, value: Value, how: str | None) -> Path |
         walk.flow.names[target.id] = Binding(value, since)
         walk.note(target, "write", path, loop_invariant_term(value, walk.clock + 1) if how is None else how)
         return path
-    found = field_of(walk, target) if isinstance(target, ast.Attribute) else None
+    destination = field_of(walk, target) if isinstance(target, ast.Attribute) else None
     if isinstance(target, ast.Subscript):
         element = element_of(walk, target)
-        found = element if isinstance(element, tuple) else UnknownValue()
-    if found is None:
+        destination = element if isinstance(element, tuple) else UnknownValue()
+    if destination is None:
         walk.remark_unknown_code(target)
-    if found is None or isinstance(found, UnknownValue) or isinstance(value, UnknownValue):
+    if destination is None or isinstance(destination, UnknownValue) or isinstance(value, UnknownValue):
         return None
-    store_into(walk, found[0], found[1], value, target)
-    note_moves(walk, *found)
-    walk.note(target, "write", found[1], loop_invariant_term(value, walk.clock + 1) if how is None else how)
-    return found[1]
+    store_into(walk, destination[0], destination[1], value, target)
+    note_moves(walk, *destination)
+    walk.note(target, "write", destination[1], loop_invariant_term(value, walk.clock + 1) if how is None else how)
+    return destination[1]
 
 
 def is_of_another_kind(old: Value, new: Value) -> bool:

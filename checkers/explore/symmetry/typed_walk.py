@@ -155,21 +155,21 @@ def call_result(walk: Walk, frame: Frame) -> Value:
 
 def enabled(walk: Walk, node: ast.Call) -> Value:
     """The operator `enabled`, which does not change the state."""
-    found = [value_of(walk, argument) for argument in node.args[1:]]
+    arguments = [value_of(walk, argument) for argument in node.args[1:]]
     action = walk.frame.source.value_of(node.args[0].id) if node.args and isinstance(node.args[0], ast.Name) else None
-    if not isinstance(action, FunctionType) or not found or node.keywords:
+    if not isinstance(action, FunctionType) or not arguments or node.keywords:
         return walk.remark_unknown_code(node)
     parameters = action_parameters(action, walk.bounds, "enabled")
-    for value, (_, scalar) in zip(found[1:], parameters, strict=False):
+    for value, (_, scalar) in zip(arguments[1:], parameters, strict=False):
         if isinstance(value, Number):
             walk.use_alike(value, Number(role_of(scalar, walk.kinds), 0, 0, None), node)
-    if len(found) - 1 > len(parameters):
+    if len(arguments) - 1 > len(parameters):
         names = ", ".join(["the state", *(name for name, _ in parameters)])
         return walk.error(node, f"{code(node)}: {action.__name__} takes {names}, and no more")
-    found += [any_of(walk, name, scalar, action) for name, scalar in parameters[len(found) - 1 :]]
+    arguments += [any_of(walk, name, scalar, action) for name, scalar in parameters[len(arguments) - 1 :]]
     outer = walk.flow.copy()
     start = len(walk.effects)
-    follow(walk, source_for_search(action, len(found)), found)
+    follow(walk, source_for_search(action, len(arguments)), arguments)
     walk.flow = outer
     walk.effects[start:] = [effect for effect in walk.effects[start:] if effect.what != "write"]
     return boolean()

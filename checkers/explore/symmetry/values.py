@@ -53,16 +53,16 @@ def constant_number(walk: Walk, value: int, node: ast.expr) -> Number:
     return Number(role, value, value, int(value))
 
 
-def constant_value(walk: Walk, found: object, node: ast.expr) -> Value:
+def constant_value(walk: Walk, constant: object, node: ast.expr) -> Value:
     """The value of a constant in a module."""
-    if isinstance(found, Expression):
-        return constant_number(walk, evaluate(found, walk.bounds), node)
-    if isinstance(found, Ablation):
-        return boolean(("ablation", found.name))
-    if isinstance(found, int):
-        return constant_number(walk, found, node)
-    if isinstance(found, tuple):
-        return Table(tuple(constant_value(walk, item, node) for item in found))
+    if isinstance(constant, Expression):
+        return constant_number(walk, evaluate(constant, walk.bounds), node)
+    if isinstance(constant, Ablation):
+        return boolean(("ablation", constant.name))
+    if isinstance(constant, int):
+        return constant_number(walk, constant, node)
+    if isinstance(constant, tuple):
+        return Table(tuple(constant_value(walk, item, node) for item in constant))
     return walk.remark_unknown_code(node)
 
 
@@ -139,8 +139,10 @@ def store_into(walk: Walk, shape: Shape, path: Path, value: Value, node: ast.exp
 
 def merge_values(walk: Walk, one: Value, two: Value, node: ast.expr) -> Value:
     """The value of an expression that has one of two values."""
-    found = either(walk, one, two, node)
-    return walk.error(node, f"{code(node)} {found.text}") if isinstance(found, UnknownValue) and found.text else found
+    merged = either(walk, one, two, node)
+    return (
+        walk.error(node, f"{code(node)} {merged.text}") if isinstance(merged, UnknownValue) and merged.text else merged
+    )
 
 
 def either(walk: Walk, one: Value, two: Value, node: ast.AST) -> Value:
@@ -164,8 +166,8 @@ def either(walk: Walk, one: Value, two: Value, node: ast.AST) -> Value:
 def match_shapes(walk: Walk, one: Shape, two: Shape, node: ast.AST) -> None:
     """Require that two arrays or sequences that are copied or compared have the same meaning at each place."""
     if isinstance(one, Scalar) and isinstance(two, Scalar):
-        found = (Number(role_of(scalar, walk.kinds), 0, 0, None) for scalar in (one, two))
-        walk.use_alike(next(found), next(found), node)
+        numbers = (Number(role_of(scalar, walk.kinds), 0, 0, None) for scalar in (one, two))
+        walk.use_alike(next(numbers), next(numbers), node)
     elif isinstance(one, Vector) and isinstance(two, Vector):
         kinds = sorted({one.index or "", two.index or ""} & walk.kinds.keys()) if one.index != two.index else []
         if kinds:
@@ -228,8 +230,8 @@ def renamed_kinds(walk: Walk, shape: Shape) -> frozenset[str]:
 def has_unordered_ids(walk: Walk, shape: Shape) -> bool:
     """Whether a type contains a bag whose messages change their order when ids are renamed."""
     if isinstance(shape, Struct):
-        found = shape.is_bag and bool(renamed_kinds(walk, shape.slots.element))
-        return found or any(has_unordered_ids(walk, inner) for _, inner in shape.fields)
+        is_unordered = shape.is_bag and bool(renamed_kinds(walk, shape.slots.element))
+        return is_unordered or any(has_unordered_ids(walk, inner) for _, inner in shape.fields)
     return isinstance(shape, Vector) and has_unordered_ids(walk, shape.element)
 
 

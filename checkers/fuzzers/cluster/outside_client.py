@@ -114,8 +114,8 @@ class OutsideClient:
             self.simulation.run_for(PAUSE_MS)
         for request, count in self.count_responses():
             if ONE_RESPONSE.fails_if(count != 1):
-                found = f"{describe_request(self.simulation.state, request)} has {count} responses"
-                raise PropertyViolated(ONE_RESPONSE.violated(found))
+                problem = f"{describe_request(self.simulation.state, request)} has {count} responses"
+                raise PropertyViolated(ONE_RESPONSE.violated(problem))
 
     def count_responses(self) -> list[tuple[Request, int]]:
         counts = Counter(response.request_id.correlation_id for response in self.responses)

@@ -334,9 +334,9 @@ class QuorumDriver:
         TIMERS.require(min(polls, default=NEVER) <= needed_ms, f"no timer of {number} ends by {needed_ms} ms")
         if node.role is Role.FOLLOWER:
             fetch = self.quorum.fetches[number]
-            found = fetch.receiver, fetch.request.epoch, fetch.request.offset
+            actual = fetch.receiver, fetch.request.epoch, fetch.request.offset
             right = node.leader, node.epoch, node.log.end_offset
-            UNDER_WAY.require_equal(f"the leader, epoch and offset in the fetch of {number}", found, right)
+            UNDER_WAY.require_equal(f"the leader, epoch and offset in the fetch of {number}", actual, right)
             leader = fetch.receiver
             is_parked = events.CompleteParked(leader, number) in pending and number in self.quorum.parked[leader]
             is_sent = any(kind(number) in pending for kind in OF_FETCHES)
@@ -357,7 +357,7 @@ class QuorumDriver:
 
     def check_high_watermark(self, step: Step) -> None:
         node = step.node
-        found = f"{node.number} has high watermark {node.high_watermark}"
+        problem = f"{node.number} has high watermark {node.high_watermark}"
         if step.old.leads and node.leads:
             term = self.terms[node.number]
             ends = {**term.ends, node.number: node.log.flushed}
@@ -365,12 +365,12 @@ class QuorumDriver:
             for offset in range(term.start_offset + 1, node.log.flushed + 1):
                 if is_majority((voter for voter, end in ends.items() if end >= offset), node):
                     replicated = offset
-            DURABLE.require(node.high_watermark <= max(step.old.high_watermark, replicated), f"{found} with {ends}")
+            DURABLE.require(node.high_watermark <= max(step.old.high_watermark, replicated), f"{problem} with {ends}")
             if step.was(events.Flush):
-                COMMITS.require(node.high_watermark >= replicated, f"{found}, and the logs end at {ends}")
+                COMMITS.require(node.high_watermark >= replicated, f"{problem}, and the logs end at {ends}")
         if step.was(events.TakeResponse) and isinstance(response := step.fetches[node.number].response, FetchResponse):
             due = min(response.high_watermark, node.log.end_offset)
-            COMMITS.require(node.high_watermark >= due, f"{found}, and was told {response.high_watermark}")
+            COMMITS.require(node.high_watermark >= due, f"{problem}, and was told {response.high_watermark}")
         COMMITS.require_equal(f"the entries that {node.number} has applied", node.applied, node.high_watermark)
 
     def check_log(self, step: Step) -> None:

@@ -70,18 +70,18 @@ def before(end_offset: int, batches: Iterable[EncodedBatch]) -> list[EncodedBatc
     return [batch for batch in batches if batch.header.next_offset <= end_offset]
 
 
-def last_values(found: Iterable[Content]) -> dict[bytes | None, bytes]:
-    with_tombstones = {record.key: record.value for record in found}
+def last_values(contents: Iterable[Content]) -> dict[bytes | None, bytes]:
+    with_tombstones = {record.key: record.value for record in contents}
     return {key: value for key, value in with_tombstones.items() if value is not None}
 
 
 def last_batches(log: Log) -> dict[int, tuple[int, int]]:
     """The last epoch of each producer, and its last batch of records in that, as far as the log tells."""
-    found: dict[int, tuple[int, int]] = {}
+    batches: dict[int, tuple[int, int]] = {}
     for header in log.headers():
         last = header.producer_epoch, -1 if header.is_control else header.base_offset
-        found[header.producer_id] = max(last, found.get(header.producer_id, last))
-    return found
+        batches[header.producer_id] = max(last, batches.get(header.producer_id, last))
+    return batches
 
 
 def draw_settings(choices: Choices, bugs: Bugs) -> Settings:

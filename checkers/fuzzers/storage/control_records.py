@@ -88,5 +88,5 @@ class ControlRecordsDriver:
             else:
                 value = variant_of(self.choices, value)
             self.announce(f"read the key {key.hex()} with the value {value.hex()}")
-            found = result_or_refusal(CorruptBatch, decode_control, Record(0, 0, key or None, value or None))
-            ALIKE.require_equal("the record", found, result_or_refusal(Malformed, read_plainly, key, value))
+            result = result_or_refusal(CorruptBatch, decode_control, Record(0, 0, key or None, value or None))
+            ALIKE.require_equal("the record", result, result_or_refusal(Malformed, read_plainly, key, value))

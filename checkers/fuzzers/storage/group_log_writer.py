@@ -113,15 +113,15 @@ class GroupLogWriter:
 
     def owned(self, partitions: PartitionSet, since: dict[int, int] | None = None) -> list[Message]:
         """Partitions by the ids of their topics, and since which epochs a member has them."""
-        found: dict[str, Message] = {}
+        topics: dict[str, Message] = {}
         for partition in partitions_of(partitions):
             topic, number = self.names.partitions[partition]
             empty = {"topic_id": self.names.topic_id(topic), "partitions": [], "assignment_epochs": []}
-            entry = found.setdefault(topic, empty)
+            entry = topics.setdefault(topic, empty)
             entry["partitions"].append(number)
             if since is not None:
                 entry["assignment_epochs"].append(since.get(partition, 0))
-        return list(found.values())
+        return list(topics.values())
 
     def current_assignment(self, value: CurrentAssignment, target: PartitionSet) -> Message:
         """What a member of a KIP-848 group has, and what it waits for."""

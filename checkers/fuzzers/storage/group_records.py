@@ -146,8 +146,10 @@ class GroupRecordsDriver:
         KEPT.require_equal(data.hex(), result_or_refusal(Malformed, read_plainly, definition, data), (version, message))
         for variant in data, *(variant_of(self.choices, data) for _ in range(3)):
             self.announce(f"read {variant.hex()}")
-            found = result_or_refusal(CorruptBatch, definition.decode, variant)
-            ALIKE.require_equal(definition.name, found, result_or_refusal(Malformed, read_plainly, definition, variant))
+            result = result_or_refusal(CorruptBatch, definition.decode, variant)
+            ALIKE.require_equal(
+                definition.name, result, result_or_refusal(Malformed, read_plainly, definition, variant)
+            )
 
     def number(self) -> int:
         """A member, an epoch or a set of three partitions."""

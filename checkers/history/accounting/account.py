@@ -63,7 +63,7 @@ class Account:
     @property
     def doubts(self) -> tuple[str, ...]:
         """Why nothing found does not mean that nothing is wrong."""
-        return tuple(str(each) for each in self.unread if not each.rule)
+        return tuple(str(part) for part in self.unread if not part.rule)
 
     @cached_property
     def balances(self) -> tuple[Balance, ...]:
@@ -106,13 +106,13 @@ class Account:
     def not_examined(self) -> tuple[NotExamined, ...]:
         """What the options allow the files to leave open."""
         return tuple(
-            each
+            omission
             for n, fates in enumerate(self.parts)
-            for each in limits.not_examined(fates, 0 if n else len(self.jumps))
+            for omission in limits.not_examined(fates, 0 if n else len(self.jumps))
         )
 
     def _of_all(self, find: Callable[[Fates], Sequence[Evidence]]) -> Sequence[Evidence]:
-        return chain_findings([(np.arange(len(found)), found.__getitem__) for found in map(find, self.parts)])
+        return chain_findings([(np.arange(len(result)), result.__getitem__) for result in map(find, self.parts)])
 
 
 def fates_of(ledger: Ledger, settings: Settings) -> Fates:
@@ -132,19 +132,21 @@ def account_for(fates: Fates, names: Collection[str] = tuple(FINDERS)) -> Accoun
     if promise == EXACTLY_ONCE and not fates.settings.pipelines:
         raise UserError(f"--promise {promise} is about a pipeline: name its topics with --pipeline in:out")
     pipelines = [Pipeline(fates, text) for text in fates.settings.pipelines]
-    found = {name: find(fates) for name, find in FINDERS.items() if name in names}
-    found["missing_output"] = chain_findings([(each.missing, each.show_missing) for each in pipelines])
+    anomalies = {name: find(fates) for name, find in FINDERS.items() if name in names}
+    anomalies["missing_output"] = chain_findings([(pipeline.missing, pipeline.show_missing) for pipeline in pipelines])
     if promise == EXACTLY_ONCE:
-        found["duplicate_output"] = chain_findings([(each.repeated, each.show_repeated) for each in pipelines])
+        anomalies["duplicate_output"] = chain_findings(
+            [(pipeline.repeated, pipeline.show_repeated) for pipeline in pipelines]
+        )
     sent = np.bincount(ledger.sends.status, minlength=len(Status)).tolist()
     is_unread = messages.is_acknowledged & ~fates.is_read & ~fates.is_gone
-    doubts = [NotExamined("a pipeline", text) for each in pipelines if (text := each.doubt())]
+    doubts = [NotExamined("a pipeline", text) for pipeline in pipelines if (text := pipeline.doubt())]
     if len(ledger.batches):
         doubts += batches.undecided_differences(ledger)
     return Account(
         parts=(fates,),
-        pipelines=tuple(each.throughput() for each in pipelines),
-        anomalies={name: each for name, each in found.items() if len(each)},
+        pipelines=tuple(pipeline.throughput() for pipeline in pipelines),
+        anomalies={name: evidence for name, evidence in anomalies.items() if len(evidence)},
         acknowledged=sent[Status.CERTAIN],
         gone=int(np.count_nonzero(fates.is_gone)),
         never_read=int(np.count_nonzero(is_unread)) + len(fates.unplaced),
@@ -160,17 +162,17 @@ def account_for(fates: Fates, names: Collection[str] = tuple(FINDERS)) -> Accoun
 def join_accounts(parts: Sequence[Account]) -> Account:
     """The account of recordings that have no topic in common."""
     return Account(
-        parts=tuple(fates for each in parts for fates in each.parts),
-        pipelines=tuple(pipeline for each in parts for pipeline in each.pipelines),
+        parts=tuple(fates for part in parts for fates in part.parts),
+        pipelines=tuple(pipeline for part in parts for pipeline in part.pipelines),
         anomalies={},
-        acknowledged=sum(each.acknowledged for each in parts),
-        gone=sum(each.gone for each in parts),
-        never_read=sum(each.never_read for each in parts),
-        removable=sum(each.removable for each in parts),
-        unknown_sends=sum(each.unknown_sends for each in parts),
-        sources=tuple(source for each in parts for source in each.sources),
-        unread=tuple(item for each in parts for item in each.unread),
-        notes=tuple(note for each in parts for note in each.notes),
+        acknowledged=sum(part.acknowledged for part in parts),
+        gone=sum(part.gone for part in parts),
+        never_read=sum(part.never_read for part in parts),
+        removable=sum(part.removable for part in parts),
+        unknown_sends=sum(part.unknown_sends for part in parts),
+        sources=tuple(source for part in parts for source in part.sources),
+        unread=tuple(item for part in parts for item in part.unread),
+        notes=tuple(note for part in parts for note in part.notes),
     )
 
 

@@ -90,7 +90,7 @@ def sequence_repeated(ledger: Ledger) -> Findings:
     last_sequence = one[:, SEQUENCE] + one[:, LAST] - one[:, BASE]
     epoch_change = other[:, PRODUCER_EPOCH] - one[:, PRODUCER_EPOCH]
     goes_back = sequence_goes_back(other[:, SEQUENCE], last_sequence, epoch_change, other[:, TIME] - one[:, TIME])
-    found = np.flatnonzero(follows & goes_back)
+    repeated = np.flatnonzero(follows & goes_back)
 
     def show(row: int) -> Evidence:
         pair = rows[row : row + 2]
@@ -103,4 +103,4 @@ def sequence_repeated(ledger: Ledger) -> Findings:
             "places": [*map(ledger.locate, pair[:, PLACE])],
         }
 
-    return Findings(found[np.unique(other[found][:, [LOG, BASE]], axis=0, return_index=True)[1]], show)
+    return Findings(repeated[np.unique(other[repeated][:, [LOG, BASE]], axis=0, return_index=True)[1]], show)

@@ -60,8 +60,8 @@ def seen_at(fates: Fates, message: int) -> Json:
 def first_move(fates: Fates, message: int, moves: Moves | None = None) -> Json:
     """Where a reader went over a message, or the first of some moves did."""
     moves = moves or fates.steps
-    found = moves.place[(moves.low <= message) & (message < moves.high)]
-    return fates.ledger.locate(found.min()) if len(found) else None
+    places = moves.place[(moves.low <= message) & (message < moves.high)]
+    return fates.ledger.locate(places.min()) if len(places) else None
 
 
 def _describe_all(fates: Fates, numbers: Ints) -> Evidence:
@@ -135,11 +135,11 @@ def passed_over(fates: Fates) -> list[Evidence] | Findings:
         who, first = divmod(int(low[row]), fates.size)
         numbers = first + np.flatnonzero(chosen[first : high[row] % fates.size])
         first = int(numbers[0])
-        found = _describe_all(fates, numbers)
+        described = _describe_all(fates, numbers)
         is_client = row < len(by_clients)
         clients = (np.arange(len(ledger.clients)) if is_client else fates.group_of) == who
         name: Evidence = {"process": ledger.clients[who].name} if is_client else {"group": ledger.groups[who].label}
         reader = first_move(fates, first, steps.where(clients[steps.client]))
-        return {**name, **found, "seen": seen_at(fates, first), "reader": reader}
+        return {**name, **described, "seen": seen_at(fates, first), "reader": reader}
 
     return Findings(_largest_first(fates, Ranges(low, high), chosen), show)

@@ -98,10 +98,10 @@ class Fates:
         loose = [number for number in sorted(readers) if not ledger.groups[clients[number].group].is_group]
         committers = (clients[number] for number in np.unique(ledger.commits.client).tolist() if number not in readers)
         return [
-            (each.group, number)
-            for each in committers
+            (committer.group, number)
+            for committer in committers
             for number in loose
-            if clients[number].name == each.name and clients[number].file != each.file
+            if clients[number].name == committer.name and clients[number].file != committer.file
         ]
 
     def of_groups(self, client: Ints, low: Ints, high: Ints, times: int = 1) -> Ranges:
@@ -180,14 +180,14 @@ class Fates:
         groups = self.ledger.groups
         runs = self.runs
         commits = self.commits
-        found = NO_RANGES
+        ranges = NO_RANGES
         group = self.group_of[runs.client]
         committing = self.group_of[commits.client]
-        is_loose = ~np.array([each.is_group for each in groups], bool)[group]
-        is_vague = ~np.array([each.names_members for each in groups], bool)[group]
+        is_loose = ~np.array([group.is_group for group in groups], bool)[group]
+        is_vague = ~np.array([group.names_members for group in groups], bool)[group]
         chosen = np.append(group[is_vague | (is_loose & runs.shares)], committing)
         if not is_loose.any():
-            return found
+            return ranges
         for number in np.unique(chosen).tolist():
             own = committing == number
             latest = np.zeros(len(self.ledger.logs), np.int64)
@@ -199,11 +199,11 @@ class Fates:
                 is_late = (runs.begin > latest[runs.log]) & (runs.begin >> LINE_BITS == latest[runs.log] >> LINE_BITS)
                 rows = is_loose & ~is_late
             elif number in group:  # the group has polls of its own, so only readers with a committer's name count
-                rows = np.isin(runs.client, [reader for each, reader in self._namesakes if each == number])
+                rows = np.isin(runs.client, [reader for namesake, reader in self._namesakes if namesake == number])
             else:  # the group has only commits, so its polls are those in other files
                 rows = is_loose & ~np.isin(runs.begin >> LINE_BITS, commits.place[own] >> LINE_BITS)
-            found |= union(number * self.size + runs.low[rows], number * self.size + runs.high[rows])
-        return found
+            ranges |= union(number * self.size + runs.low[rows], number * self.size + runs.high[rows])
+        return ranges
 
     def _passed_by_groups(self, moves: Moves, unrecorded: Ranges) -> Ranges:
         """What no member received. `unrecorded` explains only the moves of readers that share their partitions."""
@@ -327,7 +327,7 @@ class Fates:
         clients = self.ledger.clients
         runs = self.runs
         begin = self.messages.begin
-        found = NO_RANGES
+        ranges = NO_RANGES
         members = (
             np.unique(np.append(runs.client, self.ledger.assignments.client)).tolist() if self.settings.partial else []
         )
@@ -340,9 +340,9 @@ class Fates:
             highest = begin[:-1].copy()
             np.minimum.at(lowest, runs.log[own], runs.low[own])
             np.maximum.at(highest, runs.log[own], runs.high[own])
-            found |= NO_RANGES if client.has_start else union(base + begin[:-1], base + lowest)
-            found |= NO_RANGES if client.has_end else union(base + highest, base + begin[1:] - 1)
-        return found
+            ranges |= NO_RANGES if client.has_start else union(base + begin[:-1], base + lowest)
+            ranges |= NO_RANGES if client.has_end else union(base + highest, base + begin[1:] - 1)
+        return ranges
 
     def _missed_unless(self, unrecorded: Ranges) -> Ranges:
         """What groups have committed beyond and never received, if members may have received `unrecorded`."""
@@ -361,7 +361,7 @@ class Fates:
         clients = self.ledger.clients
         groups = self.ledger.groups
         runs = self.runs
-        found = NO_RANGES
+        ranges = NO_RANGES
         members: dict[object, list[Client]] = {}
         if len(self.ledger.sources) > 1:
             for number in np.unique(self.commits.client).tolist():
@@ -374,8 +374,8 @@ class Fates:
                 if member.file != reader.file and not (member.has_start and reader.has_start):
                     own = runs.client == number
                     base = member.group * self.size
-                    found |= union(base + runs.low[own], base + runs.high[own])
-        return found
+                    ranges |= union(base + runs.low[own], base + runs.high[own])
+        return ranges
 
     @cached_property
     def _missed_by_members(self) -> Ranges:
@@ -384,8 +384,8 @@ class Fates:
     @cached_property
     def missed(self) -> Ranges:
         """What each group has committed beyond, and was never given."""
-        found = self._missed_by_members
-        return found - self._of_continued_members if len(found) else found
+        ranges = self._missed_by_members
+        return ranges - self._of_continued_members if len(ranges) else ranges
 
     @property
     def missed_unless_continued(self) -> Ranges:
@@ -415,11 +415,11 @@ class Fates:
     @cached_property
     def is_contested(self) -> Bools:
         """Whether different messages were written or seen at the offset of a message."""
-        found = self.messages.is_rival & self.messages.is_known
-        if found.any():
+        contested = self.messages.is_rival & self.messages.is_known
+        if contested.any():
             first = self.first_at_offset
-            found = np.bincount(first[self.messages.is_known], minlength=len(first))[first] > 1
-        return found
+            contested = np.bincount(first[self.messages.is_known], minlength=len(first))[first] > 1
+        return contested
 
     @cached_property
     def is_passed(self) -> Bools:
@@ -463,9 +463,9 @@ class Fates:
         is_unread = messages.is_written & ~self.is_read
         if not is_unread.any():
             return is_unread
-        found = self.is_passed
+        lost = self.is_passed
         if self.is_contested.any():
-            found = found | np.isin(self.first_at_offset, self.first_at_offset[self.is_contested & self.is_read_here])
+            lost = lost | np.isin(self.first_at_offset, self.first_at_offset[self.is_contested & self.is_read_here])
         if not self.settings.partial:
             # `end` is how far each log was read: beyond its last message that was read, or to a reader's position.
             end = np.searchsorted(self.first_at_offset, self.first_at_offset[self.last_read], "right")
@@ -473,28 +473,28 @@ class Fates:
             stops = runs.goes_forward & (runs.low == runs.high) & self.ledger.logs_with(Offsets.EXACT)[runs.log]
             np.maximum.at(end, runs.log[stops], runs.low[stops])
             is_reached = union(messages.begin[:-1], end).fold(len(messages)) & (messages.offset >= 0)
-            found = is_reached & (found | ~self.removal.is_removable)
+            lost = is_reached & (lost | ~self.removal.is_removable)
             if self.payloads is not None:
                 copies, _, last = self.payloads.equals
-                found[copies] = found[last]
+                lost[copies] = lost[last]
         if self.ledger.log_ends:
             # If somebody has read beyond an end offset, that may be older than the acknowledgements.
             is_outdated = np.isin(messages.log, messages.log[self.is_beyond_end & messages.is_seen])
-            found = found | (self.is_beyond_end & ~is_outdated)
-        return is_unread & found
+            lost = lost | (self.is_beyond_end & ~is_outdated)
+        return is_unread & lost
 
     @cached_property
     def log_end(self) -> Ints:
         """For each message, the end offset that a broker has reported for its log, or NONE."""
         ends = [self.ledger.log_ends.get(log, NONE) for log in range(len(self.ledger.logs))]
-        found: Ints = np.array(ends, np.int64)[self.messages.log]
-        return found
+        log_ends: Ints = np.array(ends, np.int64)[self.messages.log]
+        return log_ends
 
     @property
     def is_beyond_end(self) -> Bools:
         """Whether a broker has reported that the log ends before a message."""
-        found: Bools = (self.log_end != NONE) & (self.messages.offset >= self.log_end)
-        return found
+        beyond: Bools = (self.log_end != NONE) & (self.messages.offset >= self.log_end)
+        return beyond
 
     @cached_property
     def is_gone(self) -> Bools:
@@ -513,8 +513,8 @@ class Fates:
         is_earlier = ~messages.is_seen | (file == file[first]) | messages.is_acknowledged[first]
         stays = ~(messages.is_rival & is_earlier)
         stays = stays if self.payloads is None else self.payloads.with_equals(stays)
-        found: Bools = messages.is_acknowledged & (self.is_lost | ~stays)
-        return found
+        gone: Bools = messages.is_acknowledged & (self.is_lost | ~stays)
+        return gone
 
     @cached_property
     def unplaced(self) -> Ints:
@@ -533,25 +533,25 @@ class Fates:
         """
         messages = self.messages
         rows = self.ledger.deliveries
-        found = messages.is_written.copy()
-        found[messages.of_delivery[rows.status == Status.CERTAIN]] = True
-        if (messages.is_seen & ~found).any():
+        committed = messages.is_written.copy()
+        committed[messages.of_delivery[rows.status == Status.CERTAIN]] = True
+        if (messages.is_seen & ~committed).any():
             seen = np.flatnonzero(messages.is_known)
             log = messages.log[seen]
             begins = is_group_start(log) | (np.diff(messages.offset[seen], prepend=0) > 1)
-            found[seen[seen >= last_in_groups(log[begins], len(self.ledger.logs), seen[begins], NONE)[log]]] = True
-        return found & ~messages.is_void
+            committed[seen[seen >= last_in_groups(log[begins], len(self.ledger.logs), seen[begins], NONE)[log]]] = True
+        return committed & ~messages.is_void
 
     # --------------------------------------------------------------------------------------------------------- evidence
 
     @cached_property
     def first_copy(self) -> Ints:
         """For each message, the first of its copies."""
-        found = np.arange(len(self.messages))
+        first_copies = np.arange(len(self.messages))
         if self.payloads is not None:
             copies, first, _ = self.payloads.equals
-            found[copies] = first
-        return found
+            first_copies[copies] = first
+        return first_copies
 
     @cached_property
     def reader(self) -> Ints:
@@ -567,14 +567,14 @@ class Fates:
         """For each message, the row of the send that has its offset, or else of one with its payload, or NONE."""
         messages = self.messages
         payloads = self.payloads
-        found = np.full(len(self.messages), NONE)
+        writers = np.full(len(self.messages), NONE)
         if payloads is not None:
             sent = last_in_groups(payloads.of_send, len(payloads), payloads.sends, NONE)
             is_sure = payloads.has_all_sends & (np.bincount(payloads.of_send, minlength=len(payloads)) == 1)
-            found[payloads.copies] = np.where(is_sure, sent, NONE)[payloads.of_copy]
+            writers[payloads.copies] = np.where(is_sure, sent, NONE)[payloads.of_copy]
         rows = np.flatnonzero(messages.of_send != NONE)
-        found[messages.of_send[rows]] = rows
-        return np.where(messages.is_acknowledged, messages.acknowledgement, found)
+        writers[messages.of_send[rows]] = rows
+        return np.where(messages.is_acknowledged, messages.acknowledgement, writers)
 
     @cached_property
     def last_read(self) -> Ints:
@@ -594,5 +594,5 @@ class Fates:
         first = self.first_at_offset
         is_used = np.bincount(first[messages.is_known & (messages.offset >= 0)], minlength=len(messages)) > 0
         before: Ints = np.cumsum(is_used) - is_used
-        found: Ints = before[first] - before[messages.begin[messages.log]]
-        return found
+        indexes: Ints = before[first] - before[messages.begin[messages.log]]
+        return indexes

@@ -143,11 +143,11 @@ class _Clients:
         started, ended = _starts_and_ends(history)
         self.clients: list[Client] = []
         self.of_process: dict[int, list[int]] = {}
-        said = None if settings.subscribed == subscribes(history) else settings.subscribed
+        declared = None if settings.subscribed == subscribes(history) else settings.subscribed
         for process, number in zip(pairs.major.tolist(), pairs.minor.tolist(), strict=True):
             self.of_process.setdefault(process, []).append(len(self.clients))
             shown = {"has_start": process in started, "has_end": process in ended, "shows_order": True}
-            self.clients.append(Client(history.processes.names[process], 0, number, is_subscribed=said, **shown))
+            self.clients.append(Client(history.processes.names[process], 0, number, is_subscribed=declared, **shown))
 
     def _inherit(self, label: Ints) -> Ints:
         """The group of each event, from its own label or from other events of its process."""
@@ -162,9 +162,9 @@ class _Clients:
         is_open &= ~(is_poll & np.isin(process, process[is_poll & ~is_open]))
         for reported in (choices_of_partitions(history), np.flatnonzero(label != NONE)):
             events = np.flatnonzero(is_open & np.isin(process, process[reported[label[reported] != NONE]]))
-            found = last_before(process[events], events, process[reported], reported)
+            previous = last_before(process[events], events, process[reported], reported)
             first = first_in_groups(process[reported], count, reported, NONE)[process[events]]
-            group[events] = label[np.where(found == NONE, first, np.append(reported, NONE)[found])]
+            group[events] = label[np.where(previous == NONE, first, np.append(reported, NONE)[previous])]
             is_open[events] = False
         return group
 
@@ -247,10 +247,10 @@ def _resets(history: History, outcome: Outcomes, clients: _Clients) -> Marks:
 def _is_blind(history: History, outcome: Outcomes) -> Bools:
     """The outcomes that polled and did not succeed, and have no records."""
     _, polling = rows_at_outcomes(history, [Kind.POLL])
-    found = np.zeros(len(history), bool)
-    found[polling[outcome[polling] != EventType.OK]] = True
-    found[history.event[history.kind == Kind.RECORD]] = False
-    return found
+    blind = np.zeros(len(history), bool)
+    blind[polling[outcome[polling] != EventType.OK]] = True
+    blind[history.event[history.kind == Kind.RECORD]] = False
+    return blind
 
 
 def _blind_spots(history: History, outcome: Outcomes, clients: _Clients) -> Iterator[tuple[int, int, int, int]]:

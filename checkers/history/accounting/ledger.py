@@ -247,19 +247,25 @@ class Ledger:
     @cached_property
     def is_successful(self) -> Bools:
         """For each delivery, whether it gave a message to an operation that succeeded."""
-        found: Bools = self.deliveries.status != Status.POSITION
-        return found & ~np.isin(self.deliveries.place, self.failed_polls.place) if len(self.failed_polls) else found
+        successful: Bools = self.deliveries.status != Status.POSITION
+        return (
+            successful & ~np.isin(self.deliveries.place, self.failed_polls.place)
+            if len(self.failed_polls)
+            else successful
+        )
 
     def logs_named(self, name: str, option: str) -> Bools:
         """The logs that a name of a topic or a partition means. Raises UserError if there are none."""
-        found = np.array([log.is_named(name) for log in self.logs], bool)
-        if not found.any():
+        is_named = np.array([log.is_named(name) for log in self.logs], bool)
+        if not is_named.any():
             topics = sorted(
                 {self.logs[log].topic for rows in (self.sends, self.deliveries) for log in np.unique(rows.log)}
             )
-            there = ", ".join(topics[:20]) + (", ..." if len(topics) > 20 else "")
-            raise UserError(f"{option}: no topic or partition is called {name}; the topics are {there or 'none'}")
-        return found
+            known_topics = ", ".join(topics[:20]) + (", ..." if len(topics) > 20 else "")
+            raise UserError(
+                f"{option}: no topic or partition is called {name}; the topics are {known_topics or 'none'}"
+            )
+        return is_named
 
     def logs_with(self, offsets: Offsets) -> Bools:
         """The logs whose offsets are of a kind."""

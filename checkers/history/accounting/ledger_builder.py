@@ -135,7 +135,9 @@ class LedgerBuilder:
         related = {self._assumed[topic] for topic in topics if topic in self._assumed}
         self._assumed = {topic: number if old in related else old for topic, old in self._assumed.items()}
         self._assumed |= dict.fromkeys(topics, number)
-        self.clients[:] = (replace(each, group=number) if each.group in related else each for each in self.clients)
+        self.clients[:] = (
+            replace(client, group=number) if client.group in related else client for client in self.clients
+        )
         return number
 
     def client(self, client: Client) -> int:
@@ -150,7 +152,7 @@ class LedgerBuilder:
         name = own.sources[0].name
         logs = np.array([*map(self.log, own.logs), NONE], np.int32)
         groups = [self.group(g if g.is_group else replace(g, label=f"{g.label} of {name}")) for g in own.groups]
-        clients = [self.client(replace(each, file=file, group=groups[each.group])) for each in own.clients]
+        clients = [self.client(replace(client, file=file, group=groups[client.group])) for client in own.clients]
         client = np.array([*clients, NONE], np.int32)
         values = dict[int, Json]()
 
@@ -277,15 +279,15 @@ class LedgerBuilder:
         marks = []
         unknown = 0
         short = []
-        for each in self.summaries:
-            begin, end = bounds[each.log : each.log + 2]
-            low, high = begin + np.searchsorted(offset[begin:end], (each.first + 1, each.last))
-            marks += [(each.client, each.log, at, each.place) for at in offset[low:high].tolist()]
-            unknown += max(each.count - 2 - int(high - low), 0)
-            if np.count_nonzero(rows[low:high] < len(acknowledged)) > each.count - 2 and not removable(
-                self.logs[each.log]
+        for summary in self.summaries:
+            begin, end = bounds[summary.log : summary.log + 2]
+            low, high = begin + np.searchsorted(offset[begin:end], (summary.first + 1, summary.last))
+            marks += [(summary.client, summary.log, at, summary.place) for at in offset[low:high].tolist()]
+            unknown += max(summary.count - 2 - int(high - low), 0)
+            if np.count_nonzero(rows[low:high] < len(acknowledged)) > summary.count - 2 and not removable(
+                self.logs[summary.log]
             ):
-                short.append(each)
+                short.append(summary)
         if short:
             first = short[0]
             name = self.sources[short[0].place >> LINE_BITS].name
@@ -300,7 +302,7 @@ class LedgerBuilder:
                 f"Not counted: {quantity(unknown, 'delivered message')} of which only ranges were printed."
             )
         both = Records.join([deliveries, records_of(marks_of(marks), np.full(len(marks), UNKNOWN), Status.UNCERTAIN)])
-        is_summarised = np.isin(both.client, [each.client for each in self.summaries])
+        is_summarised = np.isin(both.client, [summary.client for summary in self.summaries])
         return both.where(
             np.lexsort((both.offset, np.where(is_summarised, both.place, np.arange(len(both))), both.client))
         )

@@ -186,7 +186,9 @@ def _late_deliveries(fates: Fates) -> Iterator[NotExamined]:
     """The messages that a tool went past, and has at another place of its file. It may not print where a run begins."""
     ledger = fates.ledger
     runs = fates.runs
-    is_tool = np.array([ledger.sources[each.file].index is None and not each.shows_order for each in ledger.clients])
+    is_tool = np.array(
+        [ledger.sources[client.file].index is None and not client.shows_order for client in ledger.clients]
+    )
     steps = fates.steps.where(np.flatnonzero(is_tool[fates.steps.client] * ~fates.steps.shares))
     late = fates.of_clients(steps.client, steps.low, steps.high)
     late &= fates.of_clients(runs.client, runs.low, runs.high) if len(late) else late

@@ -32,12 +32,15 @@ def inconsistent_offsets(fates: Fates) -> Sequence[Evidence]:
 
     def show(slot: int) -> Evidence:
         own = known[begin[slot] : begin[slot] + min(count[slot], VALUES_MAX)].tolist()
-        there = [describe(fates, message) for message in own]
-        first: Evidence = {"key": there[0]["key"], "offset": there[0]["offset"]}
-        values = [each["value"] for each in there]
+        described = [describe(fates, message) for message in own]
+        first: Evidence = {"key": described[0]["key"], "offset": described[0]["offset"]}
+        values = [description["value"] for description in described]
         if fates.ledger.is_one_history:
             return first | {"index": int(fates.index[own[0]]), "values": values}
-        places = [each["writer"] or seen_at(fates, message) for each, message in zip(there, own, strict=True)]
+        places = [
+            description["writer"] or seen_at(fates, message)
+            for description, message in zip(described, own, strict=True)
+        ]
         return first | {"values": values, "places": places}
 
     return Findings(descending_order(count), show)
@@ -63,12 +66,12 @@ def duplicate(fates: Fates) -> Sequence[Evidence]:
     explained = sent + payloads.count_copies(is_aborted)
     if not settings.partial or settings.isolation == "read_uncommitted":
         explained += payloads.count_sends(payloads.is_failed & (messages.of_send[payloads.sends] == NONE))
-    found = np.flatnonzero(
+    duplicated = np.flatnonzero(
         (there > np.maximum(explained, 1)) & ((sent > 0) | payloads.has_all_sends | (settings.id is not None))
     )
     copies = payloads.copies[counted[payloads.copies]]
     number = payloads.of_copy[counted[payloads.copies]]
-    first = first_in_groups(number, len(payloads), copies, NONE)[found]
+    first = first_in_groups(number, len(payloads), copies, NONE)[duplicated]
 
     def show(payload: int) -> Evidence:
         own = copies[number == payload][:VALUES_MAX]
@@ -78,8 +81,8 @@ def duplicate(fates: Fates) -> Sequence[Evidence]:
             counts["sent"] = int(sent[payload])
         return {"key": reported["key"], "value": reported["value"], **counts, "offsets": messages.offset[own].tolist()}
 
-    writer = first_in_groups(payloads.of_send, len(payloads), payloads.sends, NONE)[found]
-    return Findings(found[np.lexsort((first, writer, messages.log[first], -there[found]))], show)
+    writer = first_in_groups(payloads.of_send, len(payloads), payloads.sends, NONE)[duplicated]
+    return Findings(duplicated[np.lexsort((first, writer, messages.log[first], -there[duplicated]))], show)
 
 
 def phantom_read(fates: Fates) -> Sequence[Evidence]:

@@ -66,8 +66,8 @@ class Order:
         self._other = other if other and other.fates.settings.partial == fates.settings.partial else None
         clients = fates.ledger.clients
         first = dict[object, int]()
-        self._in_history = np.array([fates.ledger.sources[each.file].index is not None for each in clients], bool)
-        self._shows_order = np.array([each.shows_order and not each.is_share_consumer for each in clients], bool)
+        self._in_history = np.array([fates.ledger.sources[client.file].index is not None for client in clients], bool)
+        self._shows_order = np.array([client.shows_order and not client.is_share_consumer for client in clients], bool)
         self._process = np.arange(len(clients))
         for number in np.flatnonzero(self._in_history).tolist():  # a process has a client for each of its groups
             self._process[number] = first.setdefault((clients[number].file, clients[number].name), number)
@@ -108,12 +108,13 @@ class Order:
     def is_explained_by_subscription(self, steps: Steps) -> Bools:
         """Whether a rebalance may have moved the consumer of each step, because it had the key from a subscription."""
         rows = self._ledger.deliveries
-        said = [each.is_subscribed for each in self._ledger.clients]
+        subscribed = [client.is_subscribed for client in self._ledger.clients]
         is_open, is_said = (
-            np.array([each is wanted for each in said], bool)[rows.client[steps.after]] for wanted in (None, True)
+            np.array([is_subscribed is wanted for is_subscribed in subscribed], bool)[rows.client[steps.after]]
+            for wanted in (None, True)
         )
-        found: Bools = is_said | (is_open & (rows.shares[steps.before] | rows.shares[steps.after]))
-        return found & ~steps.is_internal
+        explained: Bools = is_said | (is_open & (rows.shares[steps.before] | rows.shares[steps.after]))
+        return explained & ~steps.is_internal
 
     def gravest_polls(self, *, skips: bool) -> tuple[Steps, bool]:
         """The steps between polls that skip, or else those that go back, and whether subscriptions explain them.
@@ -147,17 +148,17 @@ class Order:
         position = self._positions(rows, message)[order]
         if is_failed is None:
             here = np.flatnonzero(follows[1:] & (np.diff(position) != 1)) + 1
-            there = here - 1
+            previous = here - 1
         else:
             here = np.flatnonzero(follows)
             held = np.maximum.accumulate(np.where(is_failed[order], NONE, np.arange(len(order))))[here - 1]
-            there = np.where(rows.place[order[here]] == rows.place[order[here - 1]], here - 1, held)
-            kept = (there != NONE) & (track[there] == track[here]) & (position[here] - position[there] != 1)
+            previous = np.where(rows.place[order[here]] == rows.place[order[here - 1]], here - 1, held)
+            kept = (previous != NONE) & (track[previous] == track[here]) & (position[here] - position[previous] != 1)
             here = here[kept]
-            there = there[kept]
-        before = order[there]
+            previous = previous[kept]
+        before = order[previous]
         after = order[here]
-        start = position[there]
+        start = position[previous]
         end = position[here]
         in_history = self._in_history[rows.client[after]]
         steps = Steps(before, after, start, end, end - start, in_history & (rows.place[before] == rows.place[after]))
@@ -175,12 +176,12 @@ class Order:
         sends = self._ledger.sends
         is_there = np.append(messages.is_known & ~messages.is_rival & (messages.offset >= 0), False)
         is_loose = ~is_there[message] | rows.is_guessed
-        found = np.where(is_loose, NONE, message)
+        positions = np.where(is_loose, NONE, message)
         repeated = messages.payload[fates.payloads.equals[0] if fates.payloads is not None else slice(0)]
         wanted = np.append(rows.payload[is_loose & (rows.payload != UNKNOWN)], repeated)
         if len(wanted) == 0:
-            return found
-        own, sent = (np.flatnonzero(np.isin(each.payload, wanted)) for each in (rows, sends))
+            return positions
+        own, sent = (np.flatnonzero(np.isin(records.payload, wanted)) for records in (rows, sends))
         copies = np.flatnonzero(is_there[:-1] & np.isin(messages.payload, wanted))
         content = number_tuples(
             np.concatenate((rows.log[own], sends.log[sent], messages.log[copies])),
@@ -193,8 +194,8 @@ class Order:
         is_numbered = ~self._in_history[rows.client[own]] & rows.is_guessed[own]
         is_sure |= is_numbered & (np.bincount(of_copy, minlength=len(content))[of_row] == 1)
         is_sure &= np.bincount(of_send, minlength=len(content))[of_row] <= 1
-        found[own[is_sure]] = last[of_row[is_sure]]
-        return found
+        positions[own[is_sure]] = last[of_row[is_sure]]
+        return positions
 
     @cached_property
     def _resets(self) -> Marks:
@@ -232,18 +233,20 @@ class Order:
             start = steps.start
             end = steps.end
             known = zip(pair.place.tolist(), pair.payload.tolist(), strict=True)
-            found: Evidence = {
+            evidence: Evidence = {
                 "key": ledger.logs[pair.log[0]].name,
                 "values": [None if payload == UNKNOWN else ledger.value_at(at, payload) for at, payload in known],
                 "delta": int(steps.delta[step]),
                 "operations": list(dict.fromkeys(map(ledger.locate, pair.place))),
             }
             if not ledger.is_one_history:
-                found["offsets"] = fates.messages.offset[[start[step], end[step]]].tolist()
+                evidence["offsets"] = fates.messages.offset[[start[step], end[step]]].tolist()
             if steps.delta[step] > 1:
                 skipped = start[step] + np.flatnonzero(np.diff(fates.index[start[step] : end[step] + 1]))
-                found["skipped"] = [value_of(fates, each) for each in fates.first_at_offset[skipped[1:][:VALUES_MAX]]]
-            return found
+                evidence["skipped"] = [
+                    value_of(fates, message) for message in fates.first_at_offset[skipped[1:][:VALUES_MAX]]
+                ]
+            return evidence
 
         return Findings(descending_order(np.abs(steps.delta)), show)
 

@@ -55,9 +55,9 @@ class Payloads:
     def with_equals(self, chosen: Bools) -> Bools:
         """A mask by message, with the other copies of each message that it has."""
         copies, first, _ = self.equals
-        found = chosen.copy()
-        found[copies] = np.isin(first, first[chosen[copies]])
-        return found
+        extended = chosen.copy()
+        extended[copies] = np.isin(first, first[chosen[copies]])
+        return extended
 
 
 def pipeline_outputs(ledger: Ledger, settings: Settings) -> Bools:
@@ -85,8 +85,8 @@ def find_payloads(ledger: Ledger, messages: Messages, settings: Settings) -> Pay
     sent = np.flatnonzero(np.isin(sends.payload, wanted))
     log = np.append(messages.log[copies], sends.log[sent])
     in_topic = number_tuples(topic[log], np.append(messages.payload[copies], sends.payload[sent]))
-    partitioned = {each.topic for each in ledger.logs if str(each.name) != each.topic}
-    is_topic = np.array([str(each.name) == each.topic and each.topic in partitioned for each in ledger.logs], bool)
+    partitioned = {log.topic for log in ledger.logs if str(log.name) != log.topic}
+    is_topic = np.array([str(log.name) == log.topic and log.topic in partitioned for log in ledger.logs], bool)
     is_anywhere = np.isin(in_topic, in_topic[is_topic[log]]) | (settings.partial and settings.id is not None)
     number = number_tuples(in_topic, np.where(is_anywhere, NONE, log))
     of_copy = number[: len(copies)]
@@ -106,5 +106,5 @@ def has_all_sends(ledger: Ledger, messages: Messages, settings: Settings) -> Boo
     has_sends = np.bincount(file[is_sent], minlength=len(ledger.sources) + 1) > 0
     reader = np.append(ledger.deliveries.place >> LINE_BITS, NONE)[messages.sighting]
     is_written = np.isin(topic, topic[np.flatnonzero(np.bincount(sends.log[is_sent]))])
-    found: Bools = is_written[messages.log] | (has_sends[reader] & ~pipeline_outputs(ledger, settings)[messages.log])
-    return found
+    complete: Bools = is_written[messages.log] | (has_sends[reader] & ~pipeline_outputs(ledger, settings)[messages.log])
+    return complete

@@ -96,21 +96,21 @@ class Pipeline:
         committers = np.unique(fates.group_of[fates.commits.client[self._in_logs[fates.commits.log]]]).tolist()
         readers = np.unique(fates.runs.client[self._in_logs[fates.runs.log]])
         senders = np.unique(fates.group_of[readers[self._sends_outputs[readers]]]).tolist()
-        there = ", ".join(labels[group] for group in committers)
+        known_groups = ", ".join(labels[group] for group in committers)
         if named == "":
             return NONE
         if named is not None:
             reading = sorted({*committers, *fates.group_of[readers].tolist()})
-            found = [group for group in reading if labels[group] == named]
-            if not found:
+            candidates = [group for group in reading if labels[group] == named]
+            if not candidates:
                 others = ", ".join(labels[group] for group in reading) or "none"
                 raise UserError(f"{self._option}: no group {named} reads {self._input}; these do: {others}")
         else:
-            found = [group for group in senders if fates.ledger.groups[group].is_group] or committers
-        if len(found) > 1:
-            right = f"name the one that writes {self._output}, as in {self._option}:{labels[found[0]]}"
-            raise UserError(f"{self._option}: several groups have committed {self._input}: {there}; {right}")
-        return int(found[0]) if found else NONE
+            candidates = [group for group in senders if fates.ledger.groups[group].is_group] or committers
+        if len(candidates) > 1:
+            right = f"name the one that writes {self._output}, as in {self._option}:{labels[candidates[0]]}"
+            raise UserError(f"{self._option}: several groups have committed {self._input}: {known_groups}; {right}")
+        return int(candidates[0]) if candidates else NONE
 
     def _find(self, payload: Ints) -> Ints:
         """The number of each payload among those of the inputs, or NONE."""
@@ -215,5 +215,7 @@ class Pipeline:
         """An input with too many outputs."""
         fates = self._fates
         copies = self._outputs[fates.messages.payload[self._outputs] == self._payloads[number]][:VALUES_MAX].tolist()
-        outputs = [[each["key"], each["offset"]] for each in (describe(fates, copy) for copy in copies)]
+        outputs = [
+            [description["key"], description["offset"]] for description in (describe(fates, copy) for copy in copies)
+        ]
         return self.show_missing(int(self._inputs[np.argmax(self._number == number)])) | {"outputs": outputs}

@@ -36,8 +36,8 @@ def prove_sends(ledger: Ledger, *, partial: bool) -> Ledger:
 
 
 def _is_written(sends: Records) -> Bools:
-    found: Bools = (sends.status == Status.CERTAIN) | (sends.status == Status.PROVED)
-    return found
+    written: Bools = (sends.status == Status.CERTAIN) | (sends.status == Status.PROVED)
+    return written
 
 
 def invent_offsets(ledger: Ledger) -> Ledger:
@@ -60,12 +60,14 @@ def invent_offsets(ledger: Ledger) -> Ledger:
     placed = np.flatnonzero(both.offset != NIL)
     placed = placed[np.unique(number_tuples(content[placed], both.offset[placed]), return_index=True)[1]]
     own = content[len(sent) :]
-    known, times = (np.bincount(each, minlength=len(both))[own] for each in (content[placed], content[: len(sent)]))
+    known, times = (
+        np.bincount(contents, minlength=len(both))[own] for contents in (content[placed], content[: len(sent)])
+    )
     turn = rank_in_groups(number_tuples(deliveries.client[given], own)) % np.maximum(np.maximum(known, times), 1)
     real = np.append(both.offset[placed], NIL)[np.where(turn < known, np.searchsorted(content[placed], own) + turn, -1)]
-    found = np.where(turn < known, real, -1 - number_tuples(own, turn))
+    offsets = np.where(turn < known, real, -1 - number_tuples(own, turn))
     offset = deliveries.offset.copy()
-    offset[given] = np.where(offset[given] == NIL, found, offset[given])
+    offset[given] = np.where(offset[given] == NIL, offsets, offset[given])
     names = ", ".join(str(ledger.logs[log].name) for log in np.flatnonzero(lacking)[:5])
     return replace(
         _without_commits(ledger, lacking),
@@ -95,10 +97,10 @@ def place_acknowledgements(ledger: Ledger) -> Ledger:
     content = number_tuples(np.append(sends.log[loose], free.log), np.append(sends.payload[loose], free.payload))
     turns = np.append(rank_in_groups(content[: len(loose)]), rank_in_groups(content[len(loose) :]))
     pair = number_tuples(content, turns)
-    found = np.full(len(pair), NIL)
+    offsets = np.full(len(pair), NIL)
     offset = sends.offset.copy()
-    found[pair[len(loose) :]] = free.offset
-    offset[loose] = found[pair[: len(loose)]]
+    offsets[pair[len(loose) :]] = free.offset
+    offset[loose] = offsets[pair[: len(loose)]]
     return replace(ledger, sends=replace(sends, offset=offset, is_guessed=sends.offset == NIL))
 
 
@@ -157,18 +159,18 @@ def _may_cross(given: Records, sent: Records) -> Bools:
     )
     _, first = np.unique(number_tuples(payload, offset), return_index=True)
     payloads, times = np.unique(payload[first], return_counts=True)
-    found = np.isin(given.payload, payloads[times > 1])
+    is_repeated = np.isin(given.payload, payloads[times > 1])
     slot = number_tuples(log, offset)
     content = number_tuples(log, offset, payload)
     at_slot, same = (
         np.bincount(column[len(given) :], minlength=len(log))[column[: len(given)]] for column in (slot, content)
     )
-    found |= (at_slot > same) & (given.payload != UNKNOWN)
+    is_repeated |= (at_slot > same) & (given.payload != UNKNOWN)
     order = np.lexsort((given.log, given.client))
-    found[order] |= ~is_group_start(given.client[order], given.log[order]) & (
+    is_repeated[order] |= ~is_group_start(given.client[order], given.log[order]) & (
         np.diff(given.offset[order], prepend=-1) <= 0
     )
-    return found
+    return is_repeated
 
 
 def _equal_records(given: Records, sent: Records) -> tuple[Ints, Ints]:

@@ -43,15 +43,15 @@ class Removal:
 
     def log_start_at(self, log: NDArray[Any], place: Ints) -> Ints:
         """The highest message at which each log may have begun, for a reader at a place; 0 if nothing was removed."""
-        found = np.zeros(len(log), np.int64)
+        starts = np.zeros(len(log), np.int64)
         files = self.marks.place >> LINE_BITS
         for file in np.unique(files).tolist():
             rows = np.flatnonzero(files == file)
             rows = rows[np.lexsort((self.marks.place[rows], self.marks.log[rows]))]
             line = np.where((place >> LINE_BITS == file), place & LINES, LINES)
             row = last_before(log, line, self.marks.log[rows], self.marks.place[rows] & LINES)
-            found = np.maximum(found, np.append(np.maximum.accumulate(self.start[rows]), 0)[row])
-        return found
+            starts = np.maximum(starts, np.append(np.maximum.accumulate(self.start[rows]), 0)[row])
+        return starts
 
 
 def find_removal(ledger: Ledger, messages: Messages, settings: Settings) -> Removal:
@@ -95,16 +95,16 @@ def _is_newest(ledger: Ledger, messages: Messages) -> Bools:
         known = (number != NONE) & (rows.key != UNKNOWN)
         key[number[known]], is_tombstone[number[known]] = rows.key[known], rows.is_tombstone[known]
     loose = sends.where((messages.of_send == NONE) & (sends.status != Status.FAILED))
-    there = np.flatnonzero(~messages.is_void & (messages.offset >= 0))
-    log = messages.log[there]
+    stored = np.flatnonzero(~messages.is_void & (messages.offset >= 0))
+    log = messages.log[stored]
     logs = len(ledger.logs)
-    same = number_tuples(log, key[there])
-    is_newest = last_in_groups(same, len(there), there, NONE)[same] == there
-    keyless = key[there] == UNKNOWN
-    is_newest &= there > last_in_groups(log[keyless], logs, there[keyless], NONE)[log]
-    is_newest |= there == last_in_groups(log, logs, there, NONE)[log]
+    same = number_tuples(log, key[stored])
+    is_newest = last_in_groups(same, len(stored), stored, NONE)[same] == stored
+    keyless = key[stored] == UNKNOWN
+    is_newest &= stored > last_in_groups(log[keyless], logs, stored[keyless], NONE)[log]
+    is_newest |= stored == last_in_groups(log, logs, stored, NONE)[log]
     unsure = {ledger.logs[number].topic for number in np.unique(loose.log[loose.key == UNKNOWN])}
-    is_sure = np.array([each.topic not in unsure and each.offsets is Offsets.EXACT for each in ledger.logs], bool)
-    found = np.zeros(size, bool)
-    found[there] = is_newest & is_sure[log] & ~np.isin(key[there], loose.key[loose.key != UNKNOWN])
-    return found & ~is_tombstone
+    is_sure = np.array([log.topic not in unsure and log.offsets is Offsets.EXACT for log in ledger.logs], bool)
+    newest = np.zeros(size, bool)
+    newest[stored] = is_newest & is_sure[log] & ~np.isin(key[stored], loose.key[loose.key != UNKNOWN])
+    return newest & ~is_tombstone

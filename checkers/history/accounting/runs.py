@@ -60,20 +60,20 @@ class Runs:
 
 def assigned_since(ledger: Ledger, client: NDArray[Any], log: NDArray[Any], line: Ints) -> Ints:
     """The line of the last assignment of each client that concerns a log, at or before a line, or NONE."""
-    found = np.full(len(line), NONE)
+    since = np.full(len(line), NONE)
     logs = len(ledger.logs)
     if ledger.logs_with(Offsets.RESTARTED).any():
-        log = np.array([number if each.part_of is None else each.part_of for number, each in enumerate(ledger.logs)])[
-            log
-        ]
+        log = np.array(
+            [number if named_log.part_of is None else named_log.part_of for number, named_log in enumerate(ledger.logs)]
+        )[log]
     for is_general in (True, False):
         marks = ledger.assignments.where((ledger.assignments.log == NONE) == is_general)
         if len(marks):
             wanted = client if is_general else client.astype(np.int64) * logs + log
             reported = marks.client if is_general else marks.client.astype(np.int64) * logs + marks.log
             lines = marks.place & LINES
-            np.maximum(found, np.append(lines, NONE)[last_before(wanted, line, reported, lines)], out=found)
-    return found
+            np.maximum(since, np.append(lines, NONE)[last_before(wanted, line, reported, lines)], out=since)
+    return since
 
 
 def find_runs(ledger: Ledger, messages: Messages) -> Runs:

@@ -114,8 +114,8 @@ def find_repeats(batches: Batches) -> tuple[Ints, Ints]:
     packed = batches.producer[rows] * (2 * SEQUENCES)
     reach = np.maximum.accumulate(packed + end) if len(rows) else end
     farthest = np.maximum.accumulate(np.where(packed + end == reach, np.arange(len(rows)), 0)) if len(rows) else rows
-    found = np.flatnonzero((packed + batches.base[rows])[1:] < reach[:-1]) + 1
-    pairs = np.stack((rows[farthest[found - 1]], rows[found]))
+    repeats = np.flatnonzero((packed + batches.base[rows])[1:] < reach[:-1]) + 1
+    pairs = np.stack((rows[farthest[repeats - 1]], rows[repeats]))
     earlier, later = np.sort(pairs, axis=0)
     order = np.argsort(later, kind="stable")
     return later[order], earlier[order]
@@ -162,7 +162,7 @@ def find_regressions(analysis: Analysis, function: str) -> Findings:
     packed = view * (len(ranks) + 1) + ranks.number
     highest = np.maximum.accumulate(packed)
     holder = np.maximum.accumulate(np.where(packed == highest, np.arange(len(packed)), 0))
-    found = np.flatnonzero(packed < highest)
+    regressions = np.flatnonzero(packed < highest)
 
     def show(row: int) -> Evidence:
         pair = (int(holder[row]), row)
@@ -176,7 +176,7 @@ def find_regressions(analysis: Analysis, function: str) -> Findings:
             "operations": [analysis.index(int(history.event[rows[place]])) for place in pair],
         }
 
-    return Findings(found[np.argsort(rows[found], kind="stable")], show)
+    return Findings(regressions[np.argsort(rows[regressions], kind="stable")], show)
 
 
 def high_watermark_regression(analysis: Analysis) -> Findings:
@@ -198,12 +198,12 @@ def divergent_leaders(analysis: Analysis) -> list[Evidence]:
     has_epoch = epochs != NIL
     records = records[has_epoch]
     epochs = epochs[has_epoch]
-    found: list[Evidence] = []
+    evidence: list[Evidence] = []
     process = history.process[history.event[leaders]]
     for rows in find_clashes(history.key[leaders], history.offset[leaders], process):
         pair = leaders[rows]
         names: list[Json] = [history.processes.names[code] for code in process[rows]]
-        found.append(
+        evidence.append(
             clash_evidence("leaders", analysis, pair) | {"epoch": int(history.offset[pair[0]]), "processes": names}
         )
     place = number_pairs(history.key[records], history.offset[records]).number
@@ -216,8 +216,8 @@ def divergent_leaders(analysis: Analysis) -> list[Evidence]:
             "values": [history.decode_value(int(history.value[row])) for row in pair],
             "processes": [history.processes.names[history.process[history.event[row]]] for row in pair],
         }
-        found.append(clash_evidence("records", analysis, pair) | shown)
-    return found
+        evidence.append(clash_evidence("records", analysis, pair) | shown)
+    return evidence
 
 
 def clash_evidence(kind: str, analysis: Analysis, rows: Ints) -> Evidence:

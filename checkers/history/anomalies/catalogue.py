@@ -249,5 +249,5 @@ def find_anomalies(history: History, settings: Settings) -> dict[str, Sequence[E
 
 def anomalies_in(analysis: Analysis) -> dict[str, Sequence[Evidence]]:
     """The anomalies of a history that is analysed already."""
-    found = {name: anomaly.find(analysis) for name, anomaly in ANOMALIES.items()}
-    return {name: evidence for name, evidence in found.items() if len(evidence)}
+    anomalies = {name: anomaly.find(analysis) for name, anomaly in ANOMALIES.items()}
+    return {name: evidence for name, evidence in anomalies.items() if len(evidence)}

@@ -224,9 +224,9 @@ def shortest_cycle(parts: FocusComponents, number: int) -> tuple[list[tuple[int,
     edges = parts.graph.edges
     rows = parts.rows(number)
     walker = ComponentWalker(parts.graph, rows)
-    there = set(zip(edges.source[rows].tolist(), edges.target[rows].tolist(), strict=True))
+    pairs = set(zip(edges.source[rows].tolist(), edges.target[rows].tolist(), strict=True))
     focus = [(int(edges.source[row]), int(edges.target[row]), row) for row in parts.focus(number).tolist()]
-    focus.sort(key=lambda edge: (edge[1], edge[0]) not in there)
+    focus.sort(key=lambda edge: (edge[1], edge[0]) not in pairs)
     best: list[tuple[int, Hop]] = []
     for source, target, row in focus:
         walk = walker.shortest(target, source, len(best) - 1 if best else walker.size + 1)

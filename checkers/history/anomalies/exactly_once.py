@@ -40,11 +40,11 @@ def transactions_of_groups(analysis: Analysis) -> tuple[Codes, Ints]:
 def exactly_once_violation(analysis: Analysis) -> list[Evidence]:
     """All violations of exactly-once processing, kind by kind."""
     groups, of_event = analysis.compute_once(transactions_of_groups)
-    found: list[Evidence] = []
+    evidence: list[Evidence] = []
     if len(groups.names):
-        found += messages_consumed_twice(analysis, groups, of_event)
-        found += faulty_outputs(analysis, groups, of_event)
-    return found + offsets_of_aborted_transactions(analysis)
+        evidence += messages_consumed_twice(analysis, groups, of_event)
+        evidence += faulty_outputs(analysis, groups, of_event)
+    return evidence + offsets_of_aborted_transactions(analysis)
 
 
 def messages_consumed_twice(analysis: Analysis, groups: Codes, of_event: Ints) -> list[Evidence]:
@@ -54,11 +54,11 @@ def messages_consumed_twice(analysis: Analysis, groups: Codes, of_event: Ints) -
     polled = number_pairs(of_event[reads.event[rows]], reads.message[rows])
     by_event = number_pairs(polled.number, reads.event[rows])
     times = np.bincount(by_event.major, minlength=len(polled))
-    found: list[Evidence] = []
+    evidence: list[Evidence] = []
     for number in np.flatnonzero(times > 1).tolist():
         low, high = np.searchsorted(by_event.major, [number, number + 1])
         message = int(polled.minor[number])
-        found.append(
+        evidence.append(
             {
                 "type": "consumed_twice",
                 "group": groups.names[int(polled.major[number])],
@@ -67,7 +67,7 @@ def messages_consumed_twice(analysis: Analysis, groups: Codes, of_event: Ints) -
                 "operations": [analysis.index(int(event)) for event in by_event.minor[low:high]],
             }
         )
-    return found
+    return evidence
 
 
 def faulty_outputs(analysis: Analysis, groups: Codes, of_event: Ints) -> list[Evidence]:
@@ -76,11 +76,11 @@ def faulty_outputs(analysis: Analysis, groups: Codes, of_event: Ints) -> list[Ev
     writer = analysis.writer_of
     count = np.bincount(orders.pair_message, minlength=len(analysis.messages))
     twice = np.flatnonzero(count > 1)
-    found: list[Evidence] = []
+    evidence: list[Evidence] = []
     for kind, messages in (("output_duplicated", twice), ("output_lost", analysis.lost)):
         for message in messages[(writer[messages] != NONE) & (of_event[writer[messages]] != NONE)].tolist():
             event = int(writer[message])
-            found.append(
+            evidence.append(
                 {
                     "type": kind,
                     "group": groups.names[int(of_event[event])],
@@ -89,7 +89,7 @@ def faulty_outputs(analysis: Analysis, groups: Codes, of_event: Ints) -> list[Ev
                     "operations": [analysis.index(event)],
                 }
             )
-    return found
+    return evidence
 
 
 def offsets_of_aborted_transactions(analysis: Analysis) -> list[Evidence]:
@@ -108,7 +108,7 @@ def offsets_of_aborted_transactions(analysis: Analysis) -> list[Evidence]:
             in_force.add(position)
         if analysis.outcome[event] == EventType.OK:
             first_commit.setdefault(position[:2], event)
-    found: list[Evidence] = []
+    evidence: list[Evidence] = []
     fetched = np.flatnonzero((history.kind == Kind.FETCH) & (history.offset != NIL)) if committers else rows
     for row, event in zip(fetched.tolist(), history.event[fetched].tolist(), strict=True):
         group = string_field(history, event, "group")
@@ -123,7 +123,7 @@ def offsets_of_aborted_transactions(analysis: Analysis) -> list[Evidence]:
             and not may_be_older
         ):
             by = committers[position][:COMMITTERS_MAX]
-            found.append(
+            evidence.append(
                 {
                     "type": "aborted_offsets",
                     "group": group,
@@ -132,7 +132,7 @@ def offsets_of_aborted_transactions(analysis: Analysis) -> list[Evidence]:
                     "operations": [*map(analysis.index, by), analysis.index(event)],
                 }
             )
-    return found
+    return evidence
 
 
 def describe_message(analysis: Analysis, message: int) -> Evidence:

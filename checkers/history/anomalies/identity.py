@@ -24,13 +24,13 @@ def foreign_keys(history: History, settings: Settings, others: Collection[str] =
     """
     outputs = {parse_pipeline(text)[1] for text in settings.pipelines}
     names = history.keys.names
-    found = np.full(len(names), settings.partial)
+    is_foreign = np.full(len(names), settings.partial)
     if outputs and not settings.partial:
-        found[:] = [bool(outputs & {str(name), topic_of(name)}) for name in names]
-        found[history.key[history.kind == Kind.SEND]] = False
+        is_foreign[:] = [bool(outputs & {str(name), topic_of(name)}) for name in names]
+        is_foreign[history.key[history.kind == Kind.SEND]] = False
     if others:
-        found |= np.array([topic_of(name) in others for name in names], bool)
-    return found
+        is_foreign |= np.array([topic_of(name) in others for name in names], bool)
+    return is_foreign
 
 
 def identify(contents: DistinctPairs, offset: Ints, is_acknowledged: Bools, is_foreign_key: Bools) -> DistinctPairs:

@@ -51,9 +51,9 @@ class Holders:
         if holding.latest != holding.since:
             self.by_generation[holding.latest].pop(member, None)
         holding.latest = generation
-        there = self.by_generation.setdefault(generation, {})
-        there[member] = None
-        return [other for other in there if other != member]
+        in_generation = self.by_generation.setdefault(generation, {})
+        in_generation[member] = None
+        return [other for other in in_generation if other != member]
 
     def drop(self, member: Member) -> None:
         """Remove a member from the owners of the key, if it is one."""
@@ -122,7 +122,7 @@ def two_owners(analysis: Analysis) -> list[Evidence]:
     history = analysis.history
     owners = Owners()
     codes = [history.functions.find(name) for name in ("assigned", "revoked")]
-    found: list[Evidence] = []
+    evidence: list[Evidence] = []
     for event in np.flatnonzero(np.isin(history.function, codes) & (history.type != EventType.INVOKE)).tolist():
         group = string_field(history, event, "group")
         member = string_field(history, event, "member")
@@ -136,7 +136,7 @@ def two_owners(analysis: Analysis) -> list[Evidence]:
         generation = int_field(history, event, "generation")
         for other, key in owners.assign((group, member), generation, keys, event):
             since = owners.holders[group, key].of[other].event
-            found.append(
+            evidence.append(
                 {
                     "group": group,
                     "generation": generation,
@@ -145,7 +145,7 @@ def two_owners(analysis: Analysis) -> list[Evidence]:
                     "operations": [analysis.index(since), analysis.index(event)],
                 }
             )
-    return found
+    return evidence
 
 
 @dataclass(slots=True)

@@ -50,5 +50,5 @@ def _cyclic_parts(order: Order, part: Graph) -> Iterator[Graph]:
         return
     process = np.full(len(source), NONE, np.int64)
     process[missed] = order.observed.reads.session[source[missed] - first]
-    for one in np.unique(process[missed]):
-        yield from part.only(~missed | (process == one)).cyclic_parts()
+    for reader in np.unique(process[missed]):
+        yield from part.only(~missed | (process == reader)).cyclic_parts()

@@ -56,11 +56,11 @@ class EarliestTable:
         """The position of the earliest item with a place in [low, high), or NONE."""
         first = np.searchsorted(self.place, low)
         end = np.searchsorted(self.place, high)
-        found = np.full(len(low), NONE, np.int64)
+        earliest = np.full(len(low), NONE, np.int64)
         level = np.frexp(np.maximum(end - first, 1))[1] - 1
         for number, table in enumerate(self.levels):
             requested = np.flatnonzero((level == number) & (end > first))
             left = table[first[requested]]
             right = table[end[requested] - (1 << number)]
-            found[requested] = np.where(self.time[left] <= self.time[right], left, right)
-        return found
+            earliest[requested] = np.where(self.time[left] <= self.time[right], left, right)
+        return earliest

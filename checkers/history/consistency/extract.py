@@ -122,9 +122,9 @@ def _place_by_value(sends: Sends, records: Records) -> Ints:
     """
     lost = np.flatnonzero((sends.entry == NONE) & (sends.state != EventType.FAIL))
     claimed = np.isin(records.entry, sends.entry[sends.entry != NONE])
-    entry, found = np.unique(records.entry[~claimed], return_index=True)
-    key = np.concatenate([sends.key[lost], records.key[~claimed][found]])
-    value = np.concatenate([sends.value[lost], records.value[~claimed][found]])
+    entry, first_index = np.unique(records.entry[~claimed], return_index=True)
+    key = np.concatenate([sends.key[lost], records.key[~claimed][first_index]])
+    value = np.concatenate([sends.value[lost], records.value[~claimed][first_index]])
     of_sends, of_entries = np.split(number_tuples(key, value), [len(lost)])
     count = len(key) + 1
     single = (np.bincount(of_sends, minlength=count) == 1) & (np.bincount(of_entries, minlength=count) == 1)

@@ -50,9 +50,9 @@ class Graph:
         bounds = np.arange(1, len(first) + 2)
         of_nodes, of_edges = (np.searchsorted(part[of], bounds) for of in (nodes, self.source[inner]))
         number = np.zeros(len(label), np.int64)
-        for one in range(len(first)):
-            mine = nodes[of_nodes[one] : of_nodes[one + 1]]
-            edges = inner[of_edges[one] : of_edges[one + 1]]
+        for index in range(len(first)):
+            mine = nodes[of_nodes[index] : of_nodes[index + 1]]
+            edges = inner[of_edges[index] : of_edges[index + 1]]
             number[mine] = np.arange(len(mine))
             yield Graph(self.name[mine], number[self.source[edges]], number[self.target[edges]])
 

@@ -84,4 +84,6 @@ def find_violations(history: History, level: str) -> tuple[Inconsistency, ...]:
     """
     names = implied_levels(level)
     observed = observe_logs(history)
-    return tuple(found for name in names for found in islice(LEVELS[name].find_violations(observed), EVIDENCE_MAX))
+    return tuple(
+        violation for name in names for violation in islice(LEVELS[name].find_violations(observed), EVIDENCE_MAX)
+    )

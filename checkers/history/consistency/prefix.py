@@ -53,9 +53,9 @@ def _skipped_records(observed: ObservedLogs) -> Iterator[Inconsistency]:
         missed = record[records_before[low] : records_before[high]]
         shown = [int(entry) for entry in missed[:SHOWN]]
         event = int(observed.reads.event[read])
-        writers = [one for entry in shown if (one := writer_event(observed, entry)) is not None]
+        writers = [writer for entry in shown if (writer := writer_event(observed, entry)) is not None]
         more = f" and {len(missed) - SHOWN} more" if len(missed) > SHOWN else ""
-        wrote = "".join(f": {format_operation(observed, one)}" for one in writers[:1])
+        wrote = "".join(f": {format_operation(observed, writer)}" for writer in writers[:1])
         places = ", ".join(format_entry(observed, entry) for entry in shown)
         sentence = f"{format_operation(observed, event)} skipped {places}{more}{wrote}"
         offsets = tuple(int(entries.offset[entry]) for entry in shown)

@@ -143,8 +143,8 @@ def _at_or_above(earlier: _Steps, later: _Steps) -> _Pairs:
     one = order[asking]
     other = order[best[asking]]
     event = np.concatenate([later.event, earlier.event])
-    found = entry[other] >= entry[one]
-    return zip(event[one[found]], event[other[found]], entry[other[found]], strict=True)
+    is_violated = entry[other] >= entry[one]
+    return zip(event[one[is_violated]], event[other[is_violated]], entry[other[is_violated]], strict=True)
 
 
 def _inside(earlier: _Steps, gaps: _Steps, high: Ints) -> _Pairs:
@@ -156,9 +156,9 @@ def _inside(earlier: _Steps, gaps: _Steps, high: Ints) -> _Pairs:
     first = table.earliest_within(gaps.session * count + gaps.entry, gaps.session * count + high)
     asking = np.flatnonzero(first != NONE)
     other = order[first[asking]]
-    found = earlier.time[other] < gaps.time[asking]
-    one = asking[found]
-    other = other[found]
+    is_inside = earlier.time[other] < gaps.time[asking]
+    one = asking[is_inside]
+    other = other[is_inside]
     return zip(gaps.event[one], earlier.event[other], earlier.entry[other], strict=True)
 
 

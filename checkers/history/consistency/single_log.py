@@ -43,9 +43,9 @@ def _conflicting_offsets(observed: ObservedLogs) -> Iterator[Inconsistency]:
     before = order[:-1]
     after = order[1:]
     differs = (value[before] != value[after]) | is_send[after]
-    found = np.flatnonzero((entry[before] == entry[after]) & differs)
-    _, firsts = np.unique(entry[before[found]], return_index=True)
-    for pair in found[firsts]:
+    conflicts = np.flatnonzero((entry[before] == entry[after]) & differs)
+    _, firsts = np.unique(entry[before[conflicts]], return_index=True)
+    for pair in conflicts[firsts]:
         one = int(event[before[pair]])
         other = int(event[after[pair]])
         where = int(entry[before[pair]])

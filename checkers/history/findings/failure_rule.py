@@ -100,55 +100,55 @@ class Assessment:
     def verdict(self) -> VerdictName:
         return self.conclusion.verdict
 
-    def scope(self, found: CheckResult) -> Scope:
+    def scope(self, result: CheckResult) -> Scope:
         """The whole account, with what the options allow."""
-        return found.scope + Scope((), self.conclusion.scope.gaps)
+        return result.scope + Scope((), self.conclusion.scope.gaps)
 
 
-def apply_failure_rule(found: CheckResult, rule: FailureRule) -> Assessment:
+def apply_failure_rule(result: CheckResult, rule: FailureRule) -> Assessment:
     """The verdict under a rule. What the rule tolerates doesn't count, but a doubt still makes the verdict unknown."""
-    findings = sorted(_findings(found, rule), key=lambda finding: RANKS.index(finding.severity))
+    findings = sorted(_findings(result, rule), key=lambda finding: RANKS.index(finding.severity))
     failures = tuple(finding for finding in findings if rule.applies_to(finding))
-    scope = found.scope_of_verdict
-    if WRONG_FINAL_READ in rule.names and found.final_reads is None:
+    scope = result.scope_of_verdict
+    if WRONG_FINAL_READ in rule.names and result.final_reads is None:
         scope += Scope((), (NotExamined("the final reads of a counter", "the history has none"),))
     tolerated = tuple(finding for finding in findings if finding not in failures)
     return Assessment(rule, Conclusion(scope, bool(failures)), failures, tolerated)
 
 
-def _findings(found: CheckResult, rule: FailureRule) -> Iterator[HistoryFinding]:
+def _findings(outcome: CheckResult, rule: FailureRule) -> Iterator[HistoryFinding]:
     """Yield all that is wrong. An anomaly that the settings allow is wrong only if the rule names it."""
-    for name, evidence in found.anomalies.items():
-        if name not in found.allowed or name in rule.names:
+    for name, evidence in outcome.anomalies.items():
+        if name not in outcome.allowed or name in rule.names:
             yield HistoryFinding(name, SEVERITY_OF[name], len(evidence), EXPLANATIONS[name])
-    for result in found.linearizabilities:
+    for result in outcome.linearizabilities:
         if result.verdict == "violated":
-            if result.model == LOG and found.shortened_logs:
-                yield HistoryFinding(SHORTENED_LOG, "loss", found.shortened_logs, OTHERS[SHORTENED_LOG])
-                if found.only_ends_are_stale:
+            if result.model == LOG and outcome.shortened_logs:
+                yield HistoryFinding(SHORTENED_LOG, "loss", outcome.shortened_logs, OTHERS[SHORTENED_LOG])
+                if outcome.only_ends_are_stale:
                     continue
-            name, severity = _classify(found, result.model)
+            name, severity = _classify(outcome, result.model)
             objects = sum(partition.verdict == "violated" for partition in result.partitions)
             yield HistoryFinding(name, severity, max(objects, 1), OTHERS[name])
-    yield from _other_findings(found, rule)
+    yield from _other_findings(outcome, rule)
 
 
-def _other_findings(found: CheckResult, rule: FailureRule) -> Iterator[HistoryFinding]:
+def _other_findings(result: CheckResult, rule: FailureRule) -> Iterator[HistoryFinding]:
     for name, attribute in ON_REQUEST.items():
-        if name in rule.names and found.account is not None and (count := len(getattr(found.account, attribute))):
+        if name in rule.names and result.account is not None and (count := len(getattr(result.account, attribute))):
             yield HistoryFinding(name, "order", count, OTHERS[name])
-    if found.account is not None and found.account.damage:
-        yield HistoryFinding(DAMAGED_BATCH, "loss", len(found.account.damage), OTHERS[DAMAGED_BATCH])
-    if found.account is not None and (hanging := found.account.hanging_transactions):
+    if result.account is not None and result.account.damage:
+        yield HistoryFinding(DAMAGED_BATCH, "loss", len(result.account.damage), OTHERS[DAMAGED_BATCH])
+    if result.account is not None and (hanging := result.account.hanging_transactions):
         yield HistoryFinding(HANGING_TRANSACTION, "isolation", len(hanging), OTHERS[HANGING_TRANSACTION])
-    if found.final_reads is not None and found.final_reads.wrong:
-        yield HistoryFinding(WRONG_FINAL_READ, "loss", len(found.final_reads.wrong), OTHERS[WRONG_FINAL_READ])
-    if found.violations:
-        yield HistoryFinding(INCONSISTENT, "order", len(found.violations), OTHERS[INCONSISTENT])
+    if result.final_reads is not None and result.final_reads.wrong:
+        yield HistoryFinding(WRONG_FINAL_READ, "loss", len(result.final_reads.wrong), OTHERS[WRONG_FINAL_READ])
+    if result.violations:
+        yield HistoryFinding(INCONSISTENT, "order", len(result.violations), OTHERS[INCONSISTENT])
 
 
-def _classify(found: CheckResult, model: str) -> tuple[str, Severity]:
+def _classify(result: CheckResult, model: str) -> tuple[str, Severity]:
     """The name and the severity of the finding that a model is violated."""
     if model != LOG:
         return NOT_LINEARIZABLE, "loss"
-    return (STALE_END_OFFSET, "staleness") if found.only_ends_are_stale else (NOT_LINEARIZABLE, "order")
+    return (STALE_END_OFFSET, "staleness") if result.only_ends_are_stale else (NOT_LINEARIZABLE, "order")

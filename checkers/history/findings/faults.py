@@ -41,8 +41,8 @@ class Fault:
 
 def faults_of(history: History) -> tuple[Fault, ...]:
     """The faults of a history, in the order in which they began."""
-    found = [*_recorded_faults(history), *_nemesis_faults(history)]
-    return tuple(sorted(found, key=lambda fault: fault.begin))
+    faults = [*_recorded_faults(history), *_nemesis_faults(history)]
+    return tuple(sorted(faults, key=lambda fault: fault.begin))
 
 
 def announced_faults(history: History) -> int | None:
@@ -71,13 +71,13 @@ def _recorded_faults(history: History) -> list[Fault]:
     """The faults that `logproof record` injected. A heal ends all of them."""
     heals = _events(history, HEAL)
     begins = _events(history, FAULT_BEGINS)
-    found = list[Fault]()
+    faults = list[Fault]()
     before = NONE
     for event in _events(history, FAULT):
         begin = next((begin for begin in begins if before < begin < event), event)
-        found.append(Fault(_text(history, event), begin, next((heal for heal in heals if heal > event), None)))
+        faults.append(Fault(_text(history, event), begin, next((heal for heal in heals if heal > event), None)))
         before = event
-    return found
+    return faults
 
 
 def _text(history: History, event: int) -> str:
@@ -90,7 +90,7 @@ def _nemesis_faults(history: History) -> list[Fault]:
     """The faults that Jepsen's nemesis injected. It reports each action twice: when it begins, and when it is done."""
     process = history.processes.find(NEMESIS)
     events = np.flatnonzero(history.process == process).tolist() if process != NONE else []
-    found: list[Fault] = []
+    faults: list[Fault] = []
     open_faults: dict[tuple[str, str], int] = {}
     done = ""
     for event in events:
@@ -99,9 +99,9 @@ def _nemesis_faults(history: History) -> list[Fault]:
         begun = next((begun for begun, end in ENDED_BY.items() if end == action), None)
         if name != done and begun is not None and (begun, what) in open_faults:
             number = open_faults.pop((begun, what))
-            found[number] = replace(found[number], end=event)
+            faults[number] = replace(faults[number], end=event)
         elif name != done and action in ENDED_BY and (action, what) not in open_faults:
-            open_faults[action, what] = len(found)
-            found.append(Fault(name.replace("_", " "), event))
+            open_faults[action, what] = len(faults)
+            faults.append(Fault(name.replace("_", " "), event))
         done = name
-    return found
+    return faults

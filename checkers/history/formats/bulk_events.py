@@ -176,13 +176,13 @@ class BulkEvents:
         key = int_column(keys)
         raw_values = [line.value for line in lines]
         names = 2 * len(lines) - raw_values.count(msgspec.UNSET) - keys.count(NONE)
-        found = [None if value is msgspec.UNSET else value for value in raw_values]
-        empty = np.fromiter((value is None for value in found), np.bool_, len(found))
+        values = [None if value is msgspec.UNSET else value for value in raw_values]
+        empty = np.fromiter((value is None for value in values), np.bool_, len(values))
         require(not np.any(~empty & np.isin(kind, RESULT_KINDS) & (types == EventType.INVOKE)))
-        require(not np.any(empty & (kind == Kind.ENQUEUE)) and are_scalars(value_types(found)))
+        require(not np.any(empty & (kind == Kind.ENQUEUE)) and are_scalars(value_types(values)))
         offset = np.full(len(lines), NIL)
         counts = np.ones(len(lines), np.int64)
-        return BlockRows(counts, names, lambda: RowColumns(kind, key, offset, encode_values(found, self._builder)))
+        return BlockRows(counts, names, lambda: RowColumns(kind, key, offset, encode_values(values, self._builder)))
 
 
 # ------------------------------------------------------------------------------------------------------ bulk operations
@@ -213,13 +213,13 @@ class BulkOperations:
         completed = lengths == OBJECT_OF_RECORDS
         require(bool(np.all(completed | invoked | self._is_send)))  # a poll without a result gets a field
         require(not np.any(completed & invoked) and bool(np.all(lengths <= SEND_LENGTH)))
-        found = [operation[1] for operation in compress(operations, completed.tolist())]
-        require(value_types(found) <= {dict})
+        results = [operation[1] for operation in compress(operations, completed.tolist())]
+        require(value_types(results) <= {dict})
         self._read_sends(sends, invoked[self._is_send], fields.key_codes)
-        self._read_polls(found, fields.member_codes)
+        self._read_polls(results, fields.member_codes)
         self.sizes = np.ones(len(operations), np.int64)
         """The number of rows of each micro-operation."""
-        self.sizes[completed] += int_column([sum(map(len, of_key.values())) for of_key in found])
+        self.sizes[completed] += int_column([sum(map(len, of_key.values())) for of_key in results])
 
     def _read_sends(
         self, sends: list[list[Any]], invoked: NDArray[np.bool_], key_codes: Mapping[int | str, int]
@@ -237,11 +237,11 @@ class BulkOperations:
         self._sent_values = [content[1] if type(content) is list else content for content in contents]
         require(are_scalars(value_types(self._sent_values)))
 
-    def _read_polls(self, found: list[dict[str, Any]], key_codes: Mapping[str, int]) -> None:
-        keys = list(chain.from_iterable(found))
+    def _read_polls(self, polls: list[dict[str, Any]], key_codes: Mapping[str, int]) -> None:
+        keys = list(chain.from_iterable(polls))
         self.names = len(keys)
         """The number of names in the objects among the micro-operations."""
-        lists = list(chain.from_iterable(of_key.values() for of_key in found))
+        lists = list(chain.from_iterable(of_key.values() for of_key in polls))
         require(value_types(lists) <= {list})
         records = list(chain.from_iterable(lists))
         require(value_types(records) <= {list} and set(map(len, records)) <= {2})
@@ -267,9 +267,9 @@ class BulkOperations:
         offset[records] = self._record_offsets
         if value_types(self._sent_values) | value_types(self._record_values) <= {int}:
             sent = encode_values(self._sent_values, builder)
-            found = encode_values(self._record_values, builder)
+            codes = encode_values(self._record_values, builder)
             value[sends] = sent
-            value[records] = found
+            value[records] = codes
         else:
             cells = np.full(length, None)
             cells[sends], cells[records] = _object_column(self._sent_values), _object_column(self._record_values)
@@ -287,11 +287,11 @@ def are_scalars(types: set[type]) -> bool:
     return types <= SCALARS
 
 
-def encode_values(found: Sequence[Any], builder: HistoryBuilder) -> NDArray[np.int64]:
+def encode_values(values: Sequence[Any], builder: HistoryBuilder) -> NDArray[np.int64]:
     """The codes of values. New values get their codes in this order."""
-    if value_types(found) <= {int} and min(found, default=0) > -INTERNED and max(found, default=0) < INTERNED:
-        return int_column(found)
-    return int_column([builder.encode_value(value) for value in found])
+    if value_types(values) <= {int} and min(values, default=0) > -INTERNED and max(values, default=0) < INTERNED:
+        return int_column(values)
+    return int_column([builder.encode_value(value) for value in values])
 
 
 def require(condition: bool) -> None:  # noqa: FBT001 - one condition, as in assert

@@ -180,10 +180,10 @@ class EdnReader:
         if len(items) % 2:
             self._refuse(f"a map needs a value for each key; it has {len(items)} forms")
         names = [name if type(name) is str else json.dumps(name) for name in items[::2]]
-        found = dict(zip(names, items[1::2], strict=True))
-        if len(found) < len(names):
+        mapping = dict(zip(names, items[1::2], strict=True))
+        if len(mapping) < len(names):
             self._refuse(f"the key {shorten_value(first_repeated(names))} appears twice in one map")
-        return found
+        return mapping
 
     def _add_value(self, value: Json) -> bool:
         """Put a value into the collection that it belongs to.

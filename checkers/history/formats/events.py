@@ -203,10 +203,10 @@ class Completions:
         column = self._builder.rows["kind"]
         return [row for row in rows if column[row] in kinds]
 
-    def _refuse(self, place: str, found: Json, right: str) -> NoReturn:
+    def _refuse(self, place: str, actual: Json, right: str) -> NoReturn:
         events = self._builder.events
         index = events["index"][events["partner"][-1]]
-        self._fields.refuse(place, found, f"must be {right}, as in its invoke at index {index}")
+        self._fields.refuse(place, actual, f"must be {right}, as in its invoke at index {index}")
 
     def _merge_operations(self, event: Mapping[str, Json], invoked: list[int], completed: list[int]) -> None:
         """Compare the operations with an input or an output, in order."""
@@ -235,34 +235,34 @@ class Completions:
             keys[row] = keys[before]
             return
         place = "key"
-        found = event.get("key")
+        returned_key = event.get("key")
         if kinds[row] == Kind.SEND:
             place, operation = _find_operation(event["value"], number)
             place = f"{place}[1]"
-            found = operation[1]
-        self._refuse(place, found, "null" if keys[before] == NONE else shorten_value(names[keys[before]]))
+            returned_key = operation[1]
+        self._refuse(place, returned_key, "null" if keys[before] == NONE else shorten_value(names[keys[before]]))
 
     def _merge_value(self, event: Mapping[str, Json], number: int, rows: tuple[int, int]) -> None:
         before, row = rows
         cells = self._builder.rows
         value = event.get("value")
         place = "value"
-        found = value
+        returned = value
         if cells["kind"][row] == Kind.SEND:
             place, operation = _find_operation(value, number)
             place = f"{place}[2]"
-            found = operation[2]
-            if type(found) is list and INTERNED + self._builder.values.find(found) == cells["value"][before]:
+            returned = operation[2]
+            if type(returned) is list and INTERNED + self._builder.values.find(returned) == cells["value"][before]:
                 cells["offset"][row] = cells["value"][row] = NIL
-            elif has_offset(found):
+            elif has_offset(returned):
                 place = f"{place}[1]"
-                found = found[1]
+                returned = returned[1]
         elif event["f"] == "cas":
-            place, found = _find_operation(value, number)
+            place, returned = _find_operation(value, number)
         if cells["value"][row] != NIL:
             code = cells["value"][before]
             given = None if code == NIL else code if code < INTERNED else self._builder.values.names[code - INTERNED]
-            self._refuse(place, found, f"{shorten_value(given)}{'' if given is None else ' or null'}")
+            self._refuse(place, returned, f"{shorten_value(given)}{'' if given is None else ' or null'}")
         cells["value"][row] = cells["value"][before]
 
     def _check_keys(self, event: Mapping[str, Json], invoked: range, completed: range) -> None:
@@ -271,13 +271,13 @@ class Completions:
         builder = self._builder
         happened = builder.events["type"][-1] == EventType.OK
         for kinds in (ASSIGNMENT_KINDS, QUERY_KINDS, COMMIT_KINDS):
-            before, found = (self._by_key(self._rows_of_kinds(rows, kinds)) for rows in (invoked, completed))
+            before, after = (self._by_key(self._rows_of_kinds(rows, kinds)) for rows in (invoked, completed))
             if kinds == ASSIGNMENT_KINDS:
-                fits = before == found
+                fits = before == after
             elif kinds == QUERY_KINDS:
-                fits = found.keys() <= before.keys()
+                fits = after.keys() <= before.keys()
             else:
-                fits = before == found or not before or not (found or happened)
+                fits = before == after or not before or not (after or happened)
             if not fits:
                 positions = {names[key]: offset for key, offset in before.items()}
                 right = shorten_value(positions if kinds == COMMIT_KINDS else list(positions))

@@ -76,24 +76,24 @@ class IndependentKeys:
         self._add(event, line)
 
     def _extract_key(self, event: Event) -> None:
-        found = _split_tuple(event)
+        pair = _split_tuple(event)
         process = repr(event.get("process"))
         if event.get("type") == "invoke":
-            self._tuples[process] = found is not None
+            self._tuples[process] = pair is not None
         elif not self._tuples.pop(process, True):
             return
-        if found is not None:
-            event["key"], event["value"] = found
+        if pair is not None:
+            event["key"], event["value"] = pair
 
 
 def _reveals_tuples(event: Mapping[str, Json]) -> bool | None:
     """Whether the history has tuples; None if this event does not show it."""
     function = event["f"]
     value = event.get("value")
-    found = _split_tuple(event)
+    pair = _split_tuple(event)
     if event.get("type") != "invoke" or (value is None and function not in READ_FUNCTIONS):
         return None
-    if found is None:
+    if pair is None:
         return False
     flat = function == "cas" and isinstance(value, list) and len(value) == 3
     return True if flat or function in READ_FUNCTIONS else None

@@ -22,8 +22,8 @@ NAMES = ("history.edn", "history.txt", "jepsen.log")
 
 def history_in(directory: Path) -> Path:
     """The best file of a test, or of the latest test of a store. Raises UserError."""
-    found = (folder / name for folder in (directory, directory / "latest") for name in NAMES)
-    path = next((path for path in found if path.is_file()), None)
+    candidates = (folder / name for folder in (directory, directory / "latest") for name in NAMES)
+    path = next((path for path in candidates if path.is_file()), None)
     if path is None:
         right = "name the directory of one test of Jepsen or Maelstrom; for a broker's directory, use logproof audit"
         raise UserError(f"{directory}: can't be read: it is a directory without {', '.join(NAMES)}; {right}")

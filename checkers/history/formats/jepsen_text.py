@@ -50,9 +50,9 @@ def events_of_text(chunks: Iterable[bytes], name: str) -> Iterator[tuple[int, di
     may_go_on = False
     for number, line in numbered_lines(chunks, name):
         text = _decode(line, f"{name}, line {number}")
-        found = EVENT.fullmatch(text)
-        if found is not None:
-            event = _parse_event(found[1], found[2], f"{name}, line {number}")
+        match = EVENT.fullmatch(text)
+        if match is not None:
+            event = _parse_event(match[1], match[2], f"{name}, line {number}")
             may_go_on = event.get("error") is not None
             yield number, event
         elif text.strip() and not may_go_on:
@@ -66,9 +66,9 @@ def read_log(chunks: Iterable[bytes], name: str) -> History:
     for number, line in numbered_lines(chunks, name):
         if b"jepsen.util" in line or b"jepsen.print" in line:
             place = f"{name}, line {number}"
-            found = LOGGED_EVENT.search(_log_message(_decode(line, place)))
-            if found is not None:
-                events.add(_parse_event(found[1], found[2], place), number)
+            match = LOGGED_EVENT.search(_log_message(_decode(line, place)))
+            if match is not None:
+                events.add(_parse_event(match[1], match[2], place), number)
     return events.build()
 
 

@@ -26,12 +26,12 @@ def first_objects(start: bytes) -> Iterator[tuple[dict[str, Any], bool]]:
     Otherwise lines without an object are passed over, and so is what stands before the object of a line.
     """
     text = start.decode("utf-8", "replace")
-    whole = list(islice(_decode_all(each for _, each in JsonObjects("").objects([text.encode()])), 1))
+    whole = list(islice(_decode_all(decoded for _, decoded in JsonObjects("").objects([text.encode()])), 1))
     if re.match(r"\s*(?:\[\s*\{|\{\s*\n)", text) or (whole and b"\n" in whole[0][0]):
-        objects = _decode_all(each for _, each in JsonObjects("").objects([text.encode()]))
-        return ((found, False) for _, found in objects)
+        objects = _decode_all(decoded for _, decoded in JsonObjects("").objects([text.encode()]))
+        return ((decoded, False) for _, decoded in objects)
     lines = (line[line.index("{") :].rstrip().removesuffix(",").encode() for line in text.split("\n") if "{" in line)
-    return ((found, True) for _, found in _decode_all(lines))
+    return ((decoded, True) for _, decoded in _decode_all(lines))
 
 
 def _decode_all(texts: Iterable[bytes]) -> Iterator[tuple[bytes, dict[str, Any]]]:
@@ -39,8 +39,8 @@ def _decode_all(texts: Iterable[bytes]) -> Iterator[tuple[bytes, dict[str, Any]]
     with suppress(UserError):
         for text in texts:
             with suppress(msgspec.DecodeError, RecursionError):
-                if isinstance(found := msgspec.json.decode(text), dict):
-                    yield text, found
+                if isinstance(decoded := msgspec.json.decode(text), dict):
+                    yield text, decoded
 
 
 class JsonObjects:

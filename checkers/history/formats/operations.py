@@ -160,8 +160,8 @@ class Operations:
 
     def _write_drain(self, event: EventContent) -> None:
         """A drain returns a list. Any other value is an observation, which no model covers."""
-        found = event.value if event.type == EventType.OK else []
-        if type(found) is list and None not in found:
+        drained = event.value if event.type == EventType.OK else []
+        if type(drained) is list and None not in drained:
             self._result_writer(Kind.DRAIN)(event)
         else:
             self._write_observation(event)
@@ -307,9 +307,9 @@ class MicroOperations:
     def _add_poll(self, records: dict[str, Any], number: int) -> None:
         self._add_row(Kind.POLL)
         place = f"value[{number}][1]"
-        for key, found, below in self._fields.members_by_key(records, place, ""):
+        for key, polled, below in self._fields.members_by_key(records, place, ""):
             for count, record in enumerate(
-                self._fields.require_list(found, below, "must be a list of [offset, value]")
+                self._fields.require_list(polled, below, "must be a list of [offset, value]")
             ):
                 pair = self._fields.require_list_of(2, record, f"{below}[{count}]", "must be [offset, value]")
                 offset = self._fields.encode_nullable_offset(pair[0], f"{below}[{count}][0]")

@@ -75,7 +75,7 @@ class Operations:
         value = (
             [input_fields.get("old"), input_fields.get("new")] if "new" in input_fields else input_fields.get("value")
         )
-        found = (
+        returned = (
             output_fields.get("value")
             if function in READ_FUNCTIONS and output_fields.get("exists") is not False
             else None
@@ -92,18 +92,18 @@ class Operations:
         kind = _completion_type(
             function, {"ok": output} if isinstance(output, bool) and function not in READ_FUNCTIONS else output_fields
         )
-        completion = event | {"type": kind, "value": found if function in READ_FUNCTIONS and kind == "ok" else value}
+        completion = event | {"type": kind, "value": returned if function in READ_FUNCTIONS and kind == "ok" else value}
         self._events.append(((end, 1, number), line, completion))
 
     def _refuse(self, problem: str) -> NoReturn:
         raise UserError(f"{self._name}, line {self._line}: {problem}")
 
-    def _normalise_fields(self, found: Any, known: tuple[str, ...] | None, place: str) -> Mapping[str, Any]:
+    def _normalise_fields(self, raw: Any, known: tuple[str, ...] | None, place: str) -> Mapping[str, Any]:
         """The fields of an object, with names in lower case and without underscores. None allows any names."""
-        if not isinstance(found, dict):
-            self._refuse(f"{place} = {shorten_value(found)}: must be an object")
-        fields = {name.replace("_", "").lower(): value for name, value in found.items()}
-        unknown = [name for name in found if known and name.replace("_", "").lower() not in known]
+        if not isinstance(raw, dict):
+            self._refuse(f"{place} = {shorten_value(raw)}: must be an object")
+        fields = {name.replace("_", "").lower(): value for name, value in raw.items()}
+        unknown = [name for name in raw if known and name.replace("_", "").lower() not in known]
         if known and unknown:
             self._refuse(f"{place} has a field {shorten_value(unknown[0])}; there are {', '.join(known)}")
         return fields
@@ -122,7 +122,7 @@ class Operations:
         builder = HistoryBuilder(self._name, lambda: f"{self._name}, line {self._line}")
         events = Events(FieldEncoder(builder))
         waiting: dict[str, dict[int, int]] = {}
-        for (time, returns, number), line, event in sorted(self._events, key=lambda found: found[0]):
+        for (time, returns, number), line, event in sorted(self._events, key=lambda entry: entry[0]):
             self._line = line
             client = event["process"]
             lanes = waiting.setdefault(repr(client), {})

@@ -73,9 +73,9 @@ def _search(history: History, first: Linearizability, cores_max: int) -> Iterato
 def _next_violation(histories: Iterable[History], model: str) -> Iterator[tuple[NotLinearizable, History]]:
     """Yield the first violation of each history that has one, with its history."""
     for history in histories:
-        found = check_linearizability(history, model, steps_max=EXPLANATION_STEPS_MAX)
-        if found.violation is not None:
-            yield found.violation, history
+        result = check_linearizability(history, model, steps_max=EXPLANATION_STEPS_MAX)
+        if result.violation is not None:
+            yield result.violation, history
 
 
 def _only(history: History, key: Json) -> History:

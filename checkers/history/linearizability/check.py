@@ -128,16 +128,16 @@ def _check_sets(history: History, calls: Calls) -> Linearizability:
     partitions = []
     ends = []
     for begin, end in pairwise(bounds.tolist()):
-        one = calls.select(np.arange(begin, end))
-        holds = sets.is_linearizable(one)
-        key = history.decode_key(int(one.key[0]))
-        partitions.append(PartitionResult(key, len(one), SETS, "holds" if holds else "violated"))
+        own_calls = calls.select(np.arange(begin, end))
+        holds = sets.is_linearizable(own_calls)
+        key = history.decode_key(int(own_calls.key[0]))
+        partitions.append(PartitionResult(key, len(own_calls), SETS, "holds" if holds else "violated"))
         if not holds:
-            ends.append((find_violating_completion(one, history, sets.is_linearizable), key, one))
+            ends.append((find_violating_completion(own_calls, history, sets.is_linearizable), key, own_calls))
     violation = None
     if ends:
-        event, key, one = min(ends, key=lambda found: found[0])
-        cut = one.prefix_through(event, history)
+        event, key, own_calls = min(ends, key=lambda candidate: candidate[0])
+        cut = own_calls.prefix_through(event, history)
         violation = _describe_violation(key, FirstViolation(0, event, SETS), cut, sets.explain(cut))
     return Linearizability("violated" if ends else "holds", SET_MODEL, len(calls), tuple(partitions), violation)
 
@@ -167,12 +167,12 @@ def _describe_violation(key: Json, end: FirstViolation, calls: Calls, why: Expla
 
 def _check_with_drains(history: History, check: Callable[[History], Linearizability]) -> Linearizability:
     """Check queues, some of which are drained. `check` is called for histories without drains."""
-    found = list(find_drains(history))
-    ordered = _check_with_dequeues(history, found, check, in_order=True)
-    returned = [drain for drain in found if has_returned(history, drain)]
+    drains = list(find_drains(history))
+    ordered = _check_with_dequeues(history, drains, check, in_order=True)
+    returned = [drain for drain in drains if has_returned(history, drain)]
     if ordered.verdict == "holds" or all(is_undisturbed(history, drain) for drain in returned):
         return ordered
-    loose = _check_with_dequeues(history, found, check, in_order=False)
+    loose = _check_with_dequeues(history, drains, check, in_order=False)
     partitions = tuple(
         one
         if one.verdict == "holds"
@@ -185,10 +185,10 @@ def _check_with_drains(history: History, check: Callable[[History], Linearizabil
 
 
 def _check_with_dequeues(
-    history: History, found: list[Drain], check: Callable[[History], Linearizability], *, in_order: bool
+    history: History, drains: list[Drain], check: Callable[[History], Linearizability], *, in_order: bool
 ) -> Linearizability:
     """The result for the history with dequeues, with the events of the original history."""
-    converted, source = replace_drains(history, found, in_order=in_order)
+    converted, source = replace_drains(history, drains, in_order=in_order)
     result = check(converted)
     failure = result.violation
     if failure is None:

@@ -136,9 +136,9 @@ class PartitionSearch:
         if self.budget.left == 0:
             self.is_exhaustive = False
             return False
-        found: SearchResult = search(self.encode_constrained(calls), self.budget.left, SEARCH_BYTES_MAX)
-        self.budget.spend(int(found.visited.sum()))
-        outcome = int(found.outcome[0])
+        result: SearchResult = search(self.encode_constrained(calls), self.budget.left, SEARCH_BYTES_MAX)
+        self.budget.spend(int(result.visited.sum()))
+        outcome = int(result.outcome[0])
         self.is_exhaustive &= outcome in (LINEARIZABLE, NOT_LINEARIZABLE)
         return outcome == NOT_LINEARIZABLE
 
@@ -148,16 +148,16 @@ class PartitionSearch:
         Returns `otherwise` if the search for these states is cut short.
         """
         encoded = self.encoding.encoded
-        found = search(encoded, max(min(self.budget.left, steps_max), 1), SEARCH_BYTES_MAX)
-        self.budget.spend(int(found.visited.sum()))
-        if found.outcome[0] != NOT_LINEARIZABLE:
+        result = search(encoded, max(min(self.budget.left, steps_max), 1), SEARCH_BYTES_MAX)
+        self.budget.spend(int(result.visited.sum()))
+        if result.outcome[0] != NOT_LINEARIZABLE:
             return otherwise
         words = encoded.stepper.words
-        rows = sorted({tuple(int(word) for word in row[-words:]) for row in found.finals})
+        rows = sorted({tuple(int(word) for word in row[-words:]) for row in result.finals})
         descriptions = [
             self.encoding.describe_state(encoded.stepper.instance.packing.decode(row)) for row in rows[:STATES_MAX]
         ]
-        if len(rows) > STATES_MAX or found.finals_count > FINALS_MAX:
+        if len(rows) > STATES_MAX or result.finals_count > FINALS_MAX:
             descriptions.append("it is in another state that does not fit")
         states = ", or ".join(dict.fromkeys(descriptions))
         return f"however the earlier operations are ordered, {states} when it runs"
@@ -167,9 +167,9 @@ def explain_by_search(
     model: Model, calls: Calls, history: History, budget: Budget, begin: Positions | None = None
 ) -> Explanation:
     """Explain calls up to the first violation. `begin` has calls that are known to be impossible together."""
-    found = PartitionSearch(model, calls, history, budget)
+    partition_search = PartitionSearch(model, calls, history, budget)
     call = last_call(calls)
-    impossible_reads = find_impossible_reads(found.encoding.encoded, overwrites=model.sources_suffice)
+    impossible_reads = find_impossible_reads(partition_search.encoding.encoded, overwrites=model.sources_suffice)
     position = np.flatnonzero(impossible_reads.operations == call)
     otherwise = NO_ORDER
     steps_max = STATES_STEPS_MAX
@@ -180,17 +180,19 @@ def explain_by_search(
         begin = np.array([call] if overwriter < 0 else sorted((overwriter, call)))
     elif begin is None:
         everything = np.flatnonzero(~is_read(calls) | (calls.complete != OPEN))
-        begin = last_impossible(everything, found.is_impossible)
-    core = minimal_core(begin, found.is_impossible)
-    sources = found.nearest_sources(core)
-    return Explanation(call, found.describe_states(steps_max, otherwise), core, sources, found.is_exhaustive)
+        begin = last_impossible(everything, partition_search.is_impossible)
+    core = minimal_core(begin, partition_search.is_impossible)
+    sources = partition_search.nearest_sources(core)
+    return Explanation(
+        call, partition_search.describe_states(steps_max, otherwise), core, sources, partition_search.is_exhaustive
+    )
 
 
 def explain_zones(model: Model, calls: Calls, history: History, budget: Budget) -> Explanation:
     """Explain a register whose written values are all distinct."""
     finished = drop_open_reads(calls)
-    found = find_zones(finished, is_read(finished))
-    values = np.unique(finished.value[found.conflicts[found.cluster]])
+    zones = find_zones(finished, is_read(finished))
+    values = np.unique(finished.value[zones.conflicts[zones.cluster]])
     begin = np.flatnonzero(np.isin(calls.value, values) & (~is_read(calls) | (calls.complete != OPEN)))
     return explain_by_search(model, calls, history, budget, begin)
 
@@ -250,15 +252,17 @@ class LogCore:
 def explain_log(calls: Calls, place: str) -> Explanation:
     """Explain a log. `place` is "offset" or "version"."""
     conflict = next(iter(check_log_order(calls, place).conflicts.values()))
-    found = LogCore(calls)
+    log_core = LogCore(calls)
     binding = (calls.kind == Kind.SEND) | (calls.complete != OPEN)
     begin = np.flatnonzero(binding & np.isin(calls.value, calls.value[list(conflict.calls)]))
-    core = minimal_core(begin if found.is_impossible(begin) else np.flatnonzero(binding), found.is_impossible)
-    both, held = found.with_sources(core)
+    core = minimal_core(begin if log_core.is_impossible(begin) else np.flatnonzero(binding), log_core.is_impossible)
+    both, held = log_core.with_sources(core)
     conflict = next(iter(check_log_order(held, place).conflicts.values()))
     ends = [(-1 if held.complete[call] == OPEN else held.complete[call]) for call in conflict.calls]
     last = int(np.argmax(ends))
-    return Explanation(int(both[conflict.calls[last]]), conflict.why[last], core, found.sources(core), is_minimal=True)
+    return Explanation(
+        int(both[conflict.calls[last]]), conflict.why[last], core, log_core.sources(core), is_minimal=True
+    )
 
 
 def explain_versions(model: Model, calls: Calls, history: History, budget: Budget) -> tuple[Calls, Explanation]:
@@ -271,9 +275,12 @@ def explain_versions(model: Model, calls: Calls, history: History, budget: Budge
     return log, why
 
 
-def _is_minimal(found: PartitionSearch, core: Positions) -> bool:
+def _is_minimal(partition_search: PartitionSearch, core: Positions) -> bool:
     """Whether a core that breaks a necessary condition becomes possible without any one of its calls."""
-    return not any(found.is_impossible(np.delete(core, k)) for k in range(len(core))) and found.is_exhaustive
+    return (
+        not any(partition_search.is_impossible(np.delete(core, k)) for k in range(len(core)))
+        and partition_search.is_exhaustive
+    )
 
 
 def explain_queue(model: Model, calls: Calls, history: History, budget: Budget) -> Explanation:
@@ -288,8 +295,8 @@ def explain_queue(model: Model, calls: Calls, history: History, budget: Budget) 
 
     empties = (calls.kind == Kind.DEQUEUE) & (calls.value == NIL) & (calls.complete != OPEN)
     core = minimal_core(last_impossible(np.flatnonzero(calls.complete != OPEN), impossible), impossible)
-    found = calls.select(core[calls.kind[core] == Kind.DEQUEUE])
-    sources = (calls.kind == Kind.ENQUEUE) & np.isin(calls.value, found.value)
+    dequeues = calls.select(core[calls.kind[core] == Kind.DEQUEUE])
+    sources = (calls.kind == Kind.ENQUEUE) & np.isin(calls.value, dequeues.value)
     sources[core] = False
     minimal = bool(rules_decide(calls, discipline).all()) and _has_single_contradiction(calls, core)
     if not minimal:
@@ -314,11 +321,11 @@ def _has_single_contradiction(calls: Calls, core: Positions) -> bool:
     return not taking.any() or int(np.count_nonzero(dequeues[core])) <= 1
 
 
-def _describe_queue_violation(found: QueueFaults, calls: Calls, history: History) -> str:
+def _describe_queue_violation(faults: QueueFaults, calls: Calls, history: History) -> str:
     """What is wrong with the dequeue that completes last, or with another dequeue that it affects."""
     call = last_call(calls)
-    wrong = call if found.fault[call] else int(np.argmax(found.fault > 0))
-    other = int(found.witness[wrong])
+    wrong = call if faults.fault[call] else int(np.argmax(faults.fault > 0))
+    other = int(faults.witness[wrong])
     value = format_content(history, calls.value[wrong])
     earlier = "" if other < 0 else format_content(history, calls.value[other])
     sentences = {
@@ -328,9 +335,9 @@ def _describe_queue_violation(found: QueueFaults, calls: Calls, history: History
         OVERTOOK_DEQUEUED: f"{earlier} was enqueued before {value}, and dequeued only after it",
         OVERTOOK_WAITING: f"{earlier} was enqueued before {value}, and no dequeue can have taken it by then",
     }
-    if found.fault[wrong] == NEVER_EMPTY:
+    if faults.fault[wrong] == NEVER_EMPTY:
         return _describe_unread(calls, history, wrong, "it" if wrong == call else "another dequeue")
-    return sentences[int(found.fault[wrong])]
+    return sentences[int(faults.fault[wrong])]
 
 
 def _describe_unread(calls: Calls, history: History, dequeue: int, subject: str) -> str:

@@ -160,34 +160,34 @@ class _QueueChecker:
         all_of = (puts, finds, self.open_with_value)
         both = np.concatenate(all_of)
         number = number_tuples(self.base[both], calls.value[both])
-        put, found, freed = np.split(number, np.cumsum([len(some) for some in all_of])[:-1])
+        put, dequeued, freed = np.split(number, np.cumsum([len(column) for column in all_of])[:-1])
         count = int(number.max(initial=-1)) + 1
         times_put = np.bincount(put, minlength=count)
         enqueue = np.full(count, -1)
         enqueue[put[::-1]] = puts[::-1]
         order = np.argsort(self.end[finds], kind="stable")
         finds = finds[order]
-        found = found[order]
+        dequeued = dequeued[order]
         dequeue = np.full(count, -1)
-        dequeue[found[::-1]] = finds[::-1]
-        earlier = rank_in_groups(found)
+        dequeue[dequeued[::-1]] = finds[::-1]
+        earlier = rank_in_groups(dequeued)
         if self.discipline == Discipline.AT_LEAST_ONCE:
             earlier = np.zeros_like(earlier)
-        again = earlier >= times_put[found]
-        self.report(finds[again], TOO_OFTEN, dequeue[found[again]])
+        again = earlier >= times_put[dequeued]
+        self.report(finds[again], TOO_OFTEN, dequeue[dequeued[again]])
         by_value = puts[np.argsort(put, kind="stable")]
-        needed = np.cumsum(times_put)[found] - times_put[found] + earlier
+        needed = np.cumsum(times_put)[dequeued] - times_put[dequeued] + earlier
         early = ~again
         early[~again] = self.begin[by_value[needed[~again]]] > self.end[finds[~again]]
         self.report(finds[early], TOO_EARLY, by_value[needed[early]])
-        self.report(finds[times_put[found] == 0], NEVER_ENQUEUED)
+        self.report(finds[times_put[dequeued] == 0], NEVER_ENQUEUED)
         fine = times_put == 1
-        fine[found[again | early]] = False
+        fine[dequeued[again | early]] = False
         fine &= (dequeue >= 0) | (calls.complete[enqueue] != OPEN)
         own = np.full(count, OPEN * SPAN)
         np.minimum.at(own, freed, self.begin[self.open_with_value])
         if self.discipline == Discipline.AT_LEAST_ONCE:
-            np.minimum.at(own, found, self.begin[finds])
+            np.minimum.at(own, dequeued, self.begin[finds])
             dequeue[:] = -1
         return self._values_of(enqueue[fine], dequeue[fine], own[fine])
 
@@ -224,24 +224,24 @@ class _QueueChecker:
 
     def _check_order(self, values: _Values, stayed: Ints) -> None:
         """Check that no dequeue overtakes another one, or an earlier value that stayed in the queue."""
-        found = np.flatnonzero(values.dequeue >= 0)
-        order = found[np.argsort(values.put[found], kind="stable")]
+        dequeued = np.flatnonzero(values.dequeue >= 0)
+        order = dequeued[np.argsort(values.put[dequeued], kind="stable")]
         latest = np.maximum.accumulate(values.taken[order])
-        before = np.searchsorted(values.put[order], values.begin[found]) - 1
-        there = np.flatnonzero(before >= 0)
-        over = there[latest[before[there]] > values.end[found[there]]]
+        before = np.searchsorted(values.put[order], values.begin[dequeued]) - 1
+        preceded = np.flatnonzero(before >= 0)
+        over = preceded[latest[before[preceded]] > values.end[dequeued[preceded]]]
         which = np.searchsorted(latest, latest[before[over]])
-        self.report(values.dequeue[found[over]], OVERTOOK_DEQUEUED, values.enqueue[order[which]])
-        first = values.begin[found]
-        last = values.end[found]
-        base = self.base[values.enqueue[found]]
+        self.report(values.dequeue[dequeued[over]], OVERTOOK_DEQUEUED, values.enqueue[order[which]])
+        first = values.begin[dequeued]
+        last = values.end[dequeued]
+        base = self.base[values.enqueue[dequeued]]
         missing = np.flatnonzero(
             self._count_in_the_way(values, stayed, (first, last, base)) > self._count_open_takes(last, base)
         )
         for number in missing.tolist():
             over = (values.put[stayed] > base[number]) & (values.taken[stayed] > last[number])
             self.report(
-                values.dequeue[found[[number]]], OVERTOOK_WAITING, values.enqueue[stayed[[int(np.argmax(over))]]]
+                values.dequeue[dequeued[[number]]], OVERTOOK_WAITING, values.enqueue[stayed[[int(np.argmax(over))]]]
             )
 
     def _check_empty_dequeues(self, values: _Values, stayed: Ints) -> None:

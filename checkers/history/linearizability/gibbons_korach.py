@@ -85,8 +85,8 @@ def _enclosed_zones(objects: Ints, first: Ints, last: Ints, zones: tuple[Ints, I
     order = forward[np.lexsort((first[forward], objects[forward]))]
     begins = objects[order] * span + first[order] + 1
     nearest = np.searchsorted(begins, objects[backward] * span + last[backward] + 1) - 1
-    there = nearest >= 0
-    around = order[nearest[there]]
-    inside = backward[there]
+    has_nearest = nearest >= 0
+    around = order[nearest[has_nearest]]
+    inside = backward[has_nearest]
     within = (objects[around] == objects[inside]) & (first[inside] < last[around])
     return np.concatenate([around[within], inside[within]])

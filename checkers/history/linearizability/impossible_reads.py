@@ -98,11 +98,11 @@ def _last_completion(gifts: _Writes, place: Ints, moment: Ints) -> Ints:
     first = np.unique(gifts.place, return_index=True)[1] if len(gifts.place) else ranks[:0]
     number = np.searchsorted(gifts.place[first], place)
     keys = (np.cumsum(is_group_start(gifts.place)) - 1) * span + gifts.invoke
-    there = number < len(first)
-    there[there] = gifts.place[first[number[there]]] == place[there]
+    exists = number < len(first)
+    exists[exists] = gifts.place[first[number[exists]]] == place[exists]
     where = np.searchsorted(keys, number * span + moment) - 1
-    there &= where >= ranks
-    return np.where(there, gifts.complete[np.maximum(where, 0)] if len(keys) else -3, -3)
+    exists &= where >= ranks
+    return np.where(exists, gifts.complete[np.maximum(where, 0)] if len(keys) else -3, -3)
 
 
 def _latest_overwriters(encoded: Encoded, objects: Ints, asking: Ints) -> tuple[Ints, Ints]:
@@ -119,11 +119,11 @@ def _latest_overwriters(encoded: Encoded, objects: Ints, asking: Ints) -> tuple[
     latest = np.maximum.accumulate(began)
     where = np.searchsorted(ends, objects[asking] * span + encoded.invoke[asking]) - 1
     base = np.searchsorted(ends, objects[asking] * span)
-    there = where >= base
-    moment = np.where(there, latest[np.maximum(where, 0)] if len(latest) else 0, 0)
+    exists = where >= base
+    moment = np.where(exists, latest[np.maximum(where, 0)] if len(latest) else 0, 0)
     which = np.searchsorted(latest, moment)
     which = writes[np.minimum(which, len(writes) - 1)] if len(writes) else which
-    return np.where(there, which, -1), np.where(there, moment - objects[asking] * span, -2)
+    return np.where(exists, which, -1), np.where(exists, moment - objects[asking] * span, -2)
 
 
 def _no_overwriters(count: int) -> tuple[Ints, Ints]:

@@ -66,9 +66,9 @@ def check_log_order(calls: Calls, place: str = "offset") -> LogOrder:
     finished &= (calls.kind != Kind.END) | (calls.offset != NIL)
     if not finished.all():
         numbers = np.flatnonzero(finished)
-        found = check_log_order(calls.select(numbers), place)
-        conflicts = {k: Conflict(tuple(int(numbers[c]) for c in f.calls), f.why) for k, f in found.conflicts.items()}
-        return LogOrder(conflicts, found.ambiguous)
+        result = check_log_order(calls.select(numbers), place)
+        conflicts = {k: Conflict(tuple(int(numbers[c]) for c in f.calls), f.why) for k, f in result.conflicts.items()}
+        return LogOrder(conflicts, result.ambiguous)
     if len(calls) == 0:
         return LogOrder({}, frozenset())
     return _LogChecker(calls, place).check()
@@ -80,8 +80,8 @@ def only_ends_are_stale(calls: Calls) -> bool:
     An end that lies beyond what had been appended is never out of date, but wrong.
     """
     invoke = np.where(calls.kind == Kind.END, -1, calls.invoke)
-    found = check_log_order(replace(calls, invoke=invoke))
-    return not found.conflicts and not found.ambiguous
+    result = check_log_order(replace(calls, invoke=invoke))
+    return not result.conflicts and not result.ambiguous
 
 
 def uncorrected_ends(calls: Calls) -> NDArray[np.intp]:
@@ -97,14 +97,14 @@ def uncorrected_ends(calls: Calls) -> NDArray[np.intp]:
     complete = calls.complete[position]
     invoke = calls.invoke[position]
     end = calls.offset[position] + (calls.kind[position] != Kind.END)
-    found: list[NDArray[np.intp]] = []
+    positions: list[NDArray[np.intp]] = []
     for members in np.split(order := np.argsort(key, kind="stable"), np.flatnonzero(np.diff(key[order])) + 1):
         highest = np.concatenate([[0], np.maximum.accumulate(end[members])])
         known = highest[np.searchsorted(complete[members], invoke[members])]  # when the request was sent
         later = np.concatenate([np.maximum.accumulate(end[members][::-1])[::-1][1:], [0]])
         is_end = calls.kind[position[members]] == Kind.END
-        found.append(position[members[is_end & (end[members] < known) & (later < known)]])
-    return np.sort(np.concatenate(found))
+        positions.append(position[members[is_end & (end[members] < known) & (later < known)]])
+    return np.sort(np.concatenate(positions))
 
 
 def _is_certain(calls: Calls) -> NDArray[np.bool_]:
@@ -115,7 +115,8 @@ def _is_certain(calls: Calls) -> NDArray[np.bool_]:
         read = np.flatnonzero((calls.kind == Kind.RECORD) & (calls.complete != OPEN))
         loose = read[calls.offset[read] == NIL]
         at, value = (
-            pair_columns(calls.key[some], column[some]) for some, column in ((read, calls.offset), (loose, calls.value))
+            pair_columns(calls.key[selected], column[selected])
+            for selected, column in ((read, calls.offset), (loose, calls.value))
         )
         needed[pending] = np.isin(pair_columns(calls.key[pending], calls.offset[pending]), at)
         needed[pending] |= np.isin(pair_columns(calls.key[pending], calls.value[pending]), value)

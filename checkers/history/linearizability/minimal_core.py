@@ -78,11 +78,11 @@ class Sources:
 
         A call whose value is written by one of the given calls needs none.
         """
-        found = set[int]()
+        sources = set[int]()
         for call in calls.tolist():
             needs = self._requires.get(int(self._effect[call]), set()) - {INITIAL_CONTENT}
             if len(needs) == 1:
                 gives = np.isin(self._effect, list(self._producers.get(next(iter(needs)), ())))
                 givers = np.flatnonzero(gives & (encoded.invoke < encoded.complete[call]))
-                found.update(givers[-1:].tolist() if not np.isin(givers, calls).any() else ())
-        return np.array(sorted(found), np.intp)
+                sources.update(givers[-1:].tolist() if not np.isin(givers, calls).any() else ())
+        return np.array(sorted(sources), np.intp)

@@ -96,10 +96,10 @@ class PartitionChecker:
     def _check_logs(self) -> None:
         """Check every log by its offsets."""
         self.algorithm[:] = LOG
-        found = check_log_order(self.calls)
+        result = check_log_order(self.calls)
         for number, key in enumerate(self.calls.key[self.bounds[:-1]].tolist()):
-            self.verdict[number] = "violated" if key in found.conflicts else "holds"
-            if key in found.ambiguous and key not in found.conflicts:
+            self.verdict[number] = "violated" if key in result.conflicts else "holds"
+            if key in result.ambiguous and key not in result.conflicts:
                 self.verdict[number] = "unknown"
                 self.reason[number] = "a value was sent several times, and it is not known which send got which offset"
 
@@ -109,16 +109,16 @@ class PartitionChecker:
         Returns which are decided.
         """
         reads = is_read(self.calls)
-        some, fine = versions.classify_versions(self.calls, reads)
+        versioned, fine = versions.classify_versions(self.calls, reads)
         # A get at the version of an append does not return the value that was appended.
-        some &= ~self._has_appends()
-        fine &= some
-        requested = some if self.checks_conditions else fine
+        versioned &= ~self._has_appends()
+        fine &= versioned
+        requested = versioned if self.checks_conditions else fine
         chosen = np.repeat(requested, np.diff(self.bounds))
-        found = check_log_order(versions.as_log_calls(self.calls.select(chosen), reads[chosen]))
+        result = check_log_order(versions.as_log_calls(self.calls.select(chosen), reads[chosen]))
         keys = self.calls.key[self.bounds[:-1]]
-        wrong = requested & np.isin(keys, list(found.conflicts))
-        fine &= ~np.isin(keys, list(found.ambiguous)) | wrong
+        wrong = requested & np.isin(keys, list(result.conflicts))
+        fine &= ~np.isin(keys, list(result.ambiguous)) | wrong
         self.breaks_condition |= wrong & ~fine
         self._set_verdicts(fine | wrong, wrong, VERSIONS)
         return fine | wrong
@@ -127,8 +127,8 @@ class PartitionChecker:
         """Check those of some objects to which zones apply. Returns which these are."""
         fine = zones_apply(self.calls, is_read(self.calls)) & ~self._has_appends() & among
         chosen = drop_open_reads(self.calls.select(np.repeat(fine, np.diff(self.bounds))))
-        found = find_zones(chosen, is_read(chosen))
-        self._set_verdicts(fine, np.isin(self._object_numbers(), found.object[found.conflicts]), ZONES)
+        zones = find_zones(chosen, is_read(chosen))
+        self._set_verdicts(fine, np.isin(self._object_numbers(), zones.object[zones.conflicts]), ZONES)
         return fine
 
     def _check_queues(self, discipline: Discipline) -> Bools:
@@ -173,8 +173,8 @@ class PartitionChecker:
             encoded = self.model.encode(calls, self.history).encoded
         except TooLarge as error:
             if len(objects) > 1:
-                each = [self._search_with_limit(objects[k : k + 1], steps_max, budget) for k in range(len(objects))]
-                return np.concatenate(each)
+                results = [self._search_with_limit(objects[k : k + 1], steps_max, budget) for k in range(len(objects))]
+                return np.concatenate(results)
             self.reason[objects] = str(error)
             return np.array([OUT_OF_MEMORY])
         number = np.repeat(np.arange(len(objects)), np.diff(encoded.bounds))
@@ -183,21 +183,21 @@ class PartitionChecker:
             encoded = self.model.narrow(encoded, calls)
         if wrong.any():
             encoded = encoded.select(np.flatnonzero(~wrong[number]))
-        found = search(encoded, steps_max, BYTES_MAX)
-        if (found.outcome == FAULTY).any():
-            key = self.key(int(objects[np.flatnonzero(found.outcome == FAULTY)[0]]))
+        result = search(encoded, steps_max, BYTES_MAX)
+        if (result.outcome == FAULTY).any():
+            key = self.key(int(objects[np.flatnonzero(result.outcome == FAULTY)[0]]))
             name = encoded.stepper.instance.spec.name
             raise UserError(f"{name}: an assertion fails or a field leaves its range with the operations on {key!r}")
-        outcome = np.where(wrong, NOT_LINEARIZABLE, found.outcome)
-        self.steps[objects] = found.visited
-        budget.spend(int(found.visited.sum()))
+        outcome = np.where(wrong, NOT_LINEARIZABLE, result.outcome)
+        self.steps[objects] = result.visited
+        budget.spend(int(result.visited.sum()))
         self.verdict[objects[outcome == LINEARIZABLE]] = "holds"
         self.verdict[objects[outcome == NOT_LINEARIZABLE]] = "violated"
         self.reason[objects] = ""
         self.reason[objects[outcome == OUT_OF_STEPS]] = f"no verdict within {steps_max} configurations"
         self.reason[objects[outcome == OUT_OF_MEMORY]] = f"no verdict within {BYTES_MAX >> 30} GiB"
-        stuck = found.reached >= 0
-        self.violation_events[objects[stuck]] = found.encoded.complete[found.reached[stuck]]
+        stuck = result.reached >= 0
+        self.violation_events[objects[stuck]] = result.encoded.complete[result.reached[stuck]]
         return outcome
 
     def _has_impossible_reads(self, encoded: Encoded, objects: NDArray[np.intp], number: NDArray[np.intp]) -> Bools:
@@ -226,15 +226,15 @@ class PartitionChecker:
         for number in wrong[self.violation_events[wrong] == OPEN].tolist():
             holds = PREFIX_CHECKS[str(self.algorithm[number])]
             self.violation_events[number] = find_violating_completion(self.calls_of(number), self.history, holds)
-        found: FirstViolation | None = None
+        earliest: FirstViolation | None = None
         known = "unknown" not in self.verdict
         for number in wrong[np.argsort(self.violation_events[wrong], kind="stable")].tolist():
-            if found is None or self.violation_events[number] < found.event or self.breaks_condition[number]:
-                end = self._find_violation(number, OPEN if found is None else found.event, budget)
+            if earliest is None or self.violation_events[number] < earliest.event or self.breaks_condition[number]:
+                end = self._find_violation(number, OPEN if earliest is None else earliest.event, budget)
                 known &= end.is_exact
-                found = end if found is None or end.event < found.event else found
-        assert found is not None
-        return replace(found, is_exact=known)
+                earliest = end if earliest is None or end.event < earliest.event else earliest
+        assert earliest is not None
+        return replace(earliest, is_exact=known)
 
     def _find_violation(self, number: int, before: int, budget: Budget) -> FirstViolation:
         """Where an object stops being linearizable, if that is before an event."""
@@ -277,7 +277,7 @@ class _PrefixSearch:
             return False
         if model.narrow is not None:
             encoded = model.narrow(encoded, calls)
-        found = search(encoded, max(self.budget.left, 1), BYTES_MAX)
-        self.budget.spend(int(found.visited.sum()))
-        self.is_exhaustive &= int(found.outcome[0]) in (LINEARIZABLE, NOT_LINEARIZABLE)
-        return bool(found.outcome[0] != NOT_LINEARIZABLE)
+        result = search(encoded, max(self.budget.left, 1), BYTES_MAX)
+        self.budget.spend(int(result.visited.sum()))
+        self.is_exhaustive &= int(result.outcome[0]) in (LINEARIZABLE, NOT_LINEARIZABLE)
+        return bool(result.outcome[0] != NOT_LINEARIZABLE)

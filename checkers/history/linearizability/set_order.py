@@ -139,7 +139,7 @@ def is_set(elements: list[Json]) -> bool:
 
 def decode_sets(history: History, calls: Calls) -> Sets:
     """The sets that the reads returned. Raises UserError if a read returned anything else."""
-    found: dict[int, Set] = {}
+    sets: dict[int, Set] = {}
     reads = calls.value[(calls.kind == Kind.READ) & (calls.complete != OPEN)]
     for code in np.unique(reads).tolist():
         value = history.decode_value(code)
@@ -147,5 +147,5 @@ def decode_sets(history: History, calls: Calls) -> Sets:
             raise UserError(
                 f"{history.source}: a read found {format_value(value)}: must be a set, a list with each element once"
             )
-        found[code] = frozenset(history.encode_value(element) for element in value)
-    return Sets(history, found)
+        sets[code] = frozenset(history.encode_value(element) for element in value)
+    return Sets(history, sets)

@@ -44,18 +44,18 @@ def as_log_calls(calls: Calls, is_read: Bools) -> Calls:
     Reads whose place is unknown are left out. These are reads without a version, and reads that returned nothing at a
     version that nobody is known to have written, if nothing may have been written at an unknown version before.
     """
-    found = np.flatnonzero(is_read & (calls.complete != OPEN))
+    reads = np.flatnonzero(is_read & (calls.complete != OPEN))
     writes = calls.select(np.flatnonzero(~is_read & (calls.offset != NIL)))
     written = np.isin(
-        pair_columns(calls.object[found], calls.offset[found]), pair_columns(writes.object, writes.offset)
-    ) | (calls.value[found] != NIL)
-    placed = (calls.offset[found] != NIL) & (calls.offset[found] < VERSION_MAX)
-    known = np.where(written, placed, ~_may_follow_unversioned_write(calls, found, ~is_read))
-    found = found[known]
+        pair_columns(calls.object[reads], calls.offset[reads]), pair_columns(writes.object, writes.offset)
+    ) | (calls.value[reads] != NIL)
+    placed = (calls.offset[reads] != NIL) & (calls.offset[reads] < VERSION_MAX)
+    known = np.where(written, placed, ~_may_follow_unversioned_write(calls, reads, ~is_read))
+    reads = reads[known]
     written = written[known]
-    ends = calls.select(found)
-    ends = replace(ends, kind=np.full(len(found), Kind.END, np.int8), offset=np.where(written, ends.offset + 1, 0))
-    chosen = np.sort(np.concatenate([np.flatnonzero(~is_read), found[written]]))
+    ends = calls.select(reads)
+    ends = replace(ends, kind=np.full(len(reads), Kind.END, np.int8), offset=np.where(written, ends.offset + 1, 0))
+    chosen = np.sort(np.concatenate([np.flatnonzero(~is_read), reads[written]]))
     kind = np.where(is_read, Kind.RECORD, Kind.SEND).astype(np.int8)
     return replace(calls, kind=kind).select(chosen).merge(ends)
 

@@ -63,7 +63,7 @@ def _count_columns(rests: list[str | None], separator: str) -> int:
 def read_console_consumer(file: ToolFile, start: bytes, chunks: Iterable[bytes]) -> None:
     """Read the records. Raises UserError if they lack their offsets or partitions."""
     text = start.decode("utf-8", "replace")
-    separator = found[1] if (found := SEPARATOR.search(text)) else "\t"
+    separator = matched[1] if (matched := SEPARATOR.search(text)) else "\t"
     pattern = _pattern(separator)
     client = file.client()
     batch = Batch()

@@ -120,24 +120,24 @@ class DumpReader:
     def add_line(self, line: int, whole: bytes) -> None:
         """Read a line. All may be indented alike, as in Markdown."""
         text = whole.lstrip(b" \t")
-        if self._partition is not None and (found := RECORD.match(text)):
-            self._add_record(line, int(found[1]), (int(found[2]), int(found[3])), found[4])
-        elif self._partition is not None and (found := BATCH.fullmatch(text)):
-            self._begin_batch(line, found)
-        elif found := SEGMENT.fullmatch(text):
-            self._begin_segment(line, found)
+        if self._partition is not None and (match := RECORD.match(text)):
+            self._add_record(line, int(match[1]), (int(match[2]), int(match[3])), match[4])
+        elif self._partition is not None and (match := BATCH.fullmatch(text)):
+            self._begin_batch(line, match)
+        elif match := SEGMENT.fullmatch(text):
+            self._begin_segment(line, match)
         elif GAPS.match(text) or (self._partition is None and not WARNING.match(text)):
             return
-        elif found := START.fullmatch(text):
-            self._go_on(line, int(found[1]), int(found[1]), may_go_back=True)
-            self._add(line, int(found[1]), Status.POSITION)
-        elif found := OLD_RECORD.fullmatch(text):
-            self._add_old_record(line, found)
+        elif match := START.fullmatch(text):
+            self._go_on(line, int(match[1]), int(match[1]), may_go_back=True)
+            self._add(line, int(match[1]), Status.POSITION)
+        elif match := OLD_RECORD.fullmatch(text):
+            self._add_old_record(line, match)
         elif self._entries and self._entries[-1].text and _lacks_bytes(self._entries[-1]):
             self._entries[-1].text.append(whole.removeprefix(self._indent))
         elif text.strip():
             self._file.skip(line, text, "unknown" if WARNING.match(text) else None)
-        if found and len(whole) != len(text):
+        if match and len(whole) != len(text):
             self._indent = whole[: len(whole) - len(text)]
 
     def _doubt(self, line: int, what: str, reason: str) -> None:
@@ -164,17 +164,17 @@ class DumpReader:
         if epoch >= 0:
             self._leader_epoch = epoch
 
-    def _begin_segment(self, line: int, found: re.Match[bytes]) -> None:
+    def _begin_segment(self, line: int, match: re.Match[bytes]) -> None:
         self._end_segment()
         self._ends[self._folder] = self._next
-        self._folder = found[1] or b""
+        self._folder = match[1] or b""
         self._leader_epoch = NONE
         self._previous_header = b""
         self._next = self._ends.get(self._folder)
-        self._partition = ((found[2] or b"").decode("utf-8", "replace"), int(found[3] or NONE)) if found[4] else None
+        self._partition = ((match[2] or b"").decode("utf-8", "replace"), int(match[3] or NONE)) if match[4] else None
         self._file.mark("assignments", self._client, NONE, 0, line)
         if self._partition is None:
-            is_known = found.string.rstrip().endswith((b"index", b".snapshot"))
+            is_known = match.string.rstrip().endswith((b"index", b".snapshot"))
             reason = "it is not the dump of a *.log file"
             rule = "indexes and snapshots have no records" if is_known else ""
             self._file.builder.unread.append(NotExamined(f"{self._file.name}, from line {line}", reason, rule))
@@ -230,53 +230,53 @@ class DumpReader:
         self._range = None
         self._printed = 0
 
-    def _begin_batch(self, line: int, found: re.Match[bytes]) -> None:
+    def _begin_batch(self, line: int, match: re.Match[bytes]) -> None:
         self._end_batch()
         base, last, count, sequence, producer, producer_epoch, epoch = (
-            int(digits or NONE) for digits in found.groups()[:7]
+            int(digits or NONE) for digits in match.groups()[:7]
         )
-        self._batch = Header(line, last, count, producer, found[8] == b"true", found[9] == b"true")
-        self._check_order(line, found.string, base, epoch)
+        self._batch = Header(line, last, count, producer, match[8] == b"true", match[9] == b"true")
+        self._check_order(line, match.string, base, epoch)
         self._go_on(line, base, last + 1, may_go_back=True)
         if self._batch.is_transactional or self._unmarked:
-            self._follow_transactions(self._batch, found)
-        is_rewritten = found[10] or 0 <= count <= last - base
+            self._follow_transactions(self._batch, match)
+        is_rewritten = match[10] or 0 <= count <= last - base
         if is_rewritten:
             self._file.builder.rewritten.add(self._log(line))
         copy = hash((self._file.name, self._folder))
-        crc = NONE if is_rewritten else int(found[12])
-        rest = producer, producer_epoch, sequence, int(found[11]), self._file.place(line)
+        crc = NONE if is_rewritten else int(match[12])
+        rest = producer, producer_epoch, sequence, int(match[11]), self._file.place(line)
         self._file.builder.batches.extend((copy, self._log(line), base, last, epoch, crc, *rest))
         if count:
             self._range = self._add_message(line, base)
             self._range.span = (count if count > 0 else last - base + 1, base, last)
-            if found[8] == b"true" and found[9] is None:  # it may as well be a marker
+            if match[8] == b"true" and match[9] is None:  # it may as well be a marker
                 self._range.status = Status.UNCERTAIN
-        if b"isvalid: false" in found.string:
+        if b"isvalid: false" in match.string:
             self._report_damage(line, base, "the checksum of the batch is wrong")
 
-    def _follow_transactions(self, batch: Header, found: re.Match[bytes]) -> None:
+    def _follow_transactions(self, batch: Header, match: re.Match[bytes]) -> None:
         unmarked = self._unmarked.setdefault(self._folder, {})
-        time_ms = int(found[11])
+        time_ms = int(match[11])
         # Old versions don't print isControl. There, a marker is a transactional batch without a sequence.
-        is_marker = batch.is_control or (found[9] is None and batch.is_transactional and int(found[4]) < 0)
+        is_marker = batch.is_control or (match[9] is None and batch.is_transactional and int(match[4]) < 0)
         for producer, transaction in unmarked.items():
             if producer != batch.producer:
-                transaction.follow(time_ms, is_of_broker=is_marker or b"LogAppendTime" in found.string)
+                transaction.follow(time_ms, is_of_broker=is_marker or b"LogAppendTime" in match.string)
         if is_marker:
             unmarked.pop(batch.producer, None)
         elif batch.is_transactional and batch.records and batch.producer not in unmarked:
             log = self._log(batch.line)
             place = self._file.place(batch.line)
             unmarked[batch.producer] = OpenTransaction(
-                log, int(found[1]), place, batch.producer, int(found[6]), time_ms
+                log, int(match[1]), place, batch.producer, int(match[6]), time_ms
             )
 
-    def _add_old_record(self, line: int, found: re.Match[bytes]) -> None:
+    def _add_old_record(self, line: int, match: re.Match[bytes]) -> None:
         """A record with the fields of its batch, or a message of Kafka 0.10 that may wrap compressed ones."""
         self._end_batch()
-        offset = int(found[1])
-        fields = {name.lower(): value for name, value in FIELD.findall(found[2])}
+        offset = int(match[1])
+        fields = {name.lower(): value for name, value in FIELD.findall(match[2])}
         key, value, producer = (
             int(text) if (text := fields.get(name, b"")).lstrip(b"-").isdigit() else NONE
             for name in (b"keysize", b"valuesize" if b"valuesize" in fields else b"payloadsize", b"producerid")
@@ -290,7 +290,7 @@ class DumpReader:
             self._range = self._add_message(line, offset)
             self._range.span = (1, offset, offset)
         else:
-            self._add_record(line, offset, (key, value), b" " + found[3].lstrip(b" ") if found[3].strip() else b"")
+            self._add_record(line, offset, (key, value), b" " + match[3].lstrip(b" ") if match[3].strip() else b"")
 
     def _add_record(self, line: int, offset: int, sizes: tuple[int, int], text: bytes) -> None:
         if self._range is not None:

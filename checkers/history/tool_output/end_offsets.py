@@ -22,9 +22,9 @@ def read_end_offsets(file: ToolFile, _start: bytes, chunks: Iterable[bytes]) -> 
     ends = file.builder.log_ends
     for line, data in numbered_lines(chunks, file.name):
         text = data.decode("utf-8", "replace")
-        if found := LINE.fullmatch(text):
-            log = file.log(found[1], int(found[2]), line)
-            ends[log] = max(ends.get(log, 0), int(found[3]))
+        if match := LINE.fullmatch(text):
+            log = file.log(match[1], int(match[2]), line)
+            ends[log] = max(ends.get(log, 0), int(match[3]))
         elif OTHER_TIME.search(text):
             file.refuse(line, "this command does not print end offsets; run it with --time -1")
         elif text.strip():

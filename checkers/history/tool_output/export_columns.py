@@ -37,8 +37,8 @@ def plain_name(name: str) -> str:
 def find_columns(names: Iterable[str]) -> dict[str, str]:
     """The name that a file has for each of the columns that it has."""
     plain = {plain_name(name): name for name in reversed(list(names))}
-    found = {column: [plain[name] for name in known if name in plain] for column, known in COLUMNS.items()}
-    return {column: own[0] for column, own in found.items() if own}
+    candidates = {column: [plain[name] for name in known if name in plain] for column, known in COLUMNS.items()}
+    return {column: own[0] for column, own in candidates.items() if own}
 
 
 class Integers:
@@ -83,10 +83,10 @@ def parse_headers(value: Any) -> dict[str, Json]:
         with suppress(msgspec.DecodeError, RecursionError):
             decoded = msgspec.json.decode(value)
             return {} if isinstance(decoded, str) else parse_headers(decoded)
-        pairs = (re.split("[:=]", each, maxsplit=1) for each in value.split(","))
+        pairs = (re.split("[:=]", header, maxsplit=1) for header in value.split(","))
         return {pair[0].strip(): pair[1] for pair in pairs if len(pair) == 2}
-    if isinstance(value, list) and all(isinstance(each, dict) for each in value):
-        return {str(each.get("key", each.get("name"))): each.get("value") for each in value}
+    if isinstance(value, list) and all(isinstance(header, dict) for header in value):
+        return {str(header.get("key", header.get("name"))): header.get("value") for header in value}
     if isinstance(value, list):
         return dict(zip(map(str, value[::2]), value[1::2], strict=False))
     return value if isinstance(value, dict) else {}

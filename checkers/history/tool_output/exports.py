@@ -68,12 +68,12 @@ class Export:
         if own and own[0] not in self.columns.values():
             self.columns["id"] = own[0]
 
-    def convert(self, found: Mapping[str, Any], line: int, columns: Mapping[str, str] | None = None) -> Row | None:
+    def convert(self, fields: Mapping[str, Any], line: int, columns: Mapping[str, str] | None = None) -> Row | None:
         """The row for an object; None if it has neither a partition nor an offset. Raises UserError."""
         cells = {
-            column: found[name]
-            for column, name in (columns or self.columns | find_columns(found)).items()
-            if name in found
+            column: fields[name]
+            for column, name in (columns or self.columns | find_columns(fields)).items()
+            if name in fields
         }
         if cells.get("partition") in (None, "") and cells.get("offset") in (None, ""):
             return None
@@ -114,8 +114,8 @@ class Export:
 
     def note_end(self, text: bytes, line: int) -> None:
         """Keep the end of a partition, if kcat tells one in this line of its standard error."""
-        if found := END.search(text):
-            self._ends[found[1].decode(), int(found[2])] = int(found[3]), line
+        if match := END.search(text):
+            self._ends[match[1].decode(), int(match[2])] = int(match[3]), line
 
     def _headers(self, row: Row) -> dict[str, Any]:
         return parse_headers(row.headers) | ({} if row.id in (None, "") else {str(self.file.options.id): row.id})
@@ -138,21 +138,21 @@ class Export:
 # ----------------------------------------------------------------------------------------------------------------- JSON
 
 
-def is_record(found: Mapping[str, Any]) -> bool:
+def is_record(fields: Mapping[str, Any]) -> bool:
     """Whether an object has a partition and an offset."""
-    return {"partition", "offset"} <= find_columns(found).keys()
+    return {"partition", "offset"} <= find_columns(fields).keys()
 
 
-def records_in(found: Any) -> list[dict[str, Any]]:
+def records_in(decoded: Any) -> list[dict[str, Any]]:
     """An object itself, or the objects in its list if it only wraps records, as {"messages": [...]} does."""
-    if not isinstance(found, dict):
+    if not isinstance(decoded, dict):
         return []
     lists = (
-        each
-        for each in found.values()
-        if isinstance(each, list) and each and all(isinstance(one, dict) for one in each)
+        value
+        for value in decoded.values()
+        if isinstance(value, list) and value and all(isinstance(item, dict) for item in value)
     )
-    return [found] if is_record(found) else next((each for each in lists if is_record(each[0])), [found])
+    return [decoded] if is_record(decoded) else next((items for items in lists if is_record(items[0])), [decoded])
 
 
 def read_kcat(file: ToolFile, start: bytes, chunks: Iterable[bytes]) -> None:
@@ -162,13 +162,14 @@ def read_kcat(file: ToolFile, start: bytes, chunks: Iterable[bytes]) -> None:
 
 def read_json_export(file: ToolFile, start: bytes, chunks: Iterable[bytes], *, is_kcat: bool = False) -> None:
     """Read objects that take a line each, or several, or that are in an array."""
-    first = [(found, is_line) for found, is_line in first_objects(start) if is_record(found)]
-    names = [*dict.fromkeys(name for found, _ in first for name in found), *(["headers"] if is_kcat else [])]
+    first = [(decoded, is_line) for decoded, is_line in first_objects(start) if is_record(decoded)]
+    names = [*dict.fromkeys(name for decoded, _ in first for name in decoded), *(["headers"] if is_kcat else [])]
     export = Export(file, names, is_kcat=is_kcat)
     if first and first[0][1]:
         names_of = {column: column for column in Row.__struct_fields__} | {"id": "(none)"} | export.columns
         fields = [
-            (each.name, each.type, *([] if each.required else [each.default])) for each in msgspec.structs.fields(Row)
+            (column.name, column.type, *([] if column.required else [column.default]))
+            for column in msgspec.structs.fields(Row)
         ]
         plain = names_of if all(name.isprintable() and not set(name) & set('"\\') for name in names_of.values()) else {}
         decoder: Any = msgspec.json.Decoder(msgspec.defstruct("Line", fields, rename=plain, gc=False))  # type: ignore[arg-type]
@@ -180,11 +181,11 @@ def read_json_export(file: ToolFile, start: bytes, chunks: Iterable[bytes], *, i
 
 
 def _rows_of_objects(export: Export, chunks: Iterable[bytes]) -> Iterator[tuple[int, Row]]:
-    for line, found in decode_objects(export.file, chunks):
-        for each in records_in(found):
-            row = export.convert({name: exact(value) for name, value in each.items()}, line)
+    for line, decoded in decode_objects(export.file, chunks):
+        for record in records_in(decoded):
+            row = export.convert({name: exact(value) for name, value in record.items()}, line)
             if row is None:
-                export.file.skip(line, msgspec.json.encode(each))
+                export.file.skip(line, msgspec.json.encode(record))
             else:
                 yield line, row
 
@@ -252,11 +253,11 @@ def _rows_of_table(export: Export, header: tuple[int, str, list[str]], reader: A
                     file.refuse(line, f"has {len(cells)} cells, and the header has {len(names)}; {right}")
                 cells[last:] = [delimiter.join(cells[last:])]
             if "".join(cells).strip() and [cell.strip() for cell in cells] != [name.strip() for name in names]:
-                found = dict.fromkeys(names, "") | dict(zip(names, cells, strict=False))
+                fields = dict.fromkeys(names, "") | dict(zip(names, cells, strict=False))
                 is_remark = not "".join(cells[1:]).strip() and not cells[0].strip().isdigit()
                 is_total = bool(TOTAL.fullmatch(cells[0].strip(" :"))) and before not in (None, cells[0])
                 before = cells[0]
-                row = None if is_remark or is_total else export.convert(found, line, export.columns)
+                row = None if is_remark or is_total else export.convert(fields, line, export.columns)
                 if row is None:
                     has_cells = len([cell for cell in cells if cell.strip()]) > 1
                     is_record_like = not is_total and (has_cells or len(re.findall(r"[,;\t|][0-9]+", cells[0])) > 1)

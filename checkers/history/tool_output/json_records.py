@@ -50,9 +50,11 @@ def decode_blocks(
                 except ERRORS:
                     is_last = line == first + count - 1 and not block.endswith(b"\n")
                     may_be_cut = is_last or (line == 1 and not text.startswith(b'{"'))
-                    found = _find_object(file, text, line, may_be_cut=may_be_cut)
-                    is_cut = may_be_cut and found is None and (text.lstrip()[:1] == b"{" or text.rstrip()[-1:] == b"}")
-                    event = None if found is None else convert(found, line)
+                    decoded = _find_object(file, text, line, may_be_cut=may_be_cut)
+                    is_cut = (
+                        may_be_cut and decoded is None and (text.lstrip()[:1] == b"{" or text.rstrip()[-1:] == b"}")
+                    )
+                    event = None if decoded is None else convert(decoded, line)
                 if event is not None:
                     events.append(event)
                     lines.append(line)
@@ -67,26 +69,26 @@ def decode_objects(file: ToolFile, chunks: Iterable[bytes]) -> Iterator[tuple[in
     """Yield the objects of an array, or those that take several lines, each after its line. Raises UserError."""
     for line, text in JsonObjects(file.name).objects(chunks):
         try:
-            found = msgspec.json.decode(text.decode("utf-8", "replace"))
+            decoded = msgspec.json.decode(text.decode("utf-8", "replace"))
         except ERRORS as error:
             file.refuse(line, f"is not JSON: {error}")
-        if not isinstance(found, dict):
-            file.refuse(line, f"{shorten_value(found)}: must be an object")
-        yield line, {name: exact(value) for name, value in found.items()}
+        if not isinstance(decoded, dict):
+            file.refuse(line, f"{shorten_value(decoded)}: must be an object")
+        yield line, {name: exact(value) for name, value in decoded.items()}
 
 
 def _find_object(file: ToolFile, data: bytes, line: int, *, may_be_cut: bool) -> dict[str, Any] | None:
     """The object with which a line ends. A log collector may have put a time or a name before it."""
     text = data.decode("utf-8", "replace").strip().removesuffix(",")
     try:
-        found = msgspec.json.decode(text[max(text.find("{"), 0) :])
+        decoded = msgspec.json.decode(text[max(text.find("{"), 0) :])
     except ERRORS as error:
         if not may_be_cut and (text.startswith('{"') or '"offset"' in text.lower()):
             file.refuse(line, f"{shorten_value(text)}: is not JSON: {error}")
         return None
-    if not isinstance(found, dict):
+    if not isinstance(decoded, dict):
         return None
-    return {name: exact(value) for name, value in found.items()} if REPLACEMENT in text else found
+    return {name: exact(value) for name, value in decoded.items()} if REPLACEMENT in text else decoded
 
 
 def exact(value: Any) -> Any:

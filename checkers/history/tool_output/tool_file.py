@@ -241,12 +241,13 @@ class ToolFile:
         assert self.options.id is not None
         nothing = [None] * len(batch.values)
         parts = zip(batch.values, batch.keys or nothing, batch.headers or nothing, strict=True)
-        ids = [find_id(self.options.id, *each) for each in parts]
+        ids = [find_id(self.options.id, *part) for part in parts]
         self._with_id += len(ids) - ids.count(None)
         self._without_id += sum(
-            found is None and value not in (NOT_PRINTED, None) for found, value in zip(ids, batch.values, strict=True)
+            identifier is None and value not in (NOT_PRINTED, None)
+            for identifier, value in zip(ids, batch.values, strict=True)
         )
-        return [NOT_PRINTED if found is None else found for found in ids]
+        return [NOT_PRINTED if identifier is None else identifier for identifier in ids]
 
     def _digests(self, values: list[Any], *, is_plain: bool = False) -> Ints:
         if self.options.is_canonical or not (
@@ -255,10 +256,10 @@ class ToolFile:
             values = [value if value is NOT_PRINTED else text_of(canonical(value)) for value in values]
         if self.options.strips_line_ends:
             values = [value.rstrip("\r\n") if isinstance(value, str) else value for value in values]
-        found = int_column([*map(hash, values)])
-        found[(found == hash(None)) | (found == hash(""))] = digest(None)
-        found[found == hash(NOT_PRINTED)] = UNKNOWN
-        return found
+        digests = int_column([*map(hash, values)])
+        digests[(digests == hash(None)) | (digests == hash(""))] = digest(None)
+        digests[digests == hash(NOT_PRINTED)] = UNKNOWN
+        return digests
 
     def _keep(self, client: Stream, lines: Ints, payload: Ints, values: list[Any]) -> None:
         """Keep the values for evidence, packed. Records that share a line are told apart by their payloads."""
@@ -282,12 +283,12 @@ class ToolFile:
             firsts = self._first_lines[client]
             for number in reversed(range(max(bisect_left(firsts, line) - 1, 0), bisect_right(firsts, line))):
                 lines, payloads, data = blocks[number]
-                found = np.flatnonzero(
+                rows = np.flatnonzero(
                     (lines.astype(np.int64) + firsts[number] == line)
                     & (True if payloads is None else payloads == payload)
                 )
-                if len(found):
-                    return _unpack(data)[int(found[0])]
+                if len(rows):
+                    return _unpack(data)[int(rows[0])]
         return None
 
     def finish(self) -> None:

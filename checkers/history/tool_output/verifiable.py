@@ -109,17 +109,19 @@ class VerifiableReader:
         self._has_records = False
         """Whether records were printed since the last summary."""
 
-    def convert(self, found: dict[str, Any], line: int) -> Event | None:
+    def convert(self, decoded: dict[str, Any], line: int) -> Event | None:
         """The event in an object, if it is one."""
-        if not isinstance(found.get("name"), str) or found["name"] not in NAMES:
+        if not isinstance(decoded.get("name"), str) or decoded["name"] not in NAMES:
             return None
         try:
-            kept = {name: value for name, value in found.items() if value is not None and name not in ("key", "value")}
+            kept = {
+                name: value for name, value in decoded.items() if value is not None and name not in ("key", "value")
+            }
             event = msgspec.convert(kept, Event, strict=False)
         except msgspec.ValidationError as error:
-            self._file.refuse(line, f"{found['name']}: {error}")
-        event.key = found.get("key")
-        event.value = found.get("value", NOT_PRINTED)
+            self._file.refuse(line, f"{decoded['name']}: {error}")
+        event.key = decoded.get("key")
+        event.value = decoded.get("value", NOT_PRINTED)
         self._has_only_texts = False
         return event
 
@@ -226,12 +228,14 @@ class VerifiableReader:
                     file.refuse(line, f'{name} must have a "partition" and an "offset", which are integers from 0')
         return replace(rows, turn=np.zeros(len(rows), np.int32)) if name == SUCCESS else rows
 
-    def _summary(self, each: Partition, line: int) -> Records:
-        log = self._file.log(each.topic, each.partition, line)
-        span = (each.count, each.min_offset, each.max_offset)
+    def _summary(self, partition: Partition, line: int) -> Records:
+        log = self._file.log(partition.topic, partition.partition, line)
+        span = (partition.count, partition.min_offset, partition.max_offset)
         self._topics.add(self._file.builder.logs[log].topic)
-        if each.offsets:
-            marks = marks_of([(self._consumer, log, offset, self._file.place(line)) for offset in sorted(each.offsets)])
+        if partition.offsets:
+            marks = marks_of(
+                [(self._consumer, log, offset, self._file.place(line)) for offset in sorted(partition.offsets)]
+            )
         else:
             marks = self._file.summarise(self._consumer, log, span, line)
         return records_of(marks, np.full(len(marks), UNKNOWN), self._file.status())
@@ -239,27 +243,27 @@ class VerifiableReader:
     def _add_marks(self, event: Event, line: int) -> None:
         file = self._file
         if event.name == COMMITTED and event.success:
-            for each in event.offsets:
-                if each.offset is None:
+            for entry in event.offsets:
+                if entry.offset is None:
                     file.refuse(line, f'each of the offsets of {COMMITTED} must have an "offset"')
-                file.mark("commits", self._consumer, file.log(each.topic, each.partition, line), each.offset, line)
+                file.mark("commits", self._consumer, file.log(entry.topic, entry.partition, line), entry.offset, line)
         elif event.name in REBALANCES:
-            for each in event.partitions:
-                self._topics.add(file.options.topic or each.topic)
-                file.mark("assignments", self._consumer, file.log(each.topic, each.partition, line), 0, line)
+            for entry in event.partitions:
+                self._topics.add(file.options.topic or entry.topic)
+                file.mark("assignments", self._consumer, file.log(entry.topic, entry.partition, line), 0, line)
         elif event.name in RESTARTS:
             file.mark("assignments", self._consumer, NONE, 0, line)
 
 
 def _places_of_others(names: list[str], main: str) -> list[int]:
     """Where other names are than the main one. They are rare, so equal names are passed over together."""
-    found = list[int]()
+    places = list[int]()
     end = 0
     for name, same in groupby(names):
         begin = end
         end = end + len([*same])
-        found += range(begin, begin if name == main else end)
-    return found
+        places += range(begin, begin if name == main else end)
+    return places
 
 
 def read_verifiable(file: ToolFile, start: bytes, chunks: Iterable[bytes]) -> None:
@@ -269,8 +273,8 @@ def read_verifiable(file: ToolFile, start: bytes, chunks: Iterable[bytes]) -> No
         for events, lines in decode_blocks(file, chunks, DECODER, reader.convert):
             reader.add(events, lines)
     else:
-        found = ((line, reader.convert(each, line)) for line, each in decode_objects(file, chunks))
-        while batch := list(islice(found, BATCH_ROWS)):
+        converted = ((line, reader.convert(decoded, line)) for line, decoded in decode_objects(file, chunks))
+        while batch := list(islice(converted, BATCH_ROWS)):
             for line in (line for line, event in batch if event is None):
                 file.skip(line, "", "unknown")
             reader.add([event for _, event in batch if event], int_column([line for line, event in batch if event]))

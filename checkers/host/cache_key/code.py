@@ -79,7 +79,7 @@ def libraries() -> tuple[str, ...]:
         needed = requires(PACKAGE) or ()
     except PackageNotFoundError:
         return ("unknown requirements",)  # they have no version, so nothing is kept
-    names = (re.match(r"[\w.-]+", one) for one in needed if "extra ==" not in one)
+    names = (re.match(r"[\w.-]+", requirement) for requirement in needed if "extra ==" not in requirement)
     return tuple(sorted(name[0] for name in names if name))
 
 
@@ -91,8 +91,8 @@ def is_module(name: str) -> bool:
 @cache
 def folders() -> Mapping[str, Path]:
     """The folders of logproof and of its parts, by the names that they are imported by."""
-    found = {name: find_spec(name) for name in (PACKAGE, *(f"{PACKAGE}.{part}" for part in PARTS))}
-    return {name: Path(spec.origin).parent for name, spec in found.items() if spec and spec.origin}
+    specs = {name: find_spec(name) for name in (PACKAGE, *(f"{PACKAGE}.{part}" for part in PARTS))}
+    return {name: Path(spec.origin).parent for name, spec in specs.items() if spec and spec.origin}
 
 
 @cache

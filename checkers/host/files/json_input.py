@@ -39,14 +39,14 @@ class Node:
 
     def fields(self, required: Sequence[str], optional: Collection[str] = ()) -> dict[str, Node]:
         """The fields of an object, which must have all required fields and no unknown ones."""
-        found = self.mapping()
+        members = self.mapping()
         for name in required:
-            if name not in found:
+            if name not in members:
                 self._refuse_object(f"lacks the field {json.dumps(name)}")
-        for name, node in found.items():
+        for name, node in members.items():
             if name not in required and name not in optional:
                 node.refuse(f"unknown field; the fields are {', '.join((*required, *sorted(optional)))}")
-        return found
+        return members
 
     def _refuse_object(self, problem: str) -> NoReturn:
         raise UserError(f"{self.file}: {self.place or 'the object'} {problem}")
@@ -134,11 +134,11 @@ def first_repeated(names: Iterable[str]) -> str | None:
 
 
 def _object(pairs: list[tuple[str, object]]) -> dict[str, object]:
-    found = dict(pairs)
-    if len(found) != len(pairs):
+    members = dict(pairs)
+    if len(members) != len(pairs):
         message = f"the key {shorten_value(first_repeated(key for key, _ in pairs))} is there twice in one object"
         raise ValueError(message)
-    return found
+    return members
 
 
 def _refuse_constant(name: str) -> NoReturn:

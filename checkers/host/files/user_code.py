@@ -29,9 +29,9 @@ def run_file(path: Path, what: str) -> ModuleType:
     root = package_root(whole.parent)
     name = ".".join((*whole.parent.relative_to(root).parts, f"logproof_own_{path.stem.replace('.', '_')}"))
     loader = _SourceLoader(name, str(whole))
-    found = importlib.util.spec_from_file_location(name, whole, loader=loader)
-    assert found is not None
-    module = sys.modules[name] = importlib.util.module_from_spec(found)
+    module_spec = importlib.util.spec_from_file_location(name, whole, loader=loader)
+    assert module_spec is not None
+    module = sys.modules[name] = importlib.util.module_from_spec(module_spec)
     _user_files.add(str(whole))
     try:
         with _importing_from(whole.parent, root):
@@ -58,15 +58,15 @@ class _NeighbourFinder:
         self.folders = folders
 
     def find_spec(self, name: str, path: Sequence[str] | None, target: ModuleType | None = None) -> ModuleSpec | None:
-        found = PathFinder.find_spec(name, path, target)
-        if found is None or found.origin is None or not isinstance(found.loader, SourceFileLoader):
+        module_spec = PathFinder.find_spec(name, path, target)
+        if module_spec is None or module_spec.origin is None or not isinstance(module_spec.loader, SourceFileLoader):
             return None
-        top = Path(found.origin).parents[name.count(".") + (found.submodule_search_locations is not None)]
+        top = Path(module_spec.origin).parents[name.count(".") + (module_spec.submodule_search_locations is not None)]
         if top not in self.folders or name.partition(".")[0] == __name__.partition(".")[0]:
             return None
-        found.loader = _SourceLoader(name, found.origin)
+        module_spec.loader = _SourceLoader(name, module_spec.origin)
         _neighbours.add(name)
-        return found
+        return module_spec
 
 
 @contextmanager

@@ -55,13 +55,13 @@ def progressions(period: int, start: Any, stop: Any, step: int) -> list[Progress
     """A range, dealt out to `period` progressions. Some may be empty."""
     stride = step * period
     zero = SymbolicInt(z3.IntVal(0))
-    found = []
+    result = []
     for index in range(period):
         first = start + index * step
         distance = (zero + stop - first).term
         length = z3.If(distance > 0, (distance + stride - 1) / stride, 0)  # Z3 rounds the quotient of ints down
-        found.append(Progression(first, stride, SymbolicInt(length)))
-    return found
+        result.append(Progression(first, stride, SymbolicInt(length)))
+    return result
 
 
 def kept_balances(group: Group, returned: Any, names: Collection[str]) -> dict[str, bool]:
@@ -85,4 +85,4 @@ def kept_balances(group: Group, returned: Any, names: Collection[str]) -> dict[s
     }
     if has_equal_subscriptions(group):
         conditions["balanced-if-equal"] = (loads[one] <= loads[other] + 1 for one, other, _ in rivals)
-    return {name: all(each) for name, each in conditions.items() if name in names}
+    return {name: all(condition) for name, condition in conditions.items() if name in names}

@@ -81,13 +81,13 @@ def named_by(function: FunctionType) -> Iterator[object]:
     if is_standard(function.__globals__.get("__name__")):
         return
     names = [name for code in with_nested(function.__code__) for name in code.co_names]
-    found = [function.__globals__.get(name, sys.modules.get(name)) for name in names]
+    values = [function.__globals__.get(name, sys.modules.get(name)) for name in names]
     modules = set()
-    for value in found:
+    for value in values:
         yield value
         if isinstance(value, ModuleType) and not is_standard(value.__name__) and value not in modules:
             modules.add(value)
-            found.extend(vars(value).get(name) for name in names)
+            values.extend(vars(value).get(name) for name in names)
 
 
 def reflective_place(function: object) -> str | None:

@@ -256,10 +256,10 @@ class Unrolling:
             except FAULT_ERRORS as error:
                 return verdict_on_fault(error, trace, invariant.__name__)
         every = ((action, binding) for action in self.instance.actions for binding in action.bindings())
-        found = next(filter(None, (self.broken_step(trace, last, *one) for one in every)), None)
-        if found is None:
+        violation = next(filter(None, (self.broken_step(trace, last, *candidate) for candidate in every)), None)
+        if violation is None:
             raise Disagreement(f"all properties hold in plain Python: {last}")
-        return found
+        return violation
 
     def broken_step(
         self, trace: Trace, before: Record, action: BoundAction, binding: tuple[int, ...]

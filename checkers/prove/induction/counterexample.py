@@ -71,12 +71,12 @@ class CounterexampleToInduction:
         """The fields that the step changes, by path, with the values before and after."""
         if self.after is None:
             return {}
-        found = {}
+        changed = {}
         for path, _ in self.instance.struct.leaves():
             pair = int(value_at(self.before, path)), int(value_at(self.after, path))
             if pair[0] != pair[1]:
-                found[show_path(path)] = pair
-        return found
+                changed[show_path(path)] = pair
+        return changed
 
     def __str__(self) -> str:
         bounds = ", ".join(f"{name}={value}" for name, value in self.instance.bounds.items())
@@ -154,9 +154,9 @@ def is_broken(instance: Instance, obligation: Obligation, before: Record, after:
 def initial_counterexample(symbolic: SymbolicInstance, obligation: Obligation) -> CounterexampleToInduction | None:
     """An initial state that violates the goal, at the instance's bounds or at small ones, or None."""
     for instance in (symbolic.instance, *instances_of(symbolic, obligation)):
-        found = first_broken_initial_state(instance, obligation)
-        if found is not None:
-            return found
+        broken = first_broken_initial_state(instance, obligation)
+        if broken is not None:
+            return broken
     return None
 
 

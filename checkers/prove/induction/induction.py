@@ -218,19 +218,21 @@ class Induction:
             self.check_in_python(obligation)
             return None
         if obligation.section == INITIAL:
-            found = initial_counterexample(self.symbolic, obligation)
+            counterexample = initial_counterexample(self.symbolic, obligation)
         else:
-            found = find_counterexample(self.symbolic, self.state, self.conjuncts, obligation)
-        if found is not None:
-            return Failure(obligation.section, obligation.name, "violated", found)
+            counterexample = find_counterexample(self.symbolic, self.state, self.conjuncts, obligation)
+        if counterexample is not None:
+            return Failure(obligation.section, obligation.name, "violated", counterexample)
         return Failure(obligation.section, obligation.name, "unknown", reason=reason or "found no small counterexample")
 
     def check_in_python(self, obligation: Obligation) -> None:
         """Evaluate a conjunct that is proved for the initial states in plain Python too. Raises Disagreement."""
         if obligation.section == INITIAL and obligation.predicate is not None:
-            found = first_broken_initial_state(self.invariant.instance, obligation)
-            if found is not None:
-                raise Disagreement(f"{INITIAL}: {obligation.name} is proved, but false in plain Python: {found.before}")
+            broken = first_broken_initial_state(self.invariant.instance, obligation)
+            if broken is not None:
+                raise Disagreement(
+                    f"{INITIAL}: {obligation.name} is proved, but false in plain Python: {broken.before}"
+                )
 
     def run_solver(self, obligation: Obligation) -> tuple[z3.CheckSatResult, str]:
         """Ask Z3 whether the goal follows. The string says why if it has given up."""

@@ -220,10 +220,10 @@ def topic_is_right(
     )
 
 
-def same_ranges(some: Sequence[tuple[Member, Any, Any]], others: Sequence[tuple[Member, Any, Any]]) -> SymbolicBool:
+def same_ranges(ranges: Sequence[tuple[Member, Any, Any]], others: Sequence[tuple[Member, Any, Any]]) -> SymbolicBool:
     """Every member has the same range in both assignments."""
     of = {id(member): (first, count) for member, first, count in others}
-    return all_of((first == of[id(m)][0]) & (count == of[id(m)][1]) for m, first, count in some)
+    return all_of((first == of[id(m)][0]) & (count == of[id(m)][1]) for m, first, count in ranges)
 
 
 def ranges_as_they_come(subscribers: Sequence[Member], partitions: Any) -> list[tuple[Member, Any, Any]]:

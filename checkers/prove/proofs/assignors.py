@@ -168,8 +168,8 @@ def proof_of(name: str) -> Proof:
     promises = PROMISES[name]
     parts, more = PARTS.get(name) or usual_parts(name)
     guarantees = tuple(dict.fromkeys(label.partition(" ")[0] for label in promises))
-    said = (str(promise.__doc__).partition(": ")[2].removesuffix(".") for promise in promises.values())
-    statement = f"`{catalogue.ASSIGNORS[name].__name__}`: {'; '.join(said)}."
+    summaries = (str(promise.__doc__).partition(": ")[2].removesuffix(".") for promise in promises.values())
+    statement = f"`{catalogue.ASSIGNORS[name].__name__}`: {'; '.join(summaries)}."
     run = partial(prove_assignor, name, parts, more)
     proof = f"assignor_{name.replace('-', '_')}"
     return Proof(proof, guarantees, statement, bounds_of(parts), run, bounds_deep=bounds_of([*parts, *more]))

@@ -45,8 +45,8 @@ def prove_committed_offsets(*, deep: bool) -> ProofResult:
     ablations = [*BREAKS] if deep else ["unfenced_commit", "expiry_while_rebalancing", "late_unload"]
     controls = [Task(partial(committed_offsets_invariant, a, SIZE), BREAKS[a][0], (BREAKS[a][1],)) for a in ablations]
     summaries = run_sections([*tasks, *controls])
-    found = tuple(control_of(a, s) for a, s in zip(ablations, summaries[len(tasks) :], strict=True))
-    return summarise(summaries[: len(tasks)], found, started)
+    control_results = tuple(control_of(a, s) for a, s in zip(ablations, summaries[len(tasks) :], strict=True))
+    return summarise(summaries[: len(tasks)], control_results, started)
 
 
 PROOFS = (

@@ -45,8 +45,8 @@ def prove_quorum(voters: int, log_size: int, log_size_deep: int, *, deep: bool) 
         for name, (section, goal) in BREAKS.items()
     ]
     summaries = run_sections([*tasks, *controls])
-    found = tuple(control_of(name, s) for name, s in zip(BREAKS, summaries[len(tasks) :], strict=True))
-    return summarise(summaries[: len(tasks)], found, started)
+    control_results = tuple(control_of(name, s) for name, s in zip(BREAKS, summaries[len(tasks) :], strict=True))
+    return summarise(summaries[: len(tasks)], control_results, started)
 
 
 PROOFS = (

@@ -44,8 +44,8 @@ def prove_handovers(*, deep: bool) -> ProofResult:
         Task(partial(handover_invariant, name, 2, 1), section, (goal,)) for name, (section, goal) in BREAKS.items()
     ]
     summaries = run_sections([*tasks, *controls])
-    found = tuple(control_of(name, s) for name, s in zip(BREAKS, summaries[len(tasks) :], strict=True))
-    return summarise(summaries[: len(tasks)], found, started)
+    control_results = tuple(control_of(name, s) for name, s in zip(BREAKS, summaries[len(tasks) :], strict=True))
+    return summarise(summaries[: len(tasks)], control_results, started)
 
 
 PROOFS = (

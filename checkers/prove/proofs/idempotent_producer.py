@@ -39,8 +39,8 @@ def prove_idempotent_producer(*, deep: bool) -> ProofResult:
     tasks = [Task(build, section) for section in build().sections]
     controls = [Task(partial(producer_invariant, a, REPLICAS), part, (goal,)) for a, (part, goal) in BREAKS.items()]
     summaries = run_sections([*tasks, *controls])
-    found = tuple(control_of(a, s) for a, s in zip(BREAKS, summaries[len(tasks) :], strict=True))
-    return summarise(summaries[: len(tasks)], found, started)
+    control_results = tuple(control_of(a, s) for a, s in zip(BREAKS, summaries[len(tasks) :], strict=True))
+    return summarise(summaries[: len(tasks)], control_results, started)
 
 
 PROOFS = (

@@ -146,9 +146,9 @@ def _outside_of_loop(s: _Search) -> Iterable[Obligation]:
     )
     begin = z3.And(s.bounds(zero, last), s.keys(zero, last))
     yield prove("the invariant holds at first", [*index, s.key(0) <= s.target], begin)
-    found = [*s.index(), s.bounds(s.low, s.low), s.keys(s.low, s.low), *s.rises(s.low, s.slot)]
+    facts = [*s.index(), s.bounds(s.low, s.low), s.keys(s.low, s.low), *s.rises(s.low, s.slot)]
     right = (s.key(s.slot) <= s.target) == (s.slot <= s.low)
-    yield prove("the slot at the end is the last one that is not past the target", found, right)
+    yield prove("the slot at the end is the last one that is not past the target", facts, right)
 
 
 def _step(s: _Search, steps: Steps) -> Iterable[Obligation]:

@@ -113,8 +113,8 @@ def jumps_follow(count: int) -> Claim:
     def check() -> SymbolicBool:
         replacement = AnyJump(results)
         with patch(NEXT_JUMP, replacement):
-            found = list(islice(hashing.jumps(key), count + 1))  # type: ignore[arg-type]
-        same = [SymbolicBool(bool_term(a == b)) for a, b in zip(found, [0, *results], strict=True)]
+            jumps = list(islice(hashing.jumps(key), count + 1))  # type: ignore[arg-type]
+        same = [SymbolicBool(bool_term(a == b)) for a, b in zip(jumps, [0, *results], strict=True)]
         return all_of([*same, *replacement.valid_calls, len(replacement.valid_calls) == count])
 
     return Claim(f"{count} jumps follow each other", check, between(0, [key], hashing.WORD - 1))

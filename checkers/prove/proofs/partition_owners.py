@@ -41,8 +41,8 @@ def prove_owners(*, deep: bool) -> ProofResult:
     ablations = [*BREAKS] if deep else ["untaken_partitions_not_named", "old_assignment_applied"]
     controls = [Task(partial(ownership_invariant, a, 2, 1), BREAKS[a][0], (BREAKS[a][1],)) for a in ablations]
     summaries = run_sections([*tasks, *controls])
-    found = tuple(control_of(a, s) for a, s in zip(ablations, summaries[len(tasks) :], strict=True))
-    return summarise(summaries[: len(tasks)], found, started)
+    control_results = tuple(control_of(a, s) for a, s in zip(ablations, summaries[len(tasks) :], strict=True))
+    return summarise(summaries[: len(tasks)], control_results, started)
 
 
 PROOFS = (

@@ -209,13 +209,13 @@ class Election:
         }
         axioms = self.axioms()
         actions = {"cast_vote": self.cast_vote(), "become_leader": self.become_leader()}
-        found = [("initial", z3.And(self.nothing_yet(), z3.Not(invariant)))]
-        found += [
+        queries = [("initial", z3.And(self.nothing_yet(), z3.Not(invariant)))]
+        queries += [
             (f"{action}: {name}", z3.And(*axioms, invariant, step, z3.Not(goal)))
             for action, step in actions.items()
             for name, goal in after.items()
         ]
-        return [*found, ("one_leader_per_epoch", z3.And(*axioms, invariant, z3.Not(self.one_leader_per_epoch())))]
+        return [*queries, ("one_leader_per_epoch", z3.And(*axioms, invariant, z3.Not(self.one_leader_per_epoch())))]
 
 
 # ----------------------------------------------------------------------------------------------------------- the proofs
@@ -223,14 +223,14 @@ class Election:
 
 def run_solver(queries: Iterable[tuple[str, z3.BoolRef]]) -> list[tuple[str, z3.CheckSatResult]]:
     """The result of Z3 for each formula, which must be unsatisfiable."""
-    found = []
+    results = []
     for name, formula in queries:
         solver = z3.Solver()
         solver.set("random_seed", SEED)
         solver.set("rlimit", RLIMIT)
         solver.add(formula)
-        found.append((name, solver.check()))
-    return found
+        results.append((name, solver.check()))
+    return results
 
 
 def intersection_queries(elects: Majority, added: int) -> list[tuple[str, z3.BoolRef]]:
@@ -252,14 +252,14 @@ def prove_queries(
 ) -> ProofResult:
     """The result of a proof. In each negative control, at least one formula must be satisfiable."""
     started = now()
-    found = run_solver(queries)
-    failing = [f"{name}: {result}" for name, result in found if result != z3.unsat]
-    verdict = worst("violated" if result == z3.sat else "unknown" for _, result in found if result != z3.unsat)
+    results = run_solver(queries)
+    failing = [f"{name}: {result}" for name, result in results if result != z3.unsat]
+    verdict = worst("violated" if result == z3.sat else "unknown" for _, result in results if result != z3.unsat)
     checked = []
     for broken, broken_queries in controls:
         sat = [name for name, result in run_solver(broken_queries) if result == z3.sat]
         checked.append(NegativeControl(broken, bool(sat), ", ".join(sat)))
-    return ProofResult(verdict, len(found), 0, now() - started, tuple(checked), "; ".join(failing))
+    return ProofResult(verdict, len(results), 0, now() - started, tuple(checked), "; ".join(failing))
 
 
 def prove_intersection(*, deep: bool) -> ProofResult:

@@ -167,8 +167,8 @@ DRAWS_MAX = 24
 
 def unknown_draws() -> Callable[[int], Any]:
     """Unknown random draws, which are the same in every run."""
-    made: Iterator[int] = count()
-    return lambda below: SymbolicInt(z3.Int(f"draw{next(made)}")) % below
+    counter: Iterator[int] = count()
+    return lambda below: SymbolicInt(z3.Int(f"draw{next(counter)}")) % below
 
 
 def striped_claim(racks: Racks, partitions: int, fenced: int = 0) -> Claim:
@@ -205,14 +205,14 @@ def striped_claim(racks: Racks, partitions: int, fenced: int = 0) -> Claim:
 
 def followers_from_any_rack(self: StripedPlacer, _leaders_turn: int, wanted: int) -> list[int]:
     """Broken: followers may be in the leader's rack."""
-    found: list[int] = []
+    followers: list[int] = []
     turn = self.offset
-    while len(found) < wanted:
+    while len(followers) < wanted:
         broker = self.racks[self.order[turn]].next(self.epoch)
         if broker is not None:
-            found.append(broker)
+            followers.append(broker)
         turn = (turn + 1) % len(self.order)
-    return found
+    return followers
 
 
 # ----------------------------------------------------------------------------------------------------------- the proofs

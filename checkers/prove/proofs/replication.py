@@ -156,8 +156,8 @@ def prove_replication(log_size: int, *, deep: bool) -> ProofResult:
     build = partial(replication_invariant, FIXED, REPLICAS, log_size)
     sections = sorted(build().sections, key=lambda name: name in (INITIAL, SAFETY))
     tasks = [Task(build, section) for section in reversed(sections)]
-    summaries = run_sections([*tasks, *(one.task for one in breaks)])
-    controls = tuple(control_of(one.variant, s) for one, s in zip(breaks, summaries[len(tasks) :], strict=True))
+    summaries = run_sections([*tasks, *(control.task for control in breaks)])
+    controls = tuple(control_of(control.variant, s) for control, s in zip(breaks, summaries[len(tasks) :], strict=True))
     return summarise(summaries[: len(tasks)], controls, started)
 
 

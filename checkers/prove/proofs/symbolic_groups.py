@@ -165,16 +165,16 @@ class SymbolicSubset(Generic[T]):
         self._is_picked = is_picked
         self._known: dict[T, bool] = {}
 
-    def _picks(self, thing: T) -> bool:
-        if thing not in self._known:
-            self._known[thing] = self._is_picked(thing)
-        return self._known[thing]
+    def _picks(self, item: T) -> bool:
+        if item not in self._known:
+            self._known[item] = self._is_picked(item)
+        return self._known[item]
 
     def __iter__(self) -> Iterator[T]:
-        return (thing for thing in self._things if self._picks(thing))
+        return (item for item in self._things if self._picks(item))
 
-    def __contains__(self, thing: T) -> bool:
-        return thing in self._things and self._picks(thing)
+    def __contains__(self, item: T) -> bool:
+        return item in self._things and self._picks(item)
 
     def __len__(self) -> int:
         return sum(1 for _ in self)

@@ -22,15 +22,15 @@ from logproof.specs.language.instance import Instance
 def plain_value(model: z3.ModelRef, value: Any) -> int:
     """The value that a symbolic value has in a model, as an integer like those in a spec's state."""
     if isinstance(value, SymbolicInt):
-        found = model.eval(value.term, model_completion=True)
-        return int(found.as_signed_long() if z3.is_bv(found) else found.as_long())
+        evaluated = model.eval(value.term, model_completion=True)
+        return int(evaluated.as_signed_long() if z3.is_bv(evaluated) else evaluated.as_long())
     if isinstance(value, SymbolicBool):
         return int(z3.is_true(model.eval(value.term, model_completion=True)))
     if isinstance(value, SymbolicSet):
         if z3.is_true(model.eval(value.is_none(), model_completion=True)):
             return NONE
         members = (z3.is_true(model.eval(term, model_completion=True)) for term in value.terms)
-        return sum(1 << member for member, there in enumerate(members) if there)
+        return sum(1 << member for member, is_member in enumerate(members) if is_member)
     return int(value)
 
 
@@ -51,18 +51,18 @@ def plain_state(model: z3.ModelRef, state: SymbolicState, instance: Instance) ->
 
 def plain_cells(model: z3.ModelRef, node: Any, plain: Any) -> list[tuple[tuple[Any, Any], int]]:
     """The place of each scalar in the plain state, and its value."""
-    found: list[tuple[tuple[Any, Any], int]] = []
+    pairs: list[tuple[tuple[Any, Any], int]] = []
     for key, inner in children(node):
         holder = plain.values
         if isinstance(inner, Cell):
-            found.append(((holder, key), plain_value(model, inner.value)))
+            pairs.append(((holder, key), plain_value(model, inner.value)))
         elif isinstance(inner, Table):
             for index, row in enumerate(holder[key].values):
                 for name, cell in inner.columns.items():
-                    found.append(((row.values, name), plain_value(model, cell.value.at(z3.IntVal(index)))))
+                    pairs.append(((row.values, name), plain_value(model, cell.value.at(z3.IntVal(index)))))
         else:
-            found += plain_cells(model, inner, holder[key])
-    return found
+            pairs += plain_cells(model, inner, holder[key])
+    return pairs
 
 
 def children(node: SymbolicRecord | SymbolicArray) -> list[tuple[Any, Any]]:

@@ -191,11 +191,11 @@ class SymbolicInstance:
             finally:
                 for cell, value in zip(state.cells, before, strict=True):
                     cell.value = value
-            made = [done for o in outcomes for done in ((o,) if o.returned is None else paths_that_return(o))]
-            accepted = simplify(or_(*(and_(*o.condition) for o in made)))
+            completed = [done for o in outcomes for done in ((o,) if o.returned is None else paths_that_return(o))]
+            accepted = simplify(or_(*(and_(*o.condition) for o in completed)))
             if not paths.faults:
                 self.refuse_without_initial_state(*self.open_bounds, *limits, accepted)
-            values = Paths.merge(made).written if made else tuple(self.default(c) for c in state.cells)
+            values = Paths.merge(completed).written if completed else tuple(self.default(c) for c in state.cells)
             written = canonical_values(state, values, self._bags)
         self.paths_run += paths.paths_run
         return InitialStates(limits, accepted, written, tuple(paths.faults))

@@ -54,13 +54,13 @@ def greatest(elements: Elements, **default: Any) -> Any:
 
 def extreme(elements: Elements, default: Mapping[str, Any], is_better: Callable[[Any, Any], Any]) -> Any:
     """The first present element that no other one beats."""
-    found = truth(value=False)
+    exists = truth(value=False)
     result = default.get("default", 0)
     for condition, element in elements:
-        replaces = and_(condition, or_(not_(found), bool_term(is_better(element, result))))
+        replaces = and_(condition, or_(not_(exists), bool_term(is_better(element, result))))
         result = if_then_else(simplify(replaces), element, result)
-        found = simplify(or_(found, condition))
-    if not default and not SymbolicBool(found):
+        exists = simplify(or_(exists, condition))
+    if not default and not SymbolicBool(exists):
         raise Finding("`min` or `max` has no elements")
     return result
 
@@ -125,8 +125,8 @@ def is_subset(members: Any, others: Any) -> Any:
         return members & ~others == 0
     left = sample.convert(members)
     right = sample.convert(others)
-    each = and_(*(z3.Implies(a, b) for a, b in zip(left.terms, right.terms, strict=True)))
-    return SymbolicBool(simplify(or_(right.is_none(), and_(not_(left.is_none()), each))))
+    implications = and_(*(z3.Implies(a, b) for a, b in zip(left.terms, right.terms, strict=True)))
+    return SymbolicBool(simplify(or_(right.is_none(), and_(not_(left.is_none()), implications))))
 
 
 def size(members: Any) -> Any:

@@ -234,9 +234,9 @@ class Paths:
     def _possible(self, condition: z3.BoolRef) -> bool:
         terms = *self._condition, condition
         if (ids := tuple(map(identity, terms))) not in self._decisions:
-            said = check(self._solver, terms)
-            self._has_given_up |= said is None
-            self._decisions[ids] = said is not False, terms
+            verdict = check(self._solver, terms)
+            self._has_given_up |= verdict is None
+            self._decisions[ids] = verdict is not False, terms
         return self._decisions[ids][0]
 
     def _assume(self, condition: z3.BoolRef) -> None:
@@ -271,7 +271,7 @@ class Paths:
         before = [cell.value for cell in self.cells]
         depth = len(self._condition)
         known = dict(self._known)
-        found: list[PathResult] = []
+        results: list[PathResult] = []
         self._pending = [[]]
         self._path_count = 0
         self._function_name = name_of(function)
@@ -280,7 +280,7 @@ class Paths:
                 self._script = self._pending.pop()
                 self._position = 0
                 try:
-                    found += self._run_path(function, arguments, named, depth)
+                    results += self._run_path(function, arguments, named, depth)
                 finally:
                     self.cells = cells
                     for cell, value in zip(self.cells, before, strict=True):
@@ -288,7 +288,7 @@ class Paths:
                 del self._condition[depth:]
                 self._known = dict(known)
         self._script, self._position, self._pending, self._path_count, self._function_name = saved
-        return found
+        return results
 
     def _run_path(self, function: Callable[..., Any], arguments: Any, named: Any, depth: int) -> Iterator[PathResult]:
         cells = len(self.cells)
@@ -312,8 +312,8 @@ class Paths:
     def _outcome(self, depth: int, cells: int, returned: Any) -> PathResult:
         """What has happened since the path had so many conditions and cells."""
         written = tuple([cell.value for cell in self.cells[:cells]])
-        made = {cell: cell.value for cell in self.cells[cells:]} if has_reference(returned) else {}
-        return PathResult(tuple(self._condition[depth:]), returned, written, made)
+        new_cells = {cell: cell.value for cell in self.cells[cells:]} if has_reference(returned) else {}
+        return PathResult(tuple(self._condition[depth:]), returned, written, new_cells)
 
     @staticmethod
     def merge(outcomes: Sequence[PathResult]) -> PathResult:
@@ -322,14 +322,14 @@ class Paths:
         for outcome in reversed(outcomes[:-1]):
             condition = and_(*outcome.condition)
             pairs = zip(outcome.written, result.written, strict=True)
-            made = dict(result.made)
+            new_cells = dict(result.made)
             for cell, value in outcome.made.items():
-                made[cell] = if_then_else(condition, value, made.get(cell, value))
+                new_cells[cell] = if_then_else(condition, value, new_cells.get(cell, value))
             result = PathResult(
                 (),
                 merge_returns(condition, outcome.returned, result.returned),
                 tuple([a if a is b else if_then_else(condition, a, b) for a, b in pairs]),
-                made,
+                new_cells,
             )
         return result
 

@@ -210,7 +210,7 @@ def elements(paths: Paths, values: Any) -> list[tuple[z3.BoolRef, Any]]:
     expression = GeneratorExpression(paths, values)
     before = len(paths.faults)
     found = [(and_(*o.condition), value) for o in expression.outcomes() for value in o.returned[1]]
-    if not any(one.bound for one in expression.rounds):
+    if not any(iteration.bound for iteration in expression.rounds):
         return found
     del paths.faults[before:]
     return [(truth(value=True), value) for value in values]
@@ -237,21 +237,21 @@ class GeneratorExpression:
         _rounds.append(self.rounds[-1])
         before = [cell.value for cell in self.paths.cells]
         try:
-            found = tuple(self.function(self.outermost.restarted()))
+            values = tuple(self.function(self.outermost.restarted()))
         finally:
             _rounds.pop()
         self.writes |= any(cell.value is not value for cell, value in zip(self.paths.cells, before, strict=False))
-        return number, found
+        return number, values
 
     def outcomes(self) -> list[PathResult]:
         """The outcomes of all runs.
 
         Raises SpecError if one changes the state, because the other runs would not see the change.
         """
-        found = self.paths.outcomes(self.one_round)
+        outcomes = self.paths.outcomes(self.one_round)
         if self.writes:
             raise SpecError("a generator expression changes the state; use a loop instead")
-        return found
+        return outcomes
 
     def faults(self, deciding: list[tuple[int, z3.BoolRef]]) -> list[Fault]:
         """The faults of the runs, each under the condition that no earlier element was decisive.
@@ -261,17 +261,17 @@ class GeneratorExpression:
         found = []
         faults = self.paths.faults
         rounds = self.rounds
-        for number, one in enumerate(rounds):
+        for number, iteration in enumerate(rounds):
             after = rounds[number + 1].first_fault if number + 1 < len(rounds) else len(faults)
-            for at in range(one.first_fault, after):
-                place = [value for value, before in one.loops if before <= at]
+            for at in range(iteration.first_fault, after):
+                place = [value for value, before in iteration.loops if before <= at]
                 earlier = (
                     negate(rounds[k].precedes(decides, place) if rounds[k].bound else decides)
                     for k, decides in deciding
                     if rounds[k].bound or k < number
                 )
                 condition = simplify(and_(faults[at].condition, *earlier))
-                found.append(Fault(condition, faults[at].message, (*one.bound, *faults[at].bound)))
+                found.append(Fault(condition, faults[at].message, (*iteration.bound, *faults[at].bound)))
         return found
 
 

@@ -108,5 +108,5 @@ def is_open(declared: Any, bounds: Bounds) -> bool:
 def record_in(declared: Any) -> type[Record] | None:
     """The record class of which a type consists, or None."""
     named = {Nested: "record", Bag: "message", Array: "element", Seq: "element", SetOf: "element"}
-    found = getattr(declared, named.get(type(declared), ""), declared)
-    return found if isinstance(found, type) and issubclass(found, Record) else None
+    inner = getattr(declared, named.get(type(declared), ""), declared)
+    return inner if isinstance(inner, type) and issubclass(inner, Record) else None

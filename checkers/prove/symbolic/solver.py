@@ -60,15 +60,15 @@ def solver(rlimit: int, numbers: Numbers = "integers") -> z3.Solver:
     With bit-vectors, it supports only formulas without quantifiers.
     """
     if numbers == "bit-vectors":
-        made = z3.SolverFor("QF_BV")
-        made.set("random_seed", SEED)
+        new_solver = z3.SolverFor("QF_BV")
+        new_solver.set("random_seed", SEED)
     else:
-        made = z3.Solver()
-        made.set(auto_config=False)
-        made.set(mbqi=False)
-        made.set("smt.random_seed", SEED)
-    made.set("rlimit", rlimit)
-    return made
+        new_solver = z3.Solver()
+        new_solver.set(auto_config=False)
+        new_solver.set(mbqi=False)
+        new_solver.set("smt.random_seed", SEED)
+    new_solver.set("rlimit", rlimit)
+    return new_solver
 
 
 def check_entailment(

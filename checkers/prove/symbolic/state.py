@@ -153,7 +153,7 @@ class SymbolicSequence(SymbolicRecord):
 
     def has_element(self, value: Any) -> z3.BoolRef:
         """The condition that an element equals a value."""
-        return or_(*(and_(there, equal(element, value)) for there, element in self.present()))
+        return or_(*(and_(is_present, equal(element, value)) for is_present, element in self.present()))
 
     def present(self) -> Iterator[tuple[z3.BoolRef, Any]]:
         """The element in each slot, with the condition that the slot is used."""
@@ -283,17 +283,17 @@ def equal(left: Any, right: Any) -> z3.BoolRef:
         return and_(*(equal(read(a), read(b)) for a, b in zip(left.elements, right.elements, strict=True)))
     if isinstance(left, SymbolicSequence):
         elements = zip(left.present(), right.present(), strict=False)
-        each = (z3.Implies(there, equal(a, b)) for (there, a), (_, b) in elements)
-        return and_(bool_term(left.count == right.count), *each)
+        implications = (z3.Implies(is_present, equal(a, b)) for (is_present, a), (_, b) in elements)
+        return and_(bool_term(left.count == right.count), *implications)
     return and_(*(equal(read(left.values[name]), read(right.values[name])) for name in left.values))
 
 
 def stands_for(optional: SymbolicMaybe, other: Any) -> z3.BoolRef:
     """The condition that a `Maybe` equals a record, or a number."""
-    ((there, record),) = optional.present()
+    ((is_present, record),) = optional.present()
     if isinstance(other, Aggregate | Row):
-        return and_(there, equal(record, other))
-    return and_(not_(there), bool_term(other == NONE))
+        return and_(is_present, equal(record, other))
+    return and_(not_(is_present), bool_term(other == NONE))
 
 
 def flatten_alternatives(condition: z3.BoolRef, alternative: Any) -> Iterator[tuple[z3.BoolRef, Any]]:
@@ -355,8 +355,8 @@ def write(node: Any, value: Any, condition: z3.BoolRef | None = None) -> None:
     if isinstance(copies, MaybeValues) and not isinstance(node, SymbolicMaybe):
         check_index(0, copies[0])
         copies = copies[1 : 1 + len(copies) // 3]
-    for cell, one in zip(cells, copies, strict=True):
-        write(cell, one, condition)
+    for cell, copy in zip(cells, copies, strict=True):
+        write(cell, copy, condition)
 
 
 class MaybeValues(list[Any]):

@@ -95,5 +95,5 @@ def add(solver: z3.Solver, conditions: Iterable[z3.BoolRef]) -> None:
 
 def check(solver: z3.Solver, conditions: Sequence[z3.BoolRef]) -> bool | None:
     """Whether `solver.check` says sat for some conditions, or None if it gives up."""
-    said = z3.Z3_solver_check_assumptions(solver.ctx.ref(), solver.solver, *_array(conditions))
-    return None if said == z3.Z3_L_UNDEF else bool(said == z3.Z3_L_TRUE)
+    verdict = z3.Z3_solver_check_assumptions(solver.ctx.ref(), solver.solver, *_array(conditions))
+    return None if verdict == z3.Z3_L_UNDEF else bool(verdict == z3.Z3_L_TRUE)

@@ -291,8 +291,8 @@ class SymbolicSet:
 
     def has(self, member: object) -> z3.BoolRef:
         """The condition that the set contains a member."""
-        there = or_(*(and_(equals(member, m), t) for m, t in enumerate(self.terms)))
-        return there if self.absent is None else or_(and_(self.absent, bool_term(member >= 0)), there)  # type: ignore[operator]
+        is_member = or_(*(and_(equals(member, m), t) for m, t in enumerate(self.terms)))
+        return is_member if self.absent is None else or_(and_(self.absent, bool_term(member >= 0)), is_member)  # type: ignore[operator]
 
     def with_member(self, member: object, *, there: bool) -> SymbolicSet:
         """The set after a member was added or removed."""

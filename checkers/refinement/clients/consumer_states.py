@@ -50,10 +50,10 @@ def consumer_oracle() -> Oracle:
 @lru_cache(maxsize=256)
 def batches_in(data: bytes) -> list[tuple[BatchHeader, list[ConsumedRecord]]]:
     """The batches of a response, with their records."""
-    found = ((header, checked_records(header, batch, ITEMS_MAX)) for header, batch in split_batches(data))
+    decoded = ((header, checked_records(header, batch, ITEMS_MAX)) for header, batch in split_batches(data))
     return [
-        (h, [ConsumedRecord(record.offset, record.value, record.key, h.leader_epoch) for record in some])
-        for h, some in found
+        (h, [ConsumedRecord(record.offset, record.value, record.key, h.leader_epoch) for record in batch_records])
+        for h, batch_records in decoded
     ]
 
 
@@ -61,13 +61,13 @@ def visible_records(result: Fetched, offset: int) -> list[ConsumedRecord]:
     """The records from an offset on, without markers. An aborted transaction lasts until its producer's next marker."""
     visible = list[ConsumedRecord]()
     markers = dict[int, int]()
-    for header, found in batches_in(result.records):
+    for header, batch_records in batches_in(result.records):
         producer = header.producer_id
         after = markers.get(header.producer_id, -1)
         if header.is_control:
             markers[producer] = header.base_offset
         elif not any(p == producer and after < first <= header.base_offset for p, first in result.aborted_transactions):
-            visible += (record for record in found if record.offset >= offset)
+            visible += (record for record in batch_records if record.offset >= offset)
     return visible
 
 

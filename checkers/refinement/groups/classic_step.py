@@ -146,7 +146,7 @@ def check_step(before: Snapshot, step: Step, after: Snapshot) -> None:
     states.send(right, step)
     if step.changes_protocol and before.state == state.STABLE:  # the spec has one assignor, and no vote for another
         states.instance.rebind(coordinator.prepare_rebalance)(right)
-    SPEC.take(states.instance, right, step.action, *(states.ids[one] for one in step.arguments))
+    SPEC.take(states.instance, right, step.action, *(states.ids[argument] for argument in step.arguments))
     if step.action != "coordinator_handle_sync":
         states.response(reached, state.JOINED, step.responded_to)
     else:  # while the assignments are on their way to the log, the others count as complete already

@@ -139,7 +139,7 @@ def check_step(before: Snapshot, step: Step, after: Snapshot) -> None:
     if step.action == ASSIGN:
         states.assign(right, after)
     else:
-        SPEC.take(states.instance, right, step.action, *(states.ids[one] for one in step.arguments))
+        SPEC.take(states.instance, right, step.action, *(states.ids[argument] for argument in step.arguments))
     if step.response != state.NOTHING:
         m = states.ids[step.arguments[0]]
         response = reached.responses[m]

@@ -122,9 +122,11 @@ class ShareStates(ShareObserver, Journal):
         """The records of the response count only if they are those that the leader has locked."""
         epoch, log_start, end = self.view(broker)
         locked = sorted(offset for offset, _ in share.locks.items() - self.reported[broker][0].items())
-        got = len(offsets) if list(offsets) == locked else NONE
+        count = len(offsets) if list(offsets) == locked else NONE
         times = now - EARLIEST_MS, now - EARLIEST_MS + self.settings.record_lock_duration_ms
-        self.write("leader_acquire", broker, epoch, request.member_id, request.max_records, got, log_start, end, *times)
+        self.write(
+            "leader_acquire", broker, epoch, request.member_id, request.max_records, count, log_start, end, *times
+        )
 
     def hold(self, broker: int, _share: SharePartition, request: ShareAcknowledgeRequest, error: Error) -> None:
         """With the acknowledgement, a leader tells its coordinator what retention has removed."""

@@ -63,15 +63,17 @@ class SmallSpec:
     @staticmethod
     def take(instance: Instance, state: Any, action: str, *arguments: int) -> None:
         """Change a state by a step. Raises Refused."""
-        if not next(one for one in instance.actions if one.name == action).function(state, *arguments):
+        if not next(candidate for candidate in instance.actions if candidate.name == action).function(
+            state, *arguments
+        ):
             raise Refused(f"the spec does not allow {action} here")
 
     def compare(self, instance: Instance, state: Any, right: Any) -> None:
         """Raise Refused unless the coordinator's state is that of the spec."""
         differences = [
-            f"{show_path(path)} is {shape.show(there)}, where {shape.show(wanted)} would be right"
+            f"{show_path(path)} is {shape.show(actual)}, where {shape.show(wanted)} would be right"
             for path, shape in self._fields_of(instance)
-            if (there := value_at(state, path)) != (wanted := value_at(right, path))
+            if (actual := value_at(state, path)) != (wanted := value_at(right, path))
         ]
         if differences:
             raise Refused("; ".join(differences))

@@ -64,22 +64,22 @@ class Groups(NamedTuple):
 
     def after(self, batch: EncodedBatch) -> Groups:
         """What the partition says after another batch."""
-        found = decode_batch(batch.data)
+        decoded = decode_batch(batch.data)
         staged = self.staged
-        written = [(found.group_id, key, value) for key, value in found.records]
-        if found.producer_id is not None and found.commits is None:
-            return Groups(self.values, (*staged, *((found.producer_id, *entry) for entry in written)))
-        if found.producer_id is None:
+        written = [(decoded.group_id, key, value) for key, value in decoded.records]
+        if decoded.producer_id is not None and decoded.commits is None:
+            return Groups(self.values, (*staged, *((decoded.producer_id, *entry) for entry in written)))
+        if decoded.producer_id is None:
             staged = tuple(entry for entry in staged if all(entry[1:3] != other[:2] for other in written))
         else:
             ended = {
-                entry[1:3]: at for at, entry in enumerate(staged) if entry[0] == found.producer_id and found.commits
+                entry[1:3]: at for at, entry in enumerate(staged) if entry[0] == decoded.producer_id and decoded.commits
             }
             written = [staged[at][1:] for at in ended.values()]
             staged = tuple(
                 entry
                 for at, entry in enumerate(staged)
-                if entry[0] != found.producer_id and at > ended.get(entry[1:3], -1)
+                if entry[0] != decoded.producer_id and at > ended.get(entry[1:3], -1)
             )
         values = dict(self.values)
         for group_id, key, value in written:
@@ -100,8 +100,8 @@ def of_kind(values: Values, kind: Kind) -> dict[int, Any]:
 
 def offsets_in(values: Values, partitions: Iterable[int]) -> list[tuple[int, int, int, str]]:
     """The offsets of some partitions, with their leader epochs and their metadata."""
-    found = ((p, values.get(Key(Kind.OFFSET, p), NO_COMMIT)) for p in partitions)
-    return [(p, offset.offset, offset.leader_epoch, offset.metadata) for p, offset in found]
+    commits = ((p, values.get(Key(Kind.OFFSET, p), NO_COMMIT)) for p in partitions)
+    return [(p, offset.offset, offset.leader_epoch, offset.metadata) for p, offset in commits]
 
 
 def offsets_of(message: protocol.OffsetCommitRequest | protocol.OffsetFetchResponse) -> list[tuple[int, int, int, str]]:
@@ -399,26 +399,26 @@ class GroupRules:
         log = self.logs.of_leader(partition, batch)
         if log is None or batch.header.is_transactional:
             return
-        found = decode_batch(batch.data)
+        decoded = decode_batch(batch.data)
         broker = self.logs.cluster.brokers[log.replica.number]
-        removed = [key for key, value in found.records if key.kind is Kind.OFFSET and value is None]
-        hosted = self.hosted(broker.number, found.group_id)
+        removed = [key for key, value in decoded.records if key.kind is Kind.OFFSET and value is None]
+        hosted = self.hosted(broker.number, decoded.group_id)
         request = self.handling and self.handling.request
-        if hosted is not None and GROUP_IN_LOG.fails_if(not has_timeouts(hosted.group, dict(found.records))):
+        if hosted is not None and GROUP_IN_LOG.fails_if(not has_timeouts(hosted.group, dict(decoded.records))):
             self.report(GROUP_IN_LOG, "a group coordinator writes other timeouts than members have")
         for key in (key for key in removed if not broker.metadata.is_deleted(key.item)):
             assert hosted is not None
             before = self.groups.at(log, batch.header.base_offset)
-            old = before.of(found.group_id).get(key)
+            old = before.of(decoded.group_id).get(key)
             if isinstance(request, protocol.OffsetDeleteRequest | protocol.DeleteGroupRequest):
                 is_due = isinstance(request, protocol.DeleteGroupRequest) or bool(request.partitions >> key.item & 1)
             else:
                 is_due = (
                     old is None or batch.header.max_timestamp - old.committed_ms > hosted.settings.offsets_retention_ms
                 )
-                is_due &= all(entry[1:3] != (found.group_id, key) for entry in before.staged)
+                is_due &= all(entry[1:3] != (decoded.group_id, key) for entry in before.staged)
             is_free = isinstance(request, protocol.OffsetDeleteRequest) and not is_subscribed(
                 hosted.group, 1 << key.item, broker.metadata
             )
             if OFFSETS_STAY.fails_if(not (is_due and (is_free or hosted.group.is_empty))):
-                self.report(OFFSETS_STAY, f"group {found.group_id} loses its offset of partition {key.item}: {old}")
+                self.report(OFFSETS_STAY, f"group {decoded.group_id} loses its offset of partition {key.item}: {old}")

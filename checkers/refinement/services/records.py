@@ -216,8 +216,8 @@ class RecordRules:
         self.check_disk(call.broker, request.partition, result.error)
         if not result.error and (log := self.log_at(call.broker, request.partition)) is not None:
             batch = log.batch_at(result.base_offset)
-            found = batch and batch.header.is_control and (batch.header.producer_id, batch.header.producer_epoch)
-            if batch is None or MARKERS.fails_if((found, commits(batch)) != (request.producer, request.committed)):
+            marker = batch and batch.header.is_control and (batch.header.producer_id, batch.header.producer_epoch)
+            if batch is None or MARKERS.fails_if((marker, commits(batch)) != (request.producer, request.committed)):
                 self.report(MARKERS, "a leader confirms a marker that it lacks")
             else:
                 self.check_result(log, batch.data, result, is_replicated=True)
@@ -252,8 +252,8 @@ class RecordRules:
                 what = "a duplicate" if verdict is Error.DUPLICATE_SEQUENCE_NUMBER else "a batch"
                 self.report(ONLY_GAPS, f"a leader refuses {what} that leaves no gap")
         if result.error is Error.DUPLICATE_SEQUENCE_NUMBER and is_replicated:
-            found = (batch.header for batch in replica.log.batches if is_stored_as(data, batch))
-            if COMMITTED.fails_if(any(header.next_offset > replica.high_watermark for header in found)):
+            headers = (batch.header for batch in replica.log.batches if is_stored_as(data, batch))
+            if COMMITTED.fails_if(any(header.next_offset > replica.high_watermark for header in headers)):
                 self.report(COMMITTED, "a retry is confirmed before its batch is committed")
         if result.error and REFUSALS.fails_if(not self.may_refuse(replica, data, result.error)):
             self.report(REFUSALS, f"a broker refuses a batch with {result.error.name}")
@@ -401,18 +401,19 @@ class RecordRules:
     ) -> None:
         """Only a leader tells offsets."""
         queries: Sequence[protocol.OffsetQuery | protocol.EpochQuery] = call.request.partitions
-        for query, found in zip(queries, response.partitions, strict=True):
-            if (log := self.log_for(call.broker, query.partition, query.current_leader_epoch, found.error)) is None:
+        for query, result in zip(queries, response.partitions, strict=True):
+            if (log := self.log_for(call.broker, query.partition, query.current_leader_epoch, result.error)) is None:
                 continue
             if isinstance(query, protocol.OffsetQuery):
                 right = offset_for_time(log.replica, query.timestamp) if log.replica.leads else None
-                if LISTED_OFFSETS.fails_if((found.offset, found.leader_epoch) != right):
+                if LISTED_OFFSETS.fails_if((result.offset, result.leader_epoch) != right):
                     problem = (
-                        f"a broker lists offset {found.offset} of epoch {found.leader_epoch} for time {query.timestamp}"
+                        f"a broker lists offset {result.offset} of epoch {result.leader_epoch} "
+                        f"for time {query.timestamp}"
                     )
                     self.report(LISTED_OFFSETS, f"{problem}; its log has {right}")
-            elif EPOCH_ENDS.fails_if(not log.replica.leads or not is_end_of_epoch(log, query.leader_epoch, found)):
-                self.report(EPOCH_ENDS, f"a broker misstates where leader epoch {query.leader_epoch} ends: {found}")
+            elif EPOCH_ENDS.fails_if(not log.replica.leads or not is_end_of_epoch(log, query.leader_epoch, result)):
+                self.report(EPOCH_ENDS, f"a broker misstates where leader epoch {query.leader_epoch} ends: {result}")
 
     # -- DeleteRecords
 
@@ -441,9 +442,9 @@ class RecordRules:
     def confirm_deletion(self, call: Call[protocol.DeleteRecordsRequest], response: protocol.OffsetsResponse) -> None:
         """A deletion is confirmed once each follower that is not fenced has done it. See `produce` for old results."""
         fenced = self.logs.cluster.brokers[call.broker].metadata.fenced
-        for part, due, found in zip(call.request.partitions, call.due, response.partitions, strict=True):
+        for part, due, result in zip(call.request.partitions, call.due, response.partitions, strict=True):
             if len(response.partitions) == 1:
-                self.check_disk(call.broker, part.partition, found.error)
+                self.check_disk(call.broker, part.partition, result.error)
             if due is None or (log := self.log_at(call.broker, part.partition)) is None:
                 continue
             replica = log.replica
@@ -455,17 +456,17 @@ class RecordRules:
             ]
             lowest = min((replica.log.start_offset, *starts))
             if due[0].error:
-                is_right = found.error is due[0].error
-            elif found.error is Error.NOT_LEADER_OR_FOLLOWER:
+                is_right = result.error is due[0].error
+            elif result.error is Error.NOT_LEADER_OR_FOLLOWER:
                 is_right = not (is_fresh and replica.leads)
-            elif found.error:
-                is_right = found.error is Error.REQUEST_TIMED_OUT and (bool(fenced) or lowest < due[0].offset)
+            elif result.error:
+                is_right = result.error is Error.REQUEST_TIMED_OUT and (bool(fenced) or lowest < due[0].offset)
             else:
-                is_right = found.offset >= due[0].offset and (
-                    not is_fresh or (replica.leads and found.offset == lowest)
+                is_right = result.offset >= due[0].offset and (
+                    not is_fresh or (replica.leads and result.offset == lowest)
                 )
             if DELETED.fails_if(not is_right):
-                problem = f"a deletion up to {part.offset} gets {found.error.name} and offset {found.offset}"
+                problem = f"a deletion up to {part.offset} gets {result.error.name} and offset {result.offset}"
                 self.report(DELETED, f"{problem}; the replicas start at {lowest}")
 
     # -- retention and compaction
@@ -558,14 +559,14 @@ def deletion_in(replica: Replica, offset: int) -> tuple[FoundOffset, int]:
 def is_well_formed(data: bytes, *, is_compacted: bool) -> bool:
     """Whether some bytes are a batch of records without a transaction, as a producer's library writes it."""
     try:
-        found = decode(data)
+        batch = decode(data)
     except CorruptBatch:
         return False
-    plain = replace(Batch(0, found.records), producer=found.producer, leader_epoch=found.leader_epoch)
-    has_keys = not is_compacted or all(record.key is not None for record in found.records)
+    plain = replace(Batch(0, batch.records), producer=batch.producer, leader_epoch=batch.leader_epoch)
+    has_keys = not is_compacted or all(record.key is not None for record in batch.records)
     return (
         has_keys
-        and [record.offset for record in found.records] == [*range(len(found.records))]
+        and [record.offset for record in batch.records] == [*range(len(batch.records))]
         and encode(plain) == data
     )
 
@@ -598,11 +599,11 @@ def offset_for_time(leader: Replica, timestamp: int) -> tuple[int, int] | None:
     )
 
 
-def is_end_of_epoch(log: ReplicaLog, epoch: int, found: FoundOffset) -> bool:
+def is_end_of_epoch(log: ReplicaLog, epoch: int, result: FoundOffset) -> bool:
     """Whether a response names the last epoch up to the one that was asked for, and its end. In a gap, any may."""
     whole = log.whole
     count = bisect_right(whole.entries[1::2], epoch)
     right = (whole.entries[2 * count - 1], whole.ends[count - 1]) if count else (NO_EPOCH, 0)
     if whole.is_in_former_gap(right[1]):
-        return found.leader_epoch <= epoch and whole.is_in_former_gap(found.offset)
-    return (found.leader_epoch, found.offset) == right
+        return result.leader_epoch <= epoch and whole.is_in_former_gap(result.offset)
+    return (result.leader_epoch, result.offset) == right

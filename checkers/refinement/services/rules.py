@@ -104,8 +104,8 @@ class ServiceRules:
 
     def send_response(self, broker: int, request_id: RequestId, response: Response) -> None:
         """Check a response. The log behind it may have failed or been deleted meanwhile."""
-        if (found := self.calls.pop((broker, request_id), None)) is not None:
-            service, call = found
+        if (pending := self.calls.pop((broker, request_id), None)) is not None:
+            service, call = pending
             if call.log is not None:
                 call.log = self.logs.at(broker, call.log.replica.partition)
             service.respond(call, response)

@@ -153,17 +153,17 @@ class TopicRules:
         """A committed change must have been asked for, in one of its forms."""
         self.done += forms
         REQUESTED.count(int(is_requested))
-        if is_requested and (found := self.claim(forms, frozenset())):
+        if is_requested and (claimed := self.claim(forms, frozenset())):
             if len(set(forms)) > 1:
-                self.claims.append((found, forms))
+                self.claims.append((claimed, forms))
         elif is_requested:
             self.report(REQUESTED, f"nobody has asked for this: {forms[0]}")
 
     def claim(self, forms: tuple[Change, ...], tried: frozenset[Change]) -> Change | None:
         """Take a request in one of some forms. An earlier change gives its own up if another one explains it, too."""
-        if found := next((form for form in forms if self.requested[form]), None):
-            self.requested[found] -= 1
-            return found
+        if claimed := next((form for form in forms if self.requested[form]), None):
+            self.requested[claimed] -= 1
+            return claimed
         for at, (taken, others) in enumerate(self.claims):
             if taken in forms and taken not in tried and (other := self.claim(others, tried.union(forms))):
                 self.claims[at] = other, others
@@ -201,15 +201,15 @@ class TopicRules:
     def add_partitions(self, new: list[PartitionRecord]) -> None:
         """New partitions must have as many replicas as the first one of their topic, on different brokers."""
         name = new[0].state.topic.name
-        there = self.topics.setdefault(name, [])
+        existing = self.topics.setdefault(name, [])
         placed = tuple(record.state.replicas for record in new)
-        topic = self.configs[name] = self.configs[name] if there else new[0].state.topic
-        size = len(self.assignments[there[0]].replicas) if there else topic.replication_factor
-        change = Change(name, len(there) + len(new), None if there else topic, replicas=placed)
+        topic = self.configs[name] = self.configs[name] if existing else new[0].state.topic
+        size = len(self.assignments[existing[0]].replicas) if existing else topic.replication_factor
+        change = Change(name, len(existing) + len(new), None if existing else topic, replicas=placed)
         is_fixed = topic.replicas and not self.requested[change]
         if REQUESTED.fails_if(
             [(record.state.topic, record.state.index) for record in new]
-            != [(topic, len(there) + n) for n in range(len(new))]
+            != [(topic, len(existing) + n) for n in range(len(new))]
         ):
             self.report(REQUESTED, "the partitions of a topic do not fit together")
         if PLACED.fails_if(
@@ -219,9 +219,9 @@ class TopicRules:
             )
         ):
             self.report(PLACED, "a partition has other replicas than its topic asks for")
-        self.happen(change, change._replace(replicas=()), is_requested=bool(there) or name not in INTERNAL_TOPICS)
+        self.happen(change, change._replace(replicas=()), is_requested=bool(existing) or name not in INTERNAL_TOPICS)
         for partition, state in new:
-            there.append(partition)
+            existing.append(partition)
             self.assignments[partition] = Assignment(state.replicas)
             self.isrs[partition] = state.isr
 
@@ -252,12 +252,12 @@ class TopicRules:
             self.replay(records)
         self.offset, metadata = len(cluster.log), cluster.metadata
         if len(self.done) > count:
-            there = {
+            actual = {
                 p: (state.topic, state.replicas, state.adding, state.removing, state.min_isr)
                 for p, state in metadata.partitions.items()
             }
             topics = {name: list(partitions) for name, partitions in metadata.topics.items()}
-            if IN_LOG.fails_if((topics, there) != (self.topics, dict(self.partitions()))):
+            if IN_LOG.fails_if((topics, actual) != (self.topics, dict(self.partitions()))):
                 self.report(IN_LOG, "the topics are others than the metadata log has")
             elif IN_LOG.fails_if(any(cluster.partitions[p].state != state for p, state in metadata.partitions.items())):
                 self.report(IN_LOG, "a partition is another than the metadata log has")
@@ -303,9 +303,9 @@ class TopicRules:
 
     def may_refuse(self, change: Change, error: Error, since: int) -> bool:
         """Whether an error fits a topic or a partition, unless that has changed since the request."""
-        there = self.topics.get(change.name, []) if isinstance(change.name, str) else []
+        existing = self.topics.get(change.name, []) if isinstance(change.name, str) else []
         if error in (Error.REQUEST_TIMED_OUT, Error.NOT_CONTROLLER) or any(
-            other.name in (change.name, *there) for other in self.done[since:]
+            other.name in (change.name, *existing) for other in self.done[since:]
         ):
             return True
         if isinstance(change.name, int):
@@ -317,22 +317,22 @@ class TopicRules:
                 return error is Error.NO_REASSIGNMENT_IN_PROGRESS and not old.adding | old.removing
             return error is Error.INVALID_REPLICA_ASSIGNMENT and not self.are_brokers(target)
         causes = {
-            Error.TOPIC_ALREADY_EXISTS: change.created and there,
-            Error.UNKNOWN_TOPIC_OR_PARTITION: not (change.created or there),
+            Error.TOPIC_ALREADY_EXISTS: change.created and existing,
+            Error.UNKNOWN_TOPIC_OR_PARTITION: not (change.created or existing),
             Error.INVALID_TOPIC_EXCEPTION: not change.name.isalnum(),
-            Error.INVALID_REPLICA_ASSIGNMENT: change.partitions and self.is_misplaced(change, there, since),
-            Error.INVALID_PARTITIONS: not len(there) < change.partitions <= PARTITIONS_MAX,
+            Error.INVALID_REPLICA_ASSIGNMENT: change.partitions and self.is_misplaced(change, existing, since),
+            Error.INVALID_PARTITIONS: not len(existing) < change.partitions <= PARTITIONS_MAX,
             Error.INVALID_REPLICATION_FACTOR: change.partitions and not change.replicas,
         }
         return bool(causes.get(error))
 
-    def is_misplaced(self, change: Change, there: list[PartitionId], since: int) -> bool:
+    def is_misplaced(self, change: Change, existing: list[PartitionId], since: int) -> bool:
         """Whether new partitions can't have the replicas that were asked for. All of one may have been fenced."""
-        topic = change.created or (self.configs[str(change.name)] if there else Topic())
-        size = len(self.assignments[there[0]].replicas) if there else topic.replication_factor
+        topic = change.created or (self.configs[str(change.name)] if existing else Topic())
+        size = len(self.assignments[existing[0]].replicas) if existing else topic.replication_factor
         fenced = self.logs.cluster.metadata.fenced | {broker for broker, at in self.unfenced.items() if at >= since}
         given = [replicas or () for replicas in change.replicas]
-        if given and [len(replicas) for replicas in given] != [size] * (change.partitions - len(there)):
+        if given and [len(replicas) for replicas in given] != [size] * (change.partitions - len(existing)):
             return True
         return any(
             replicas and (not self.are_brokers(replicas) or set(replicas) <= fenced)

@@ -37,9 +37,9 @@ def find_anomalies(
     """
     if not len(history.type):
         return
-    found = check_history(history, CheckOptions(settings=settings))
-    for name in found.forbidden:
-        cases = found.anomalies[name] or ({},)
+    outcome = check_history(history, CheckOptions(settings=settings))
+    for name in outcome.forbidden:
+        cases = outcome.anomalies[name] or ({},)
         first = next((case for case in cases if not is_expected(name, str(case.get("key", "")))), None)
         if first is None:
             continue
@@ -50,7 +50,7 @@ def find_anomalies(
             text += f" ({details})"
         place = place_of(str(first.get("key", "")), group)
         yield property_of(name, is_of_group=bool(group)).violated(text, place)
-    for result in (result for result in found.linearizabilities if result.model in LINEARIZABLE):
+    for result in (result for result in outcome.linearizabilities if result.model in LINEARIZABLE):
         broken = LINEARIZABLE[result.model]
         if result.verdict == "unknown" and gaps is not None:
             gaps.append(NotExamined(f"whether {broken.expected}", result.reason))

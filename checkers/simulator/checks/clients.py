@@ -80,9 +80,9 @@ class Resets(Check):
     def send_response(self, _broker: int, request_id: RequestId, response: Response) -> None:
         """The specs of consumers check when they ask, and what they do with the response."""
         if self.request is not None and isinstance(response, OffsetsResponse):
-            for query, found in zip(self.request.partitions, response.partitions, strict=True):
-                if query.timestamp == LATEST and not found.error:
-                    self.run.ledger.resets[query.partition].append((request_id.client, found.offset))
+            for query, result in zip(self.request.partitions, response.partitions, strict=True):
+                if query.timestamp == LATEST and not result.error:
+                    self.run.ledger.resets[query.partition].append((request_id.client, result.offset))
 
 
 class Clients(Check):
@@ -131,13 +131,13 @@ class Clients(Check):
         )
         for recorder in self.recorders():
             settings = HistorySettings(drained=is_drained and not run.ledger.deleted)
-            found = find_anomalies(recorder.build(), settings, gaps=run.gaps)
-            yield from (violation for violation in found if violation.property not in allowed)
+            violations = find_anomalies(recorder.build(), settings, gaps=run.gaps)
+            yield from (violation for violation in violations if violation.property not in allowed)
         yield from find_misplaced(run)
         for reader in self.readers:
             polls = (item for item in run.deployment.seen if isinstance(item, Polled) and item.client == reader.number)
-            got = [(poll.partition, record) for poll in polls for record in poll.records]
-            yield from find_missed(run, got, reader, is_drained=is_drained)
+            received = [(poll.partition, record) for poll in polls for record in poll.records]
+            yield from find_missed(run, received, reader, is_drained=is_drained)
 
 
 class Writes(Check):
@@ -225,7 +225,7 @@ def find_misplaced(run: Run) -> Iterator[Violation]:
             yield KEYED.violated(f"key {sent.key} is here and in {ledger.keys[home]}", ledger.places[partition])
 
 
-def find_missed(run: Run, got: Got, who: Consumer | GroupSettings, *, is_drained: bool) -> Iterator[Violation]:
+def find_missed(run: Run, received: Got, who: Consumer | GroupSettings, *, is_drained: bool) -> Iterator[Violation]:
     """How a group, or a consumer without one, has missed records or their order.
 
     Unless it has reached the ends of all logs (`is_drained`), it must have got what is before its last record.
@@ -246,8 +246,8 @@ def find_missed(run: Run, got: Got, who: Consumer | GroupSettings, *, is_drained
     def place_of(partition: int) -> Place:
         return replace(ledger.places[partition], group=whose.group, member=whose.member)
 
-    values = {record.value for _, record in got}
-    offsets = {(p, record.offset) for p, record in got}
+    values = {record.value for _, record in received}
+    offsets = {(p, record.offset) for p, record in received}
     ends = dict(sorted(offsets))
     for partition in (p for name in topics for p in cluster.metadata.topics.get(name, ())):
         due = ledger.due(partition) if partition not in ledger.unclean else ()
@@ -256,10 +256,10 @@ def find_missed(run: Run, got: Got, who: Consumer | GroupSettings, *, is_drained
         elif partition in ledger.unclean and reader is not None:
             position = reader.fetcher.positions[partition]
             stored = read_log(cluster.partitions[partition])
-            there = (record for record in stored if record.offset >= ledger.expired[partition])
+            retained = (record for record in stored if record.offset >= ledger.expired[partition])
             due = [
                 record
-                for record in there
+                for record in retained
                 if (partition, record.offset) not in offsets or not is_overlooked(record, position)
             ]
         start = max((offset for client, offset in ledger.resets[partition] if client in clients), default=0)
@@ -270,17 +270,17 @@ def find_missed(run: Run, got: Got, who: Consumer | GroupSettings, *, is_drained
             yield broken.violated(
                 f"it has skipped {quantity(len(missed), 'record')}, from offset {missed[0]}", place_of(partition)
             )
-    yield from find_disorder(run, got, place_of)
+    yield from find_disorder(run, received, place_of)
 
 
-def find_disorder(run: Run, got: Got, place_of: Callable[[int], Place]) -> Iterator[Violation]:
+def find_disorder(run: Run, received: Got, place_of: Callable[[int], Place]) -> Iterator[Violation]:
     """Where a reader has got the records of one producer and key in another order than they were sent."""
     ledger = run.ledger
     known = acknowledged(run.deployment.seen)
     last = dict[tuple[int, int, int | None], int]()
     is_exact = all(settings.enable_idempotence for settings in run.system.producers)
     ordered = ledger.exact if is_exact and known else ()
-    for partition, ticket in dict.fromkeys((p, int(record.value or b"")) for p, record in got if p in ordered):
+    for partition, ticket in dict.fromkeys((p, int(record.value or b"")) for p, record in received if p in ordered):
         if ticket in known:
             line = partition, known[ticket][0].client, known[ticket][0].key
             if line in last and ORDERED.fails_if(last[line] > ticket):

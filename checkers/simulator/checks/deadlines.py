@@ -116,9 +116,9 @@ class GroupDeadlines(GroupObserver):
             and polled is consumer
             and POLLS.fails_if(consumer.now - polled_ms > consumer.settings.max_poll_interval_ms)
         ):
-            found = f"it sends a heartbeat {consumer.now - polled_ms} ms after its last poll"
+            problem = f"it sends a heartbeat {consumer.now - polled_ms} ms after its last poll"
             self.check.run.report(
-                POLLS.violated(found, Place(group=self.group_id, member=f"consumer {consumer.client}"))
+                POLLS.violated(problem, Place(group=self.group_id, member=f"consumer {consumer.client}"))
             )
 
 
@@ -165,7 +165,7 @@ class Deadlines(Check):
         place = Place(group=request.group_id, member=f"broker {broker}")
         key = (broker, request.group_id)
         MEMBER_DEADLINE.count(len(group.members))
-        found = [
+        violations = [
             MEMBER_DEADLINE.violated(f"member {number} has a wrong one at {now} ms: {group.members[number]}", place)
             for number in mistimed_members(group, now)
         ]
@@ -173,11 +173,11 @@ class Deadlines(Check):
         if group.members:
             self.used[key] = group, now
         elif known is group and group.is_empty and RETENTION.fails_if(group.empty_ms < used_ms):
-            found.append(
+            violations.append(
                 RETENTION.violated(f"it counts from {group.empty_ms} ms, and had members at {used_ms} ms", place)
             )
-        if found and now >= self.run.events[-1][1] and not has_gone_back(self.run.events):
-            self.run.report(found[0])
+        if violations and now >= self.run.events[-1][1] and not has_gone_back(self.run.events):
+            self.run.report(violations[0])
 
     def check_transactions(self, broker: int) -> None:
         """Nothing that a transaction does gives it more time."""
@@ -191,8 +191,8 @@ class Deadlines(Check):
                 if is_open and DEADLINE.fails_if(
                     (since_ms := self.began.setdefault(key, entry.since_ms)) != entry.since_ms
                 ):
-                    found = f"it began at {since_ms} ms, and its time counts from {entry.since_ms} ms"
-                    self.run.report(DEADLINE.violated(found, Place(member=f"transactional id {name}")))
+                    problem = f"it began at {since_ms} ms, and its time counts from {entry.since_ms} ms"
+                    self.run.report(DEADLINE.violated(problem, Place(member=f"transactional id {name}")))
 
     def finish_request(self, broker: int, request_id: RequestId) -> None:
         """What follows is done by a timer."""
@@ -217,8 +217,8 @@ class Deadlines(Check):
             timeout_ms = old.timeout_ms or settings.transaction_timeout_ms
             limit_ms = timeout_ms if old.state is State.ONGOING else settings.transactional_id_expiration_ms
             if TIMEOUT.fails_if(now - since_ms < limit_ms) and not has_gone_back(self.run.events):
-                found = f"it goes from {old.state.name} to {new.state.name} after {now - since_ms} of {limit_ms} ms"
-                self.run.report(TIMEOUT.violated(found, Place(member=f"transactional id {name}")))
+                problem = f"it goes from {old.state.name} to {new.state.name} after {now - since_ms} of {limit_ms} ms"
+                self.run.report(TIMEOUT.violated(problem, Place(member=f"transactional id {name}")))
 
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:
         """The time of an event is known only after it.
@@ -231,5 +231,5 @@ class Deadlines(Check):
             for member, heard, removed, timeout_ms in group.removals:
                 heard_ms = min(time_ms for _, time_ms in events[heard : removed + 1])
                 if SESSION.fails_if((silent_ms := events[removed][1] - heard_ms) < timeout_ms):
-                    found = f"it was removed {silent_ms} ms after a heartbeat, and had {timeout_ms} ms"
-                    yield SESSION.violated(found, Place(group=name, member=f"member {member}"))
+                    problem = f"it was removed {silent_ms} ms after a heartbeat, and had {timeout_ms} ms"
+                    yield SESSION.violated(problem, Place(group=name, member=f"member {member}"))

@@ -100,12 +100,12 @@ class GroupRules(GroupObserver):
         self.used_ms = 0
         """When the last request was sent that shows a group with members."""
 
-    def report(self, broken: Property, found: str, client: int | None, partition: int | None = None) -> None:
+    def report(self, broken: Property, problem: str, client: int | None, partition: int | None = None) -> None:
         """Note that a rule is broken."""
         if not self.void:
             place = NOWHERE if partition is None else self.run.ledger.places[partition]
             member = None if client is None else f"consumer {client}"
-            self.run.report(broken.violated(found, replace(place, group=self.group_id, member=member)))
+            self.run.report(broken.violated(problem, replace(place, group=self.group_id, member=member)))
 
     def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """A consumer begins to read partitions."""
@@ -137,8 +137,8 @@ class GroupRules(GroupObserver):
             sent = self.sent.get((consumer.client, partition))
             position = consumer.positions.get(partition)
             if sent is not None and position is not None and HANDOVER.fails_if(position.offset > sent):
-                found = f"it has read up to offset {position.offset}, and its last commit was of {sent}"
-                self.report(HANDOVER, found, consumer.client, partition)
+                problem = f"it has read up to offset {position.offset}, and its last commit was of {sent}"
+                self.report(HANDOVER, problem, consumer.client, partition)
 
     def poll(self, consumer: GroupMember, records: object) -> None:
         """A position that waits for its first reset is none that could be committed."""
@@ -217,8 +217,8 @@ class GroupRules(GroupObserver):
                 self.without_position.remove((consumer.client, partition))
                 if RESUMES.fails_if((begun := position.reached[1:]) != reported.get(partition)):
                     right = reported.get(partition, response.error.name)
-                    found = f"it begins at (offset, epoch) {begun}, and was told {right}"
-                    self.report(RESUMES, found, consumer.client, partition)
+                    problem = f"it begins at (offset, epoch) {begun}, and was told {right}"
+                    self.report(RESUMES, problem, consumer.client, partition)
 
     def expire(self, before_ms: int, partitions: Collection[int]) -> None:
         """Offsets may expire if nobody has used the group since then, as the clocks tell."""

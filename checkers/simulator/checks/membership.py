@@ -68,5 +68,5 @@ class Membership(Check):
         if isinstance(group, Generations) and LEAVES.fails_if(
             request.member_id in group.members or waits_for_nobody(group)
         ):
-            found = f"member {request.member_id} has left, and it is {group.state.name} with {sorted(group.members)}"
-            self.run.report(LEAVES.violated(found, Place(group=request.group_id)))
+            problem = f"member {request.member_id} has left, and it is {group.state.name} with {sorted(group.members)}"
+            self.run.report(LEAVES.violated(problem, Place(group=request.group_id)))

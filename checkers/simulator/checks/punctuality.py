@@ -78,5 +78,5 @@ class Punctuality(Check):
         for partition, offset in hosted.offsets.latest.items():
             due_ms = max(offset.committed_ms, hosted.group.empty_ms) + settings.offsets_retention_ms
             if OFFSETS.fails_if(due_ms < checked_ms):
-                found = f"the offset of partition {partition} is there {now - due_ms} ms after its retention"
-                self.run.report(OFFSETS.violated(found, Place(group=settings.group_id)))
+                problem = f"the offset of partition {partition} is there {now - due_ms} ms after its retention"
+                self.run.report(OFFSETS.violated(problem, Place(group=settings.group_id)))

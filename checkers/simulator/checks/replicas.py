@@ -75,8 +75,8 @@ class Replicas(Check):
             end_offset = replica.log.end_of_epoch(header.leader_epoch)[1]
             may_be_removed = header.base_offset < replica.log.intact_offset <= replica.log.end_offset
             if not may_be_removed and STRONG_ISR.fails_if(end_offset < header.next_offset):
-                found = f"it is in the ISR, and lacks offset {header.last_offset} of epoch {header.leader_epoch}"
-                self.report(STRONG_ISR, replica, found)
+                problem = f"it is in the ISR, and lacks offset {header.last_offset} of epoch {header.leader_epoch}"
+                self.report(STRONG_ISR, replica, problem)
 
     def compare_logs(self, one: Replica, other: Replica) -> None:
         end_offset = min(one.high_watermark, other.high_watermark)
@@ -84,6 +84,6 @@ class Replicas(Check):
         if count and MATCHING.fails_if(one.log.batches[:count] != other.log.batches[:count]):
             self.report(MATCHING, one, f"it has other batches than broker {other.number} before offset {end_offset}")
 
-    def report(self, rule: Property, replica: Replica, found: str) -> None:
+    def report(self, rule: Property, replica: Replica, problem: str) -> None:
         place = replace(self.run.ledger.places[replica.partition], member=f"broker {replica.number}")
-        self.run.report(rule.violated(found, place))
+        self.run.report(rule.violated(problem, place))

@@ -42,8 +42,8 @@ class Rules(Check):
             start = replica.log.start_offset
             expired = ledger.expired[number]
             if start and not replica.state.topic.is_compacted and RETENTION.fails_if(start > expired):
-                found = f"the log starts at {start}, and only the records before {expired} were ever too old"
-                self.run.report(RETENTION.violated(found, replace(ledger.places[number], member=f"broker {broker}")))
+                problem = f"the log starts at {start}, and only the records before {expired} were ever too old"
+                self.run.report(RETENTION.violated(problem, replace(ledger.places[number], member=f"broker {broker}")))
 
     def expire_session(self, controller: int, epoch: int, broker: int, now: int) -> None:
         """The broker must have been silent."""
@@ -67,8 +67,10 @@ class Rules(Check):
             known = [] if entry is None else [batch.first_offset for batch in entry.batches]
             if PRODUCERS.fails_if(known != offsets[-len(known) :]):
                 place = replace(self.run.ledger.places[replica.partition], member=f"broker {replica.number}")
-                found = f"it remembers the batches of producer id {producer} at {known}, and its log has {offsets[-5:]}"
-                self.run.report(PRODUCERS.violated(found, place))
+                problem = (
+                    f"it remembers the batches of producer id {producer} at {known}, and its log has {offsets[-5:]}"
+                )
+                self.run.report(PRODUCERS.violated(problem, place))
 
     def append(self, partition: Partition, batch: EncodedBatch) -> None:
         """Note where epochs begin."""
@@ -80,5 +82,5 @@ class Rules(Check):
         if not self.run.ledger.topics[position.partition].removes_records and POSITION.fails_if(
             start >= position.offset
         ):
-            found = f"the position {position.offset} has epoch {position.offset_epoch}, which begins at {start}"
-            self.run.report(POSITION.violated(found, self.run.ledger.places[position.partition]))
+            problem = f"the position {position.offset} has epoch {position.offset_epoch}, which begins at {start}"
+            self.run.report(POSITION.violated(problem, self.run.ledger.places[position.partition]))

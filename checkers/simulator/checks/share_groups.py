@@ -53,16 +53,16 @@ class ShareGroups(Check):
             for group_id in self.run.system.share_members:
                 share = service.shares.get((group_id, partition)) if service else None
                 if DONE.fails_if(share is None or share.start_offset < ledger.ends[partition]):
-                    found = f"it stays at offset {share.start_offset if share else 0} of {ledger.ends[partition]}"
-                    return DONE.violated(found, replace(ledger.places[partition], group=group_id))
+                    problem = f"it stays at offset {share.start_offset if share else 0} of {ledger.ends[partition]}"
+                    return DONE.violated(problem, replace(ledger.places[partition], group=group_id))
         return None
 
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:
         return find_violations(self.run.deployment.shared, self.run.ledger, is_drained=is_drained)
 
 
-def violation_at(ledger: Ledger, broken: Property, key: Key, offset: int, found: str) -> Violation:
-    return broken.violated(f"offset {offset} {found}", replace(ledger.places[key[1]], group=key[0]))
+def violation_at(ledger: Ledger, broken: Property, key: Key, offset: int, problem: str) -> Violation:
+    return broken.violated(f"offset {offset} {problem}", replace(ledger.places[key[1]], group=key[0]))
 
 
 def find_violations(reported: Sequence[Shared], ledger: Ledger, *, is_drained: bool) -> Iterator[Violation]:

@@ -88,8 +88,8 @@ class WatchedQuorum(QuorumStates):
         if node.timer != end_ms:
             self.contacts[node.epoch] = node.timer, {leader}
             if CHECK_QUORUM.fails_if(2 * len(heard & voters) <= len(voters)):
-                found = f"of the voters {sorted(voters)}, it has heard only {sorted(heard & voters)}"
-                self.run.report(CHECK_QUORUM.violated(found, Place(member=f"controller {leader}")))
+                problem = f"of the voters {sorted(voters)}, it has heard only {sorted(heard & voters)}"
+                self.run.report(CHECK_QUORUM.violated(problem, Place(member=f"controller {leader}")))
 
     def write(self, action: str, arguments: tuple[int, ...], *parts: tuple[int, ...]) -> None:
         """Append a step, after which a leader may be none any more."""

@@ -95,9 +95,9 @@ class TransactionRules(TransactionObserver):
         """Whether a partition of inputs has all that was committed."""
         return partition in self.run.ledger.exact and partition not in self.run.ledger.deleted
 
-    def report(self, broken: Property, found: str, partition: int | None = None) -> None:
+    def report(self, broken: Property, problem: str, partition: int | None = None) -> None:
         """Note that a rule is broken."""
-        self.run.report(broken.violated(found, NOWHERE if partition is None else self.run.ledger.places[partition]))
+        self.run.report(broken.violated(problem, NOWHERE if partition is None else self.run.ledger.places[partition]))
 
     # -- coordinators
 
@@ -127,8 +127,10 @@ class TransactionRules(TransactionObserver):
         elif header.is_transactional and not self.run.ledger.is_lost(partition.id):
             key = partition.id, header.producer_id
             if FENCED.fails_if(header.producer_epoch < self.epochs.get(key, 0)):
-                found = f"producer id {key[1]} has written with epoch {header.producer_epoch}, after {self.epochs[key]}"
-                self.report(FENCED, found, partition.id)
+                problem = (
+                    f"producer id {key[1]} has written with epoch {header.producer_epoch}, after {self.epochs[key]}"
+                )
+                self.report(FENCED, problem, partition.id)
             self.epochs[key] = header.producer_epoch
             if (end := decode_end_of_transaction(header, batch.data)) is None:
                 self.extend(partition, batch)
@@ -181,8 +183,8 @@ class TransactionRules(TransactionObserver):
                 if (stretch.marker_offset or end) >= end
             )
             if STABLE.fails_if(leader.last_stable_offset != (right := min((end, *starts)))):
-                found = f"broker {leader.number} has {leader.last_stable_offset}, where {right} would be right"
-                self.report(STABLE, found, partition.id)
+                problem = f"broker {leader.number} has {leader.last_stable_offset}, where {right} would be right"
+                self.report(STABLE, problem, partition.id)
 
     # -- applications
 

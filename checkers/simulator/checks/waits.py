@@ -56,10 +56,10 @@ class Waits(Check):
         """Not to a cluster in which each step of a spec needs an event."""
         return run.has_cluster and not run.system.cluster.one_step_per_event
 
-    def report(self, rule: Property, replica: Replica, found: str) -> None:
+    def report(self, rule: Property, replica: Replica, problem: str) -> None:
         """Note that a replica breaks a rule."""
         place = replace(self.run.ledger.places[replica.partition], member=f"broker {replica.number}")
-        self.run.report(rule.violated(found, place))
+        self.run.report(rule.violated(problem, place))
 
     def pending(self, stalled: Collection[int]) -> Violation | None:
         """Nothing else shows a timer that has stopped, until the fault comes that it is there for."""
@@ -128,8 +128,8 @@ class Waits(Check):
             return
         waited_ms = self.run.now + self.run.scheduler.clocks.get(broker, 0) - since_ms
         if is_idle and PATIENT.fails_if(waited_ms < limit_ms > 0):
-            found = f"it responds without news after {waited_ms} of {limit_ms} ms"
-            self.run.report(PATIENT.violated(found, Place(member=f"broker {broker}")))
+            problem = f"it responds without news after {waited_ms} of {limit_ms} ms"
+            self.run.report(PATIENT.violated(problem, Place(member=f"broker {broker}")))
 
     def hear_broker(self, controller: int, epoch: int, broker: int | None, now: int) -> None:
         """Look for what waits at the broker, although it is due."""

@@ -59,7 +59,7 @@ class Isolate(Action):
 
     def apply(self, run: Run) -> bool:
         nodes = nodes_of(run, self.target)
-        pairs = [(one, other) for other in nodes_of(run, self.from_) if other not in nodes for one in nodes]
+        pairs = [(node, other) for other in nodes_of(run, self.from_) if other not in nodes for node in nodes]
         sent = [] if self.only == "received" else pairs
         received = [] if self.only == "sent" else [(b, a) for a, b in pairs]
         name = name_nodes(run, self.target, nodes)

@@ -51,11 +51,11 @@ class Operation:
 
     def completion(self, *, is_durable: bool) -> Event:
         """The end of the operation. Without acks=all, records can still be lost, so neither fate nor offset is sure."""
-        found = set(self.outcomes.values())
+        outcomes = set(self.outcomes.values())
         type_: Completion = "info"
-        if found == {SendOutcome.FAILED}:
+        if outcomes == {SendOutcome.FAILED}:
             type_ = "fail"
-        elif found == {SendOutcome.ACKNOWLEDGED} and is_durable:
+        elif outcomes == {SendOutcome.ACKNOWLEDGED} and is_durable:
             type_ = "ok"
         reported = self.offsets if is_durable else {}
         value: list[Json] = [["send", self.keys[t], [reported[t], t] if t in reported else t] for t in self.outcomes]
@@ -73,7 +73,7 @@ def client_entries(
     processes: dict[int, int] = {}
     operations: dict[int, Operation] = {}
     polls = (*others, *(Records(item.partition, item.records) for item in seen if isinstance(item, Polled)))
-    homes = {int(record.value or b""): partition for partition, got in polls for record in got}
+    homes = {int(record.value or b""): partition for partition, received in polls for record in received}
     homes |= {t: item.delivery.partition for item in seen if isinstance(item, Delivered) for t in item.delivery.tickets}
     for place, item in enumerate(seen):
         process = processes.setdefault(item.client, item.client)

@@ -99,8 +99,8 @@ class GroupHistory(GroupObserver):
         for process, (partition, read) in self.unprocessed.pop(consumer.client, ()):
             self.processed += ((partition, record) for record in read)
             if partition in self.exact:
-                found: list[Json] = [[record.offset, record.offset] for record in read]
-                self.add(Event("ok", process, "poll", [["poll", {self.keys[partition]: found}]]))
+                polled: list[Json] = [[record.offset, record.offset] for record in read]
+                self.add(Event("ok", process, "poll", [["poll", {self.keys[partition]: polled}]]))
         if records:
             self.write_records()
             polls = self.unprocessed[consumer.client] = []
@@ -191,11 +191,11 @@ class GroupHistory(GroupObserver):
                 end = "ok" if response.error is Error.NONE else "fail"
             value = begun.value
             if isinstance(response, OffsetFetchResponse) and end == "ok":
-                found = (commit for commit in response.offsets if commit.partition in self.exact)
+                commits = (commit for commit in response.offsets if commit.partition in self.exact)
                 value = {
                     self.keys[commit.partition]: self.absent.get(commit.partition)
                     if commit.offset == NO_OFFSET
                     else commit.offset
-                    for commit in found
+                    for commit in commits
                 }
             self.add(Event(end, begun.process, begun.function, value, None, begun.fields))

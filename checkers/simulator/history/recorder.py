@@ -39,14 +39,14 @@ class Recorder:
     def objects(self) -> Iterator[dict[str, Json]]:
         """The events with the fields that a line of a history has."""
         for now, event in self.events():
-            found: dict[str, Json] = {
+            fields: dict[str, Json] = {
                 "process": event.process, "type": event.type, "f": event.function, "value": event.value,
                 "time": now * NANOSECONDS_PER_MS,
             }  # fmt: skip
             if event.error is not None:
-                found["error"] = event.error
-            found.update(event.fields)
-            yield found
+                fields["error"] = event.error
+            fields.update(event.fields)
+            yield fields
 
     def build(self) -> History:
         return build_history(self.objects(), "the simulated clients")
@@ -60,6 +60,6 @@ def build_history(objects: Iterable[dict[str, Json]], source: str) -> History:
     """The history with these events. Raises UserError if one is none."""
     builder = HistoryBuilder(source, lambda: f"{source}, event {len(builder)}")
     add = Events(FieldEncoder(builder)).add
-    for found in objects:
-        add(found)
+    for fields in objects:
+        add(fields)
     return builder.build()

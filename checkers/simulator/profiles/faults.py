@@ -260,7 +260,7 @@ def draw_aimed_faults(choices: Choices, system: System) -> Iterator[Action]:
         "TRANSACTIONS": system.processors,
         "SHARES": system.share_members,
     }
-    for part in (name for name, there in parts.items() if there):
+    for part in (name for name, is_present in parts.items() if is_present):
         for _ in range(choices.choose(AIMED_MAX + 1, "aimed faults")):
             state = choices.pick([state for state in RareState if state.name.startswith(part)], "rare state")
             when = OnState(state, choices.pick((1, 3), "times from one fault to the next"), times=2)

@@ -41,21 +41,21 @@ def step_as_json(step: Step) -> dict[str, Any]:
 
 def read_step(node: Node) -> Step:
     """A step. Raises UserError."""
-    found = node.mapping()
-    if "event" not in found or "at" not in found:
+    members = node.mapping()
+    if "event" not in members or "at" not in members:
         node.refuse('must have "event" and "at"')
-    if found["event"].text() not in kinds():
-        found["event"].refuse("is not an event of the cluster")
-    if "settles" in found and found["settles"].text() not in SETTLES:
-        found["settles"].refuse(f"must be one of {', '.join(SETTLES)}")
-    settles = SETTLES[found["settles"].text()] if "settles" in found else Settles.NOTHING
-    fields = {name: field.value for name, field in found.items() if name not in ("at", "settles")}
+    if members["event"].text() not in kinds():
+        members["event"].refuse("is not an event of the cluster")
+    if "settles" in members and members["settles"].text() not in SETTLES:
+        members["settles"].refuse(f"must be one of {', '.join(SETTLES)}")
+    settles = SETTLES[members["settles"].text()] if "settles" in members else Settles.NOTHING
+    fields = {name: field.value for name, field in members.items() if name not in ("at", "settles")}
     try:
-        event = msgspec.convert(fields, kinds()[found["event"].text()])
+        event = msgspec.convert(fields, kinds()[members["event"].text()])
         if isinstance(event, OutsideRequest):
             if event.kind not in REQUEST_TYPES:
-                found["kind"].refuse("must be a type of request, such as ProduceRequest")
+                members["kind"].refuse("must be a type of request, such as ProduceRequest")
             event = OutsideRequest.of(event.broker, event.correlation_id, event.request)
     except msgspec.DecodeError as error:
         node.refuse(str(error))
-    return Step(event, found["at"].integer(), settles)
+    return Step(event, members["at"].integer(), settles)

@@ -122,16 +122,16 @@ class CheckedTrace(NamedTuple):
 
 def check_saved_trace(node: Node) -> CheckedTrace:
     """Let the spec take the steps of a saved trace, in plain Python. Raises UserError if it does not fit the spec."""
-    found = node.fields(("subject", "bounds", "initial", "steps"))
-    if found["subject"].text() not in SUBJECTS:
-        found["subject"].refuse(f"must be one of {', '.join(SUBJECTS)}")
-    subject = SUBJECTS[found["subject"].text()]
-    instance = read_instance(subject, found["bounds"])
+    fields = node.fields(("subject", "bounds", "initial", "steps"))
+    if fields["subject"].text() not in SUBJECTS:
+        fields["subject"].refuse(f"must be one of {', '.join(SUBJECTS)}")
+    subject = SUBJECTS[fields["subject"].text()]
+    instance = read_instance(subject, fields["bounds"])
     claim = TraceBuilder(node.file, instance)
-    initial = state = claim.initial(read_integers(found["initial"]))
+    initial = state = claim.initial(read_integers(fields["initial"]))
     steps = list[TraceStep]()
     problem = ""
-    for place in found["steps"].items():
+    for place in fields["steps"].items():
         reported = read_step(place)
         steps.append(claim.entry(place.place, reported))
         after = take(instance, state, steps[-1].step)
@@ -182,16 +182,16 @@ def describe_difference(reported: Mapping[str, Change], right: Mapping[str, Chan
     differences = []
     for path in {**right, **reported}:
         if reported.get(path) != right.get(path) and path.partition("[")[0].partition(".")[0] not in history:
-            there = reported[path][1] if path in reported else right[path][0]
+            actual = reported[path][1] if path in reported else right[path][0]
             wanted = right[path][1] if path in right else reported[path][0]
-            differences.append(f"{path} is {there}, where {wanted} would be right")
+            differences.append(f"{path} is {actual}, where {wanted} would be right")
     return f"the result differs: {'; '.join(differences)}" if differences else ""
 
 
 def check_saved_history(node: Node) -> tuple[int, list[Violation]]:
     """The number of events of a saved history, and its anomalies. Version 2 has only events. Raises UserError."""
-    found = {"events": node} if isinstance(node.value, list) else node.fields(("events", "drained", "subscribed"))
-    settings = {"drained": False} | {name: read(value, bool) for name, value in found.items() if name != "events"}
-    events = [{name: field.value for name, field in event.mapping().items()} for event in found["events"].items()]
-    history = build_history(events, f"{node.file}: {found['events'].place}")  # type: ignore[arg-type]
+    fields = {"events": node} if isinstance(node.value, list) else node.fields(("events", "drained", "subscribed"))
+    settings = {"drained": False} | {name: read(value, bool) for name, value in fields.items() if name != "events"}
+    events = [{name: field.value for name, field in event.mapping().items()} for event in fields["events"].items()]
+    history = build_history(events, f"{node.file}: {fields['events'].place}")  # type: ignore[arg-type]
     return len(events), list(find_anomalies(history, HistorySettings(**settings)))  # type: ignore[arg-type]

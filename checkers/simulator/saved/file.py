@@ -75,15 +75,15 @@ class SavedRun(NamedTuple):
 
     def read_plan(self) -> Plan:
         """The run, if its cluster version is the present one or the first. Raises UserError like `read_run`."""
-        found = self.fields
+        fields = self.fields
         settings = self.fields["settings"]
         if self.cluster_version == 1:
-            return first_cluster.translate(found, is_quorum=self.checker == "quorum")
+            return first_cluster.translate(fields, is_quorum=self.checker == "quorum")
         system = read_system(settings) if "cluster" in settings.mapping() else read_quorum(settings)
-        plan = Plan(system, tuple(map(read_step, found["events"].items())))
+        plan = Plan(system, tuple(map(read_step, fields["events"].items())))
         simulation = Simulation(Scenario(system, checks=()))
         replay = Replay(simulation.state)
-        for place, step in zip(found["events"].items(), plan.steps, strict=True):
+        for place, step in zip(fields["events"].items(), plan.steps, strict=True):
             try:
                 is_possible = simulation.scheduler.error is not None or replay.take(step)
             except (LookupError, TypeError, AttributeError, AssertionError):
@@ -155,42 +155,42 @@ def lay_out(value: object, indent: str = "") -> str:
 
 def read_run(node: Node) -> SavedRun:
     """A file of any version. Raises UserError, which shows the place, the value, and what is right."""
-    found = node.mapping()
-    is_first = "format" in found and found["format"].value == file_format.FORMAT
-    if "version" in found and found["version"].integer() > VERSION:
-        found["version"].refuse(f"a newer logproof has written this file; this one reads versions up to {VERSION}")
+    fields = node.mapping()
+    is_first = "format" in fields and fields["format"].value == file_format.FORMAT
+    if "version" in fields and fields["version"].integer() > VERSION:
+        fields["version"].refuse(f"a newer logproof has written this file; this one reads versions up to {VERSION}")
     version = 1 if is_first else VERSION
-    if not is_first and "version" in found and found["version"].value in (2, 3):
-        version = found["version"].integer()
-    found = node.fields(FIELDS[version], ("missing",) if is_first else ("missing", "clients"))
+    if not is_first and "version" in fields and fields["version"].value in (2, 3):
+        version = fields["version"].integer()
+    fields = node.fields(FIELDS[version], ("missing",) if is_first else ("missing", "clients"))
     for name, value in zip(
         COMMON, (file_format.FORMAT if is_first else FORMAT, version, KIND, "violated"), strict=False
     ):
-        found[name].require(value)
-    if found["judge"].value not in CHECKER_KINDS:
-        found["judge"].refuse(f"must be one of {', '.join(CHECKER_KINDS)}")
-    cluster_version = 1 if is_first else found["cluster_version"].integer()
-    broken = found["property"].text()
-    if "checks" in found and found["checks"].value not in ("all", "brokers"):
-        found["checks"].refuse('must be "all" or "brokers"')
+        fields[name].require(value)
+    if fields["judge"].value not in CHECKER_KINDS:
+        fields["judge"].refuse(f"must be one of {', '.join(CHECKER_KINDS)}")
+    cluster_version = 1 if is_first else fields["cluster_version"].integer()
+    broken = fields["property"].text()
+    if "checks" in fields and fields["checks"].value not in ("all", "brokers"):
+        fields["checks"].refuse('must be "all" or "brokers"')
     if version < 3:
-        has_brokers = not (isinstance(found["settings"].value, dict) and "voters" in found["settings"].value)
+        has_brokers = not (isinstance(fields["settings"].value, dict) and "voters" in fields["settings"].value)
         broken = current_property(broken, has_brokers=has_brokers)
     if not broken:
-        found["property"].refuse("must name a property")
-    missing = tuple(number.integer() for number in found["missing"].items()) if "missing" in found else ()
-    origin = None if is_first else read_origin(found["origin"])
-    return SavedRun(found["judge"].text(), broken, missing, origin, cluster_version, found)
+        fields["property"].refuse("must name a property")
+    missing = tuple(number.integer() for number in fields["missing"].items()) if "missing" in fields else ()
+    origin = None if is_first else read_origin(fields["origin"])
+    return SavedRun(fields["judge"].text(), broken, missing, origin, cluster_version, fields)
 
 
 def read_origin(node: Node) -> Origin | None:
     """The options that gave a run, if the file knows them."""
     if node.value is None:
         return None
-    found = node.fields(ORIGIN_KEYS[:4], ORIGIN_KEYS[4:])
-    bug, recipe = (None if found[name].value is None else found[name].text() for name in ("mutant", "recipe"))
-    seed = found["seed"].value  # seeds may have more than 64 bits
-    subject = found["subject"].text() if "subject" in found else "cluster"
-    sizes = tuple(text.text() for text in found["set"].items()) if "set" in found else ()
-    seed = seed if type(seed) is int else found["seed"].integer()
-    return Origin(seed, found["events"].integer(), bug, recipe, subject, sizes)
+    fields = node.fields(ORIGIN_KEYS[:4], ORIGIN_KEYS[4:])
+    bug, recipe = (None if fields[name].value is None else fields[name].text() for name in ("mutant", "recipe"))
+    seed = fields["seed"].value  # seeds may have more than 64 bits
+    subject = fields["subject"].text() if "subject" in fields else "cluster"
+    sizes = tuple(text.text() for text in fields["set"].items()) if "set" in fields else ()
+    seed = seed if type(seed) is int else fields["seed"].integer()
+    return Origin(seed, fields["events"].integer(), bug, recipe, subject, sizes)

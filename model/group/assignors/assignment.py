@@ -93,11 +93,11 @@ class Assignment:
 
     def owners(self) -> dict[TopicPartition, tuple[str, ...]]:
         """The owners of each assigned partition. If there is more than one, the assignor is faulty."""
-        found: dict[TopicPartition, tuple[str, ...]] = {}
+        owners: dict[TopicPartition, tuple[str, ...]] = {}
         for member, partitions in self.owned:
             for partition in partitions:
-                found[partition] = (*found.get(partition, ()), member)
-        return found
+                owners[partition] = (*owners.get(partition, ()), member)
+        return owners
 
 
 class AssignorFault(Exception):

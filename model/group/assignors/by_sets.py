@@ -49,7 +49,8 @@ def run_assignor(
     )
     owned = assignor(group).owned
     return {
-        names[name].member: set_of(topics[owned.topic][owned.partition] for owned in found) for name, found in owned
+        names[name].member: set_of(topics[owned.topic][owned.partition] for owned in partitions)
+        for name, partitions in owned
     }
 
 

@@ -38,13 +38,13 @@ def believe_claims(group: Group) -> Claims:
 def resolve_claims(group: Group) -> Claims:
     """Resolve the claims of all members, in order."""
     claims = Claims(equal_subscriptions=subscriptions_equal(group))
-    there = {topic.name for topic in group.subscribed_topics()}
+    subscribed = {topic.name for topic in group.subscribed_topics()}
     claimant: dict[TopicPartition, Member] = {}
     for member in group.members:
         claims.owned[member.id] = []
         claims.newest_generation = max(claims.newest_generation, generation_of(member))
         for partition in member.owned:
-            if partition.topic in there:
+            if partition.topic in subscribed:
                 resolve_claim(claims, claimant, member, partition)
     return claims
 

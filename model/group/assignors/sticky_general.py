@@ -162,14 +162,14 @@ class GeneralAssignmentBuilder:
 
 def former_owners(group: Group, newest: int) -> dict[TopicPartition, str]:
     """The owner of each partition in the latest generation before the newest one."""
-    found: dict[TopicPartition, tuple[int, str]] = {}
+    owners: dict[TopicPartition, tuple[int, str]] = {}
     for member in group.members:
         generation = generation_of(member)
         if generation < newest or (member.generation is None and newest > NO_GENERATION):
             for partition in member.owned:
-                if partition not in found or generation > found[partition][0]:
-                    found[partition] = (generation, member.id)
-    return {partition: member for partition, (_, member) in found.items()}
+                if partition not in owners or generation > owners[partition][0]:
+                    owners[partition] = (generation, member.id)
+    return {partition: member for partition, (_, member) in owners.items()}
 
 
 def unevenness(assigned: dict[str, list[TopicPartition]]) -> int:

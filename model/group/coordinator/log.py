@@ -76,10 +76,10 @@ def decode_batch(data: bytes) -> GroupBatch:
     """The records of a batch."""
     header = batch.read_header(data)
     group_id = ""
-    found = list[Record]()
+    decoded = list[Record]()
     if (end := decode_end_of_transaction(header, data)) is not None:
         return GroupBatch("", (), header.producer_id, end.type is ControlType.COMMIT)
     for stored in batch.records(data):
         group_id, kind, item = KEYS.decode(stored.key or b"")
-        found.append(Record(Key(kind, item), None if stored.value is None else VALUES[kind].decode(stored.value)))
-    return GroupBatch(group_id, tuple(found), header.producer_id if header.is_transactional else None)
+        decoded.append(Record(Key(kind, item), None if stored.value is None else VALUES[kind].decode(stored.value)))
+    return GroupBatch(group_id, tuple(decoded), header.producer_id if header.is_transactional else None)

@@ -87,8 +87,8 @@ class LogCleaner:
         If the checkpoint is outside the log, it belongs to an earlier one, and everything is dirty.
         """
         start = self._log.segments[0].base_offset
-        there = self._checkpoint.get(self._partition)
-        return start if there is None or not start <= there <= self._log.log_end_offset else there
+        checkpointed = self._checkpoint.get(self._partition)
+        return start if checkpointed is None or not start <= checkpointed <= self._log.log_end_offset else checkpointed
 
     def cleanable(self, now: int) -> Cleanable:
         """The range that a cleaning would process now."""
@@ -118,9 +118,11 @@ class LogCleaner:
 
     def is_due(self, now: int) -> bool:
         """Whether the log is configured for compaction and a large enough part of it is dirty."""
-        found = self.cleanable(now)
+        cleanable = self.cleanable(now)
         config = self._log.config
-        return config.compacts and found.dirty_bytes > 0 and found.dirty_ratio > config.min_cleanable_dirty_ratio
+        return (
+            config.compacts and cleanable.dirty_bytes > 0 and cleanable.dirty_ratio > config.min_cleanable_dirty_ratio
+        )
 
     def clean(self, now: int, cleaned_to_elsewhere: int | None = None) -> CleaningResult:
         """Clean up to the first uncleanable offset, or until the map of keys is full.
@@ -131,11 +133,11 @@ class LogCleaner:
         """
         self._log.flush()  # A producer's last batch must be durable before its earlier ones are removed.
         self._remove_leftovers()
-        found = self.cleanable(now)
+        cleanable = self.cleanable(now)
         aborted = [entry for segment in self._log.segments for entry in segment.transaction_index.entries]
-        offsets = OffsetMap(found.first_dirty, self._map_keys_max)
-        offsets.fill(self._batches_from(found.first_dirty), found.end, CleanedTransactions(aborted))
-        here = found.first_dirty
+        offsets = OffsetMap(cleanable.first_dirty, self._map_keys_max)
+        offsets.fill(self._batches_from(cleanable.first_dirty), cleanable.end, CleanedTransactions(aborted))
+        here = cleanable.first_dirty
         config = self._log.config
         cleaning = CleaningRound(
             offsets=offsets,
@@ -160,12 +162,12 @@ class LogCleaner:
         old = [segment for segment in self._log.segments[:-1] if segment.base_offset < end]
         before = sum(segment.size_bytes for segment in old)
         after = list[int]()
-        for each in group_segments(old, self._log.segments[len(old)].base_offset, self._log.config):
-            while each:
-                new, count = self._clean_first(each, compaction, now)
-                self._log.replace(each[:count], new)
+        for group in group_segments(old, self._log.segments[len(old)].base_offset, self._log.config):
+            while group:
+                new, count = self._clean_first(group, compaction, now)
+                self._log.replace(group[:count], new)
                 after.append(new.size_bytes)
-                del each[:count]
+                del group[:count]
         return CleaningResult(end, len(old), len(after), before, sum(after))
 
     def _clean_first(self, segments: Sequence[Segment], compaction: Compaction, now: int) -> tuple[Segment, int]:

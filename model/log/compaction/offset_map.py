@@ -34,12 +34,12 @@ class OffsetMap:
         """The last offset of a key in the dirty part, or -1."""
         return self._latest.get(key, -1)
 
-    def add_batch(self, found: Iterable[Record], end: int) -> bool:
+    def add_batch(self, batch_records: Iterable[Record], end: int) -> bool:
         """Add the records of the next dirty batch, which ends before `end`.
 
         Returns False if there is no room for their keys.
         """
-        latest = {record.key: record.offset for record in found if record.key is not None}
+        latest = {record.key: record.offset for record in batch_records if record.key is not None}
         fresh = sum(key not in self._latest for key in latest)
         if self._latest and len(self._latest) + fresh > self.capacity:
             return False

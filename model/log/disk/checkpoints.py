@@ -82,14 +82,14 @@ def is_number(word: str) -> bool:
 
 def parse_offsets(data: bytes, path: str) -> dict[TopicPartition, int]:
     """The offsets in the bytes of a checkpoint. Raises CorruptCheckpoint."""
-    found = dict[TopicPartition, int]()
+    offsets = dict[TopicPartition, int]()
     for number, words in enumerate(parse_lines(data, path, numbers=2), start=3):
         if len(words) != 3:
             raise CorruptCheckpoint(
                 f"{path}: line {number} has {len(words)} words; it should be a topic, a partition, an offset"
             )
-        found[TopicPartition(words[0], int(words[1]))] = int(words[2])
-    return found
+        offsets[TopicPartition(words[0], int(words[1]))] = int(words[2])
+    return offsets
 
 
 class OffsetCheckpoint:
@@ -118,8 +118,8 @@ class OffsetCheckpoint:
 
     def lower(self, partition: TopicPartition, offset: int) -> None:
         """Lower the stored offset of a partition to `offset`, if it is greater."""
-        there = self.get(partition)
-        if there is not None and there > offset:
+        stored = self.get(partition)
+        if stored is not None and stored > offset:
             self.put(partition, offset)
 
 

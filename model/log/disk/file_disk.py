@@ -75,14 +75,14 @@ class FileDisk:
             raise ValueError(f"{path}: reads {length} bytes at {position}; neither may be negative")
         descriptor = self._descriptor(path)
         try:
-            found = self._system.pread(descriptor, length, position)
-            while len(found) < length and (
-                more := self._system.pread(descriptor, length - len(found), position + len(found))
+            data = self._system.pread(descriptor, length, position)
+            while len(data) < length and (
+                more := self._system.pread(descriptor, length - len(data), position + len(data))
             ):
-                found += more
+                data += more
         except OSError as error:
             raise ReadFailed(error.errno, error.strerror, path) from error
-        return found
+        return data
 
     def make_directory(self, path: str) -> None:
         """Create a directory and its parents, unless they exist."""

@@ -59,13 +59,13 @@ class StagedDisk:
         """The names of the files and directories directly in `directory`, sorted."""
         if self._is_committed:
             return self._disk.names(directory)
-        found = set[str]() if directory in self._directories else set(self._disk.names(directory))
-        found |= {path.rpartition("/")[2] for path in self._directories if parent(path) == directory}
+        names = set[str]() if directory in self._directories else set(self._disk.names(directory))
+        names |= {path.rpartition("/")[2] for path in self._directories if parent(path) == directory}
         for path, draft in self._drafts.items():
             if parent(path) == directory:
                 name = path.rpartition("/")[2]
-                (found.discard if draft is None else found.add)(name)
-        return sorted(found)
+                (names.discard if draft is None else names.add)(name)
+        return sorted(names)
 
     def exists(self, path: str) -> bool:
         """Whether there is a file or directory with this path."""
@@ -83,9 +83,9 @@ class StagedDisk:
             return self._disk.read(path, position, length)
         draft = self._draft(path)
         kept = min(length, max(draft.kept_bytes - position, 0))
-        found = self._disk.read(draft.source, position, kept) if kept else b""
+        data = self._disk.read(draft.source, position, kept) if kept else b""
         start = max(position - draft.kept_bytes, 0)
-        return found + bytes(draft.added[start : start + length - kept])
+        return data + bytes(draft.added[start : start + length - kept])
 
     def _draft(self, path: str) -> _Draft:
         """The future contents of a file. A file that was not changed yet gets a new draft."""
@@ -101,8 +101,10 @@ class StagedDisk:
     def make_directory(self, path: str) -> None:
         """Create a directory and its parents, unless they exist."""
         if not self._is_committed:
-            made = [each for each in (*ancestors(path), path) if each and not self._disk.exists(each)]
-            self._directories.update(made)
+            missing = [
+                directory for directory in (*ancestors(path), path) if directory and not self._disk.exists(directory)
+            ]
+            self._directories.update(missing)
         self._apply_or_defer(partial(self._disk.make_directory, path))
 
     def create(self, path: str) -> None:

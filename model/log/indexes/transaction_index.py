@@ -92,10 +92,10 @@ class TransactionIndex:
     def flush(self) -> None:
         """Write all entries to the file. The caller must flush the directory in case the file is new."""
         data = self.data
-        there = self._disk.exists(self.path)
-        if not there and not data:
+        exists = self._disk.exists(self.path)
+        if not exists and not data:
             return
-        if there:
+        if exists:
             self._disk.truncate(self.path, 0)
         else:
             self._disk.create(self.path)

@@ -145,11 +145,11 @@ def checked_records(header: BatchHeader, data: bytes, items_max: int) -> list[Re
 def decode(data: Bytes, at: int = 0, *, uncompressed_bytes_max: int = UNCOMPRESSED_BYTES_MAX) -> Batch:
     """Decode the batch at byte `at`. Raises CorruptBatch."""
     header = read_header(data, at)
-    found = records(data, at, uncompressed_bytes_max=uncompressed_bytes_max)
+    decoded = records(data, at, uncompressed_bytes_max=uncompressed_bytes_max)
     producer = header.producer_id, header.producer_epoch, header.base_sequence
     return Batch(
         base_offset=header.base_offset,
-        records=tuple(found),
+        records=tuple(decoded),
         leader_epoch=header.leader_epoch,
         producer=None if producer == NO_PRODUCER else Producer(*producer),
         compression=header.compression,
@@ -276,14 +276,16 @@ def _decode_body(header: BatchHeader, base: RecordBase, checked: bytes, at: int,
     """Decode the records in `checked`, which is the part that the CRC covers of the batch at byte `at`."""
     if not header.attributes & COMPRESSION_MASK:
         try:
-            found = decode_records(checked, CHECKED.size, header.record_count, base)
+            decoded = decode_records(checked, CHECKED.size, header.record_count, base)
         except CorruptBatch as error:
             raise error.relocate(at + ATTRIBUTES_AT) from None
     else:
-        found = _decode_compressed(header, base, checked[CHECKED.size :], at, bytes_max)
+        decoded = _decode_compressed(header, base, checked[CHECKED.size :], at, bytes_max)
     if header.attributes & APPEND_TIME_BIT:
-        return [Record(each.offset, header.max_timestamp, each.key, each.value, each.headers) for each in found]
-    return found
+        return [
+            Record(record.offset, header.max_timestamp, record.key, record.value, record.headers) for record in decoded
+        ]
+    return decoded
 
 
 def _decode_compressed(header: BatchHeader, base: RecordBase, body: bytes, at: int, bytes_max: int) -> list[Record]:

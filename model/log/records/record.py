@@ -151,22 +151,22 @@ def decode_records(data: bytes, at: int, count: int, base: RecordBase) -> list[R
     room = min((len(data) - at) // RECORD_BYTES_MIN, base.items_max)
     if count > room:
         raise CorruptBatch("the number of records", count, f"at most {room}, for which there is room", at)
-    found = list[Record]()
+    decoded = list[Record]()
     headers_left = base.items_max - count
-    while len(found) < count:
+    while len(decoded) < count:
         if base.timestamp <= INT64_MAX - PLAIN_MAX:
-            at = _decode_plain_records(data, at, base, found, count)
-        if len(found) < count:
-            record, at = _decode_record(data, at, base, found, headers_left)
-            found.append(record)
+            at = _decode_plain_records(data, at, base, decoded, count)
+        if len(decoded) < count:
+            record, at = _decode_record(data, at, base, decoded, headers_left)
+            decoded.append(record)
             headers_left -= len(record.headers)
     if at != len(data):
         raise CorruptBatch("the number of bytes after the last record", len(data) - at, "0", at)
-    return found
+    return decoded
 
 
-def _decode_plain_records(data: bytes, at: int, base: RecordBase, found: list[Record], count: int) -> int:
-    """Append the records from byte `at` on to `found`, up to the first one that is not plain or not valid.
+def _decode_plain_records(data: bytes, at: int, base: RecordBase, decoded: list[Record], count: int) -> int:
+    """Append the records from byte `at` on to `decoded`, up to the first one that is not plain or not valid.
 
     Returns the position of that record. A plain record has no headers, a key shorter than 64 bytes, and deltas and
     lengths from 0 to PLAIN_MAX. So its varints have one or two bytes, and that of the key length has one. For speed,
@@ -174,10 +174,10 @@ def _decode_plain_records(data: bytes, at: int, base: RecordBase, found: list[Re
     """
     base_offset = base.offset
     base_timestamp = base.timestamp
-    previous = _previous_offset(found, base)
+    previous = _previous_offset(decoded, base)
     last = base.last_offset
     try:
-        for _ in range(count - len(found)):
+        for _ in range(count - len(decoded)):
             length, p = data[at], at + 1
             if length > 127:
                 length, p = length + (data[p] << 7) - 128, p + 1
@@ -204,22 +204,24 @@ def _decode_plain_records(data: bytes, at: int, base: RecordBase, found: list[Re
             offset = base_offset + (offset >> 1)
             if unusual or p + 1 != end or not previous < offset <= last:
                 break
-            found.append(Record(offset, base_timestamp + (timestamp >> 1), key, value))
+            decoded.append(Record(offset, base_timestamp + (timestamp >> 1), key, value))
             previous, at = offset, end
     except IndexError:
         pass
     return at
 
 
-def _decode_record(data: bytes, at: int, base: RecordBase, found: list[Record], headers_max: int) -> tuple[Record, int]:
-    """Decode the record at byte `at`, which follows those in `found`. Returns it and its end. Raises CorruptBatch."""
+def _decode_record(
+    data: bytes, at: int, base: RecordBase, decoded: list[Record], headers_max: int
+) -> tuple[Record, int]:
+    """Decode the record at byte `at`, which follows those in `decoded`. Returns it and its end. Raises CorruptBatch."""
     start = at
     length, at = decode_varint(data, at)
     end = at + length
     if not RECORD_BYTES_MIN - 1 <= length <= len(data) - at:
         raise CorruptBatch("the length of a record", length, f"{RECORD_BYTES_MIN - 1}..{len(data) - at}", start)
     timestamp, at = _decode_timestamp(data, at + 1, base)
-    offset, at = _decode_offset(data, at, base, _previous_offset(found, base))
+    offset, at = _decode_offset(data, at, base, _previous_offset(decoded, base))
     key, at = _decode_bytes(data, at, end)
     value, at = _decode_bytes(data, at, end)
     headers, at = _decode_headers(data, at, end, headers_max)
@@ -228,8 +230,8 @@ def _decode_record(data: bytes, at: int, base: RecordBase, found: list[Record], 
     return Record(offset, timestamp, key, value, headers), end
 
 
-def _previous_offset(found: list[Record], base: RecordBase) -> int:
-    return found[-1].offset if found else base.offset - 1
+def _previous_offset(decoded: list[Record], base: RecordBase) -> int:
+    return decoded[-1].offset if decoded else base.offset - 1
 
 
 def _decode_timestamp(data: bytes, at: int, base: RecordBase) -> tuple[int, int]:

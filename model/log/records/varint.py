@@ -60,8 +60,8 @@ def decode_unsigned(data: Bytes, at: int, bits: int = 32) -> tuple[int, int]:
                 raise CorruptBatch(f"the {_name(bits)}", data[at : position + 1].hex(), f"at most {bits} bits", at)
             return number, position + 1
         shift += 7
-    found = bytes(data[at : at + -(-bits // 7)]).hex() or "missing"
-    raise CorruptBatch(f"the {_name(bits)}", found, "a number whose last byte is below 80", at)
+    actual = bytes(data[at : at + -(-bits // 7)]).hex() or "missing"
+    raise CorruptBatch(f"the {_name(bits)}", actual, "a number whose last byte is below 80", at)
 
 
 def decode_varint(data: Bytes, at: int) -> tuple[int, int]:

@@ -41,11 +41,11 @@ def finish_interrupted_operations(disk: Disk, directory: str, config: LogConfig,
     Raises CorruptBatch if a complete segment can't replace others, or if a segment is missing in a log that starts at
     `start_offset`.
     """
-    there = log_files(disk, directory)
+    files = log_files(disk, directory)
     written = [n for n in disk.names(directory) if n.endswith((SNAPSHOT + TEMPORARY, OFFSET_INDEX + TEMPORARY))]
-    deleted = [file for file in there if file.stage == DELETED]
-    cleaned = [file for file in there if file.stage == CLEANED]
-    swapped = [file for file in there if file.stage == SWAP]
+    deleted = [file for file in files if file.stage == DELETED]
+    cleaned = [file for file in files if file.stage == CLEANED]
+    swapped = [file for file in files if file.stage == SWAP]
     begun = min((file.offset for file in cleaned), default=None)
     unfinished = [file for file in swapped if begun is not None and file.offset >= begun]
     # While there is a .cleaned file, the .swap files of the same replacement are incomplete.
@@ -53,9 +53,9 @@ def finish_interrupted_operations(disk: Disk, directory: str, config: LogConfig,
     _remove(disk, directory, [file.name for file in cleaned])
     complete = [file for file in swapped if file not in unfinished]
     replaced = _finish(disk, directory, config, complete)
-    present = {file.name for file in there if file.stage == "" and disk.exists(join_path(directory, file.name))}
+    present = {file.name for file in files if file.stage == "" and disk.exists(join_path(directory, file.name))}
     logs = {file.offset for file in log_files(disk, directory) if file.kind == LOG and file.stage == ""}
-    orphans = [f for f in there if f.name in present and f.kind in SEGMENT_KINDS and f.offset not in logs]
+    orphans = [f for f in files if f.name in present and f.kind in SEGMENT_KINDS and f.offset not in logs]
     begun_to_go = {file.offset for file in deleted}
     for orphan in orphans:
         if orphan.offset not in begun_to_go:

@@ -266,15 +266,17 @@ class Call:
         """The partitions of a request, or (None) all. A topic has them under a key, as numbers or as fields."""
         if topics is None:
             return self.partitions(self.as_topics(self.metadata.partitions))
-        found = list[RequestedPartition]()
+        partitions = list[RequestedPartition]()
         for topic in topics:
             name = self.topic_name(topic)
             ids = self.metadata.topics.get(name, ())
             label = {"name": name, "topic": name, "topic_id": topic.get("topic_id")}
             for part in topic[key]:
                 fields, number = (part, part[index]) if isinstance(part, dict) else ({}, part)
-                found.append(RequestedPartition(label, fields, number, ids[number] if 0 <= number < len(ids) else None))
-        return found
+                partitions.append(
+                    RequestedPartition(label, fields, number, ids[number] if 0 <= number < len(ids) else None)
+                )
+        return partitions
 
     def as_topics(self, partitions: Iterable[PartitionId]) -> Iterator[Fields]:
         """Topics with the indexes of some partitions, as far as these exist."""
@@ -293,7 +295,7 @@ def topic_id_of(partitions: Sequence[PartitionId]) -> UUID:
 def paired(named: Iterable[RequestedPartition], results: Iterable[Any]) -> Iterator[tuple[RequestedPartition, Any]]:
     """Each partition with its result. There are only results for those that the broker knows; the others get None."""
     left = iter(results)
-    return ((one, None if one.partition is None else next(left)) for one in named)
+    return ((requested, None if requested.partition is None else next(left)) for requested in named)
 
 
 def by_topic(responses: Iterable[tuple[RequestedPartition, Fields]], key: str = "partitions") -> list[Fields]:

@@ -69,7 +69,8 @@ async def describe_quorum(call: Call) -> Fields:
         return partition | nodes | {"leader_epoch": 1, "high_watermark": end}
 
     topics = [
-        topic | {"partitions": [described(topic, one) for one in topic["partitions"]]} for topic in call.body["topics"]
+        topic | {"partitions": [described(topic, partition) for partition in topic["partitions"]]}
+        for topic in call.body["topics"]
     ]
     return {"topics": topics, "nodes": [{"node_id": CONTROLLER}]}
 
@@ -77,9 +78,9 @@ async def describe_quorum(call: Call) -> Fields:
 async def describe_log_dirs(call: Call) -> Fields:
     """Tell the sizes of the broker's logs."""
     sizes = [
-        (one, {"partition_size": sum(len(batch.data) for batch in replica.log.batches)})
-        for one in {requested.partition: requested for requested in call.partitions(call.body["topics"])}.values()
-        if (replica := call.replica(one.partition)) is not None
+        (entry, {"partition_size": sum(len(batch.data) for batch in replica.log.batches)})
+        for entry in {requested.partition: requested for requested in call.partitions(call.body["topics"])}.values()
+        if (replica := call.replica(entry.partition)) is not None
     ]
     return {"results": [{"log_dir": LOG_DIR, "topics": by_topic(sizes)}]}
 
@@ -87,15 +88,17 @@ async def describe_log_dirs(call: Call) -> Fields:
 async def alter_replica_log_dirs(call: Call) -> Fields:
     """Replicas can only be moved to where they are."""
 
-    def error_of(path: str, one: RequestedPartition) -> int:
+    def error_of(path: str, requested: RequestedPartition) -> int:
         if path != LOG_DIR:
             return ErrorCode.log_dir_not_found
-        return ErrorCode.replica_not_available if call.replica(one.partition) is None else Error.NONE
+        return ErrorCode.replica_not_available if call.replica(requested.partition) is None else Error.NONE
 
     named = (
-        (directory["path"], one) for directory in call.body["dirs"] for one in call.partitions(directory["topics"])
+        (directory["path"], requested)
+        for directory in call.body["dirs"]
+        for requested in call.partitions(directory["topics"])
     )
-    topics = by_topic((one, {"error_code": error_of(path, one)}) for path, one in named)
+    topics = by_topic((requested, {"error_code": error_of(path, requested)}) for path, requested in named)
     return {"results": [topic | {"topic_name": topic["name"]} for topic in topics]}
 
 
@@ -166,14 +169,14 @@ async def list_partition_reassignments(call: Call) -> Fields:
     )
     moving = (
         (
-            one,
+            requested,
             {
                 "replicas": state.replicas,
                 "adding_replicas": sorted(state.adding),
                 "removing_replicas": sorted(state.removing),
             },
         )
-        for one in named
-        if (state := call.metadata.partitions[one.partition or 0]).adding or state.removing
+        for requested in named
+        if (state := call.metadata.partitions[requested.partition or 0]).adding or state.removing
     )
     return {"topics": by_topic(moving)}

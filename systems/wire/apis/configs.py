@@ -121,8 +121,10 @@ async def list_config_resources(call: Call) -> Fields:
     brokers = call.endpoints.cluster.brokers
     groups = [name for (kind, name), config in call.registry.configs.items() if kind == GROUP and config]
     names = {TOPIC: call.metadata.topics, BROKER: brokers, BROKER_LOGGER: brokers, GROUP: groups}
-    found = ({"resource_type": kind, "resource_name": str(name)} for kind in set(kinds) for name in names.get(kind, ()))
-    return {"config_resources": list(found)}
+    resources = (
+        {"resource_type": kind, "resource_name": str(name)} for kind in set(kinds) for name in names.get(kind, ())
+    )
+    return {"config_resources": list(resources)}
 
 
 async def alter_configs(call: Call) -> Fields:
@@ -195,9 +197,11 @@ def applied(old: Mapping[str, str], changes: list[Fields], defaults: Mapping[str
         require(value is not None or operation == DELETE, ErrorCode.invalid_request, f"{name} needs a value.")
         if operation in (APPEND, SUBTRACT):
             require(name in OF_TOPICS and OF_TOPICS[name].kind == LIST, ErrorCode.invalid_config, f"{name} is no list.")
-            there = re.findall(r"[^,\s]+", value_in({**defaults, **config}, name))
+            present = re.findall(r"[^,\s]+", value_in({**defaults, **config}, name))
             named = [item.strip() for item in value.split(",")]
-            value = ",".join(item for item in dict.fromkeys(there + named) if operation == APPEND or item not in named)
+            value = ",".join(
+                item for item in dict.fromkeys(present + named) if operation == APPEND or item not in named
+            )
         config[name] = value
         if operation == DELETE:
             del config[name]

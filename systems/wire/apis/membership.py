@@ -50,17 +50,19 @@ STRANGER: Final = "\0"
 
 async def find_coordinator(call: Call) -> Fields:
     """Tell the coordinator of each key."""
-    found = list[Fields]()
+    coordinators = list[Fields]()
     for key in call.body.get("coordinator_keys", [call.body.get("key")]):
         result: Fields = {"key": key, "node_id": -1, "port": -1, "error_message": None}
         if (kind := call.body.get("key_type", GROUP)) not in (GROUP, TRANSACTION):
-            found.append(result | {"error_code": ErrorCode.invalid_request})
+            coordinators.append(result | {"error_code": ErrorCode.invalid_request})
             continue
         response = await call.send_request(
             FindCoordinatorRequest(key) if kind == GROUP else FindTransactionCoordinatorRequest(key)
         )
-        found.append(result | ({"error_code": response.error} if response.error else call.address(response.node_id)))
-    return {"coordinators": found, **(found[0] if found else {})}
+        coordinators.append(
+            result | ({"error_code": response.error} if response.error else call.address(response.node_id))
+        )
+    return {"coordinators": coordinators, **(coordinators[0] if coordinators else {})}
 
 
 def hosted_group(call: Call, group_id: str) -> HostedGroup | None:
@@ -241,7 +243,7 @@ async def leave_group(call: Call) -> Fields:
         member, instance = identity(call, requested)
         group = classic_group(call, group_id)
         if group and member == NO_MEMBER and instance is not None:
-            member = found if (found := group.member_of(instance)) is not None else NO_MEMBER
+            member = static_member if (static_member := group.member_of(instance)) is not None else NO_MEMBER
         error = group.identity_error(member, instance, known=member in group.expected) if group else None
         request = LeaveGroupRequest(NO_MEMBER if error else member, group_id=group_id)
         if refusal := (await call.send_request(request)).error:
@@ -261,28 +263,28 @@ async def consumer_group_heartbeat(call: Call) -> Fields:
     member = registry.member(body["member_id"])
     instance = registry.instance(body["instance_id"])
     member = registry.new_member(call.client_id) if member == NO_MEMBER else member
-    had = assignment_of(hosted_group(call, group_id := body["group_id"]), member)
-    is_new = had is None and body["member_epoch"] == JOINS
+    old_assignment = assignment_of(hosted_group(call, group_id := body["group_id"]), member)
+    is_new = old_assignment is None and body["member_epoch"] == JOINS
     try:
-        said = heard_in(call, None if is_new else registry.heard.get((group_id, member)))
+        heard = heard_in(call, None if is_new else registry.heard.get((group_id, member)))
     except ValueError as error:
         return failure(ErrorCode.invalid_regular_expression, str(error))
-    matches = (name for name in call.metadata.topics if said.pattern and matcher(said.pattern)(name))
-    topics = tuple(sorted({*said.topics, *matches}))
+    matches = (name for name in call.metadata.topics if heard.pattern and matcher(heard.pattern)(name))
+    topics = tuple(sorted({*heard.topics, *matches}))
     timeout_ms = max(body["rebalance_timeout"], 0) or None
     call.endpoints.members.add((group_id, member))
     request = ConsumerGroupHeartbeatRequest(
-        member, instance, body["member_epoch"], said.owned, topics, timeout_ms, group_id=group_id
+        member, instance, body["member_epoch"], heard.owned, topics, timeout_ms, group_id=group_id
     )
     if is_new:  # it is a member before it has its response
-        registry.heard[group_id, member] = said
+        registry.heard[group_id, member] = heard
     response = await call.send_request(request)
     if response.error:
         is_classic = response.error == Error.INCONSISTENT_GROUP_PROTOCOL
         is_unknown = response.error == Error.UNKNOWN_MEMBER_ID and not call.refusal
         is_missing = is_unknown and not exists(hosted_group(call, group_id))
         return failure(ErrorCode.group_id_not_found if is_classic or is_missing else response.error)
-    registry.heard[group_id, member] = said
+    registry.heard[group_id, member] = heard
     interval_ms = call.settings.number("group.consumer.heartbeat.interval.ms")
     assignment = {"topic_partitions": list(call.as_topics(partitions_of(response.assignment)))}
     return {
@@ -290,7 +292,7 @@ async def consumer_group_heartbeat(call: Call) -> Fields:
         "member_epoch": response.member_epoch,
         "heartbeat_interval": interval_ms if response.member_epoch >= JOINS else 0,
         "assignment": assignment
-        if response.member_epoch > JOINS and (is_full(body) or response.assignment != had)
+        if response.member_epoch > JOINS and (is_full(body) or response.assignment != old_assignment)
         else None,
     }
 
@@ -335,5 +337,5 @@ def heard_in(call: Call, before: LastHeartbeat | None) -> LastHeartbeat:
         matcher(pattern := body["subscribed_topic_regex"])
     if body["topic_partitions"] is not None:
         named = call.partitions(body["topic_partitions"])
-        owned = set_of(one.partition for one in named if one.partition is not None)
+        owned = set_of(requested.partition for requested in named if requested.partition is not None)
     return LastHeartbeat(call.client_id, topics, pattern, owned, body["rack_id"] or rack_id)

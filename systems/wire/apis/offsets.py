@@ -25,33 +25,40 @@ from logproof.systems.wire.apis.membership import identity, offers_in
 from logproof.systems.wire.codec import ErrorCode, Fields
 
 
-def refusal_of_offset(call: Call, one: RequestedPartition) -> int:
+def refusal_of_offset(call: Call, requested: RequestedPartition) -> int:
     """Why an offset does not get to the coordinator, if it does not."""
-    if one.partition is None:
-        return one.unknown
-    is_too_large = len(one.fields["committed_metadata"] or "") > call.settings.number("offset.metadata.max.bytes")
+    if requested.partition is None:
+        return requested.unknown
+    is_too_large = len(requested.fields["committed_metadata"] or "") > call.settings.number("offset.metadata.max.bytes")
     return ErrorCode.offset_metadata_too_large if is_too_large else 0
 
 
 def offsets_in(call: Call, named: Sequence[RequestedPartition]) -> tuple[PartitionOffset, ...]:
     """The offsets of a commit that get to the coordinator."""
     return tuple(
-        PartitionOffset(one.partition, fields["committed_offset"], fields.get("committed_leader_epoch", NO_EPOCH))
-        for one in named
-        if one.partition is not None and not refusal_of_offset(call, one)
-        for fields in (one.fields,)
+        PartitionOffset(requested.partition, fields["committed_offset"], fields.get("committed_leader_epoch", NO_EPOCH))
+        for requested in named
+        if requested.partition is not None and not refusal_of_offset(call, requested)
+        for fields in (requested.fields,)
     )
 
 
 def metadata_in(call: Call, named: Sequence[RequestedPartition]) -> tuple[str, ...]:
     """The metadata of the same offsets."""
-    return tuple(one.fields["committed_metadata"] or "" for one in named if not refusal_of_offset(call, one))
+    return tuple(
+        requested.fields["committed_metadata"] or "" for requested in named if not refusal_of_offset(call, requested)
+    )
 
 
 def committed(call: Call, named: Sequence[RequestedPartition], error: int) -> Fields:
     """The response to a commit."""
-    errors = (one.unknown if one.partition is None else error or refusal_of_offset(call, one) for one in named)
-    return {"topics": by_topic((one, {"error_code": error}) for one, error in zip(named, errors, strict=True))}
+    errors = (
+        requested.unknown if requested.partition is None else error or refusal_of_offset(call, requested)
+        for requested in named
+    )
+    return {
+        "topics": by_topic((requested, {"error_code": error}) for requested, error in zip(named, errors, strict=True))
+    }
 
 
 async def offset_commit(call: Call) -> Fields:
@@ -85,7 +92,7 @@ async def offsets_of(call: Call, group: Fields) -> Fields:
     group_id = group["group_id"]
     wants_all = group["topics"] is None
     named = call.partitions(group["topics"], "partition_indexes")
-    wanted = set_of(one.partition for one in named if one.partition is not None)
+    wanted = set_of(requested.partition for requested in named if requested.partition is not None)
     member = call.registry.member(group.get("member_id"))
     epoch = group.get("member_epoch", NO_GENERATION)
     response = await call.send_request(
@@ -93,12 +100,12 @@ async def offsets_of(call: Call, group: Fields) -> Fields:
     )
     if response.error not in (ErrorCode.none, ErrorCode.unstable_offset_commit) and call.version >= 2:
         return {"group_id": group_id, "error_code": response.error}
-    found = {offset.partition: offset for offset in response.offsets}
+    by_partition = {offset.partition: offset for offset in response.offsets}
     responses = list[tuple[RequestedPartition, Fields]]()
-    texts = dict(zip(found, response.metadata, strict=False))
+    texts = dict(zip(by_partition, response.metadata, strict=False))
     for one in named:
-        partition, offset, leader_epoch = found.get(one.partition) or PartitionOffset(-1, NO_OFFSET)
-        is_stable = one.partition is None or one.partition in found
+        partition, offset, leader_epoch = by_partition.get(one.partition) or PartitionOffset(-1, NO_OFFSET)
+        is_stable = one.partition is None or one.partition in by_partition
         error = Error.NONE if is_stable and response.error is Error.UNSTABLE_OFFSET_COMMIT else response.error
         if offset != NO_OFFSET or error or not wants_all:
             text = texts.get(partition, "")
@@ -117,8 +124,12 @@ async def offset_delete(call: Call) -> Fields:
         return {"error_code": ErrorCode.non_empty_group}
     named = call.partitions(call.body["topics"])
     errors = dict[str, Error]()
-    for name in {one.topic["name"]: None for one in named}:
-        wanted = set_of(one.partition for one in named if one.partition is not None and one.topic["name"] == name)
+    for name in {requested.topic["name"]: None for requested in named}:
+        wanted = set_of(
+            requested.partition
+            for requested in named
+            if requested.partition is not None and requested.topic["name"] == name
+        )
         error = errors[name] = (await call.send_request(OffsetDeleteRequest(wanted, group_id=group_id))).error
         if error and error != Error.GROUP_SUBSCRIBED_TO_TOPIC:
             return {"error_code": error}

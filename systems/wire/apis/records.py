@@ -91,17 +91,17 @@ class Write(NamedTuple):
     @staticmethod
     def of(call: Call) -> Write:
         write = Write([], [])
-        for one in call.partitions(call.body["topic_data"], "partition_data", "index"):
-            write.named.append((one, error := refusal_of_batch(call, one)))
+        for requested in call.partitions(call.body["topic_data"], "partition_data", "index"):
+            write.named.append((requested, error := refusal_of_batch(call, requested)))
             if not error:
-                write.batches.append((one.partition or 0, with_max_timestamp(one.fields["records"])))
+                write.batches.append((requested.partition or 0, with_max_timestamp(requested.fields["records"])))
         return write
 
     def response(self, call: Call, results: Iterator[Produced]) -> Fields:
         """The response. It takes the next result for each of its batches."""
         responses = [
-            (one, produced(call, one, Produced(cast("Error", error)) if error else next(results)))
-            for one, error in self.named
+            (requested, produced(call, requested, Produced(cast("Error", error)) if error else next(results)))
+            for requested, error in self.named
         ]
         return {"responses": by_topic(responses, "partition_responses")}
 
@@ -169,23 +169,23 @@ def attributes_of(batch: bytes | None) -> int:
     return int.from_bytes((batch or b"")[ATTRIBUTES_AT : ATTRIBUTES_AT + 2])
 
 
-def refusal_of_batch(call: Call, one: RequestedPartition) -> int:
+def refusal_of_batch(call: Call, requested: RequestedPartition) -> int:
     """Why a batch does not get to the broker, if it does not."""
-    data = one.fields["records"] or b""
+    data = requested.fields["records"] or b""
     is_whole = len(data) >= LENGTH_END + int.from_bytes(data[LENGTH_AT:LENGTH_END])
     attributes = attributes_of(data) if is_whole else 0
     lacks_id = attributes & TRANSACTIONAL_BIT and call.body["transactional_id"] is None
-    if (error := call.refused_partitions.get((one.topic["name"], one.number))) or lacks_id:
+    if (error := call.refused_partitions.get((requested.topic["name"], requested.number))) or lacks_id:
         return error or ErrorCode.transactional_id_authorization_failed
-    if one.partition is None or is_internal(one.topic["name"]):
-        return one.unknown if one.partition is None else Error.INVALID_TOPIC_EXCEPTION
+    if requested.partition is None or is_internal(requested.topic["name"]):
+        return requested.unknown if requested.partition is None else Error.INVALID_TOPIC_EXCEPTION
     if attributes & COMPRESSION_MASK == Compression.ZSTD and call.version < ZSTD_SINCE:
         return ErrorCode.unsupported_compression_type
     if not is_whole:
         return Error.INVALID_RECORD
     if call.body["acks"] not in (ACKS_ALL, 0, 1):
         return Error.INVALID_REQUIRED_ACKS
-    return Error.NONE if has_timely_records(call, one, data) else ErrorCode.invalid_timestamp
+    return Error.NONE if has_timely_records(call, requested, data) else ErrorCode.invalid_timestamp
 
 
 @lru_cache(maxsize=64)
@@ -196,22 +196,22 @@ def time_limits_of(configs: tuple[tuple[str, str], ...]) -> tuple[int, int]:
     return (before, after) if value_in(config, "message.timestamp.type") == "CreateTime" else (1 << 64, 1 << 64)
 
 
-def has_timely_records(call: Call, one: RequestedPartition, data: bytes) -> bool:
+def has_timely_records(call: Call, requested: RequestedPartition, data: bytes) -> bool:
     """Whether the timestamps of a batch are within the limits of its topic. Any other fault is the leader's matter."""
-    first, last = time_limits_of(call.metadata.topic(one.topic["name"]).configs)
+    first, last = time_limits_of(call.metadata.topic(requested.topic["name"]).configs)
     now = call.endpoints.cluster.now
-    if (first < now or timestamps_of(data)[1] > now + last) and leads(call, one):
-        return all(text is NO_KEY for _, text in wrong_records(call, one))
+    if (first < now or timestamps_of(data)[1] > now + last) and leads(call, requested):
+        return all(text is NO_KEY for _, text in wrong_records(call, requested))
     return True
 
 
-def wrong_records(call: Call, one: RequestedPartition) -> Iterator[tuple[int, str]]:
+def wrong_records(call: Call, requested: RequestedPartition) -> Iterator[tuple[int, str]]:
     """The places of the records that a topic does not take, with the reasons (KIP-467)."""
-    if one.partition not in call.metadata.partitions:
+    if requested.partition not in call.metadata.partitions:
         return
-    topic = call.metadata.topic(one.topic["name"])
+    topic = call.metadata.topic(requested.topic["name"])
     now = call.endpoints.cluster.now
-    data = one.fields["records"] or b""
+    data = requested.fields["records"] or b""
     first, last = time_limits_of(topic.configs)
     with suppress(CorruptBatch):
         for place, record in enumerate(records(data) if read_header(data).size_bytes == len(data) else ()):
@@ -221,22 +221,22 @@ def wrong_records(call: Call, one: RequestedPartition) -> Iterator[tuple[int, st
                 yield place, f"Timestamp {record.timestamp} is not from {now - first} to {now + last}."
 
 
-def leads(call: Call, one: RequestedPartition) -> bool:
+def leads(call: Call, requested: RequestedPartition) -> bool:
     """Whether the broker believes to lead a partition."""
-    return (replica := call.replica(one.partition)) is not None and replica.leads
+    return (replica := call.replica(requested.partition)) is not None and replica.leads
 
 
-def produced(call: Call, one: RequestedPartition, result: Produced) -> Fields:
+def produced(call: Call, requested: RequestedPartition, result: Produced) -> Fields:
     """What became of a batch."""
     if result.error:
         is_of_records = result.error in (Error.INVALID_RECORD, ErrorCode.invalid_timestamp) and not call.refusal
         errors = (
-            [{"batch_index": at, "batch_index_error_message": text} for at, text in wrong_records(call, one)]
+            [{"batch_index": at, "batch_index_error_message": text} for at, text in wrong_records(call, requested)]
             if is_of_records
             else []
         )
         return failure(result.error) | {"base_offset": NO_OFFSET, "record_errors": errors}
-    replica = call.replica(one.partition)
+    replica = call.replica(requested.partition)
     start_offset = replica.log.start_offset if replica else NO_OFFSET
     return {
         "base_offset": result.base_offset,
@@ -256,10 +256,13 @@ async def delete_records(call: Call) -> Fields:
         if requested.partition is not None
     )
     response = await call.send_request(DeleteRecordsRequest(parts, call.body["timeout"]))
-    results = ((one, result or FoundOffset(one.unknown)) for one, result in paired(named, response.partitions))
+    results = (
+        (requested, result or FoundOffset(requested.unknown))
+        for requested, result in paired(named, response.partitions)
+    )
     responses = (
-        (one, {"error_code": result.error, "low_watermark": NO_OFFSET if result.error else result.offset})
-        for one, result in results
+        (requested, {"error_code": result.error, "low_watermark": NO_OFFSET if result.error else result.offset})
+        for requested, result in results
     )
     return {"topics": by_topic(responses)}
 
@@ -269,21 +272,25 @@ async def fetch(call: Call) -> Fields:
     named = call.partitions(call.body["topics"], "partitions", "partition")
     parts = tuple(
         FetchPartition(
-            one.partition,
-            one.fields["fetch_offset"],
-            one.fields.get("current_leader_epoch", NO_EPOCH),
-            min(one.fields["partition_max_bytes"], call.body["max_bytes"], call.endpoints.fetch_bytes_max),
+            requested.partition,
+            requested.fields["fetch_offset"],
+            requested.fields.get("current_leader_epoch", NO_EPOCH),
+            min(requested.fields["partition_max_bytes"], call.body["max_bytes"], call.endpoints.fetch_bytes_max),
         )
-        for one in named
-        if one.partition is not None
+        for requested in named
+        if requested.partition is not None
     )
     is_urgent = len(parts) < len(named) or not parts or call.body["min_bytes"] <= 0
     wait_ms = 0 if is_urgent else min(call.body["max_wait"], FETCH_WAIT_MAX_MS)
     request = FetchRequest(parts, wait_ms, None, call.body["isolation_level"] == READ_COMMITTED)
     bytes_max = min(call.body["max_bytes"], call.settings.number("fetch.max.bytes"))
     found = await gather(call, request, min(call.body["min_bytes"], bytes_max, call.endpoints.fetch_bytes_max))
-    results = ((one, result or Fetched(one.unknown)) for one, result in paired(named, found))
-    return {"responses": by_topic((one, fetched(call, one, result)) for one, result in within(bytes_max, results))}
+    results = ((requested, result or Fetched(requested.unknown)) for requested, result in paired(named, found))
+    return {
+        "responses": by_topic(
+            (requested, fetched(call, requested, result)) for requested, result in within(bytes_max, results)
+        )
+    }
 
 
 async def gather(call: Call, request: FetchRequest, bytes_min: int) -> list[Fetched]:
@@ -291,8 +298,8 @@ async def gather(call: Call, request: FetchRequest, bytes_min: int) -> list[Fetc
     cluster = call.endpoints.cluster
     end_ms = cluster.now + request.max_wait_ms
     parts = request.partitions
-    found = news = list((await call.send_request(request)).partitions)
-    while sum(len(result.records) for result in found) < bytes_min and cluster.now < end_ms:
+    fetched = news = list((await call.send_request(request)).partitions)
+    while sum(len(result.records) for result in fetched) < bytes_min and cluster.now < end_ms:
         if any(result.error for result in news) or not any(result.records for result in news):
             break
         ends = (max((h.next_offset for h, _ in split_batches(result.records)), default=0) for result in news)
@@ -302,8 +309,8 @@ async def gather(call: Call, request: FetchRequest, bytes_min: int) -> list[Fetc
         news = (
             await call.send_request(structs.replace(request, partitions=parts, max_wait_ms=end_ms - cluster.now))
         ).partitions
-        found = [new if new.error else continued(old, new) for old, new in zip(found, news, strict=True)]
-    return found
+        fetched = [new if new.error else continued(old, new) for old, new in zip(fetched, news, strict=True)]
+    return fetched
 
 
 def continued(old: Fetched, new: Fetched) -> Fetched:
@@ -317,32 +324,32 @@ def within(
 ) -> Iterator[tuple[RequestedPartition, Fetched]]:
     """The batches that fit a response. Only its very first one may exceed a limit (KIP-74)."""
     used = 0
-    for one, result in results:
-        room = min(bytes_max - used, one.fields["partition_max_bytes"])
+    for requested, result in results:
+        room = min(bytes_max - used, requested.fields["partition_max_bytes"])
         data = result.records
         end = 0
         while end < len(data) and ((after := end + read_header(data, end).size_bytes) <= room or not used + end):
             end = after
         used += end
-        yield one, structs.replace(result, records=data[:end])
+        yield requested, structs.replace(result, records=data[:end])
 
 
-def stable(call: Call, one: RequestedPartition, high_watermark: int) -> int:
+def stable(call: Call, requested: RequestedPartition, high_watermark: int) -> int:
     """The last stable offset of a partition."""
-    replica = call.replica(one.partition)
+    replica = call.replica(requested.partition)
     return high_watermark if replica is None else min(high_watermark, replica.last_stable_offset)
 
 
-def fetched(call: Call, one: RequestedPartition, result: Fetched) -> Fields:
+def fetched(call: Call, requested: RequestedPartition, result: Fetched) -> Fields:
     """What was read of a partition."""
     if result.error:
-        refused = {"error_code": one.error_for_client(result.error), "high_watermark": NO_OFFSET, "records": b""}
-        return refused | {"aborted_transactions": () if one.partition is None else None}
+        refused = {"error_code": requested.error_for_client(result.error), "high_watermark": NO_OFFSET, "records": b""}
+        return refused | {"aborted_transactions": () if requested.partition is None else None}
     aborted = [{"producer_id": producer, "first_offset": first} for producer, first in result.aborted_transactions]
     return {
         "error_code": Error.NONE,
         "high_watermark": result.high_watermark,
-        "last_stable_offset": stable(call, one, result.high_watermark),
+        "last_stable_offset": stable(call, requested, result.high_watermark),
         "log_start_offset": result.log_start_offset,
         "aborted_transactions": aborted if call.body["isolation_level"] == READ_COMMITTED else None,
         "records": result.records,
@@ -359,41 +366,43 @@ def has_records(response: Fields | None) -> bool:
 async def list_offsets(call: Call) -> Fields:
     """Find offsets by time."""
     named = call.partitions(call.body["topics"])
-    counts = Counter((one.topic["name"], one.number) for one in named)
+    counts = Counter((requested.topic["name"], requested.number) for requested in named)
     responses = list[tuple[RequestedPartition, Fields]]()
-    for place, one in {(one.topic["name"], one.number): one for one in named}.items():
+    for place, entry in {(requested.topic["name"], requested.number): requested for requested in named}.items():
         if counts[place] > 1:
-            responses.append((one, {"error_code": ErrorCode.invalid_request}))
-        elif (time := one.fields["timestamp"]) < 0 and call.version < SINCE_VERSION.get(time, 1 << 15):
-            responses.append((one, {"error_code": ErrorCode.unsupported_version}))
+            responses.append((entry, {"error_code": ErrorCode.invalid_request}))
+        elif (time := entry.fields["timestamp"]) < 0 and call.version < SINCE_VERSION.get(time, 1 << 15):
+            responses.append((entry, {"error_code": ErrorCode.unsupported_version}))
         else:
-            responses.append((one, await offset_of(call, one)))
+            responses.append((entry, await offset_of(call, entry)))
     return {"topics": by_topic(responses)}
 
 
-async def offset_of(call: Call, one: RequestedPartition) -> Fields:
+async def offset_of(call: Call, requested: RequestedPartition) -> Fields:
     """The offset for a time in one partition."""
-    if one.partition is None:
-        return {"error_code": one.unknown}
-    query = OffsetQuery(one.partition, time_of(call, one), one.fields.get("current_leader_epoch", NO_EPOCH))
-    found: FoundOffset = (await call.send_request(ListOffsetsRequest((query,)))).partitions[0]
-    if found.offset == NO_OFFSET or (replica := call.replica(one.partition)) is None:
-        return {"error_code": found.error}
+    if requested.partition is None:
+        return {"error_code": requested.unknown}
+    query = OffsetQuery(
+        requested.partition, time_of(call, requested), requested.fields.get("current_leader_epoch", NO_EPOCH)
+    )
+    result: FoundOffset = (await call.send_request(ListOffsetsRequest((query,)))).partitions[0]
+    if result.offset == NO_OFFSET or (replica := call.replica(requested.partition)) is None:
+        return {"error_code": result.error}
     end = replica.last_stable_offset if call.body.get("isolation_level") == READ_COMMITTED else replica.high_watermark
     if query.timestamp >= 0:
-        time = next(committed_records(call, one.partition, found.offset)).timestamp
-        fields = {"offset": found.offset, "timestamp": time, "leader_epoch": found.leader_epoch}
-        return fields if found.offset < end else {}
-    first = replica.log.read(found.offset, 1) if query.timestamp == EARLIEST else ()
+        time = next(committed_records(call, requested.partition, result.offset)).timestamp
+        fields = {"offset": result.offset, "timestamp": time, "leader_epoch": result.leader_epoch}
+        return fields if result.offset < end else {}
+    first = replica.log.read(result.offset, 1) if query.timestamp == EARLIEST else ()
     epoch = first[0].header.leader_epoch if first else replica.state.leader_epoch
-    return {"offset": min(found.offset, end), "leader_epoch": epoch}
+    return {"offset": min(result.offset, end), "leader_epoch": epoch}
 
 
-def time_of(call: Call, one: RequestedPartition) -> int:
+def time_of(call: Call, requested: RequestedPartition) -> int:
     """The time that a client asks for. Offsets in tiered storage are asked for as a time that never comes."""
-    time: int = one.fields["timestamp"]
+    time: int = requested.fields["timestamp"]
     if time == MAX_TIMESTAMP:
-        return max((record.timestamp for record in committed_records(call, one.partition or 0, 0)), default=0)
+        return max((record.timestamp for record in committed_records(call, requested.partition or 0, 0)), default=0)
     return EARLIEST if time == EARLIEST_LOCAL else time if time >= 0 or time in (EARLIEST, LATEST) else 1 << 62
 
 
@@ -410,23 +419,24 @@ async def offset_for_leader_epoch(call: Call) -> Fields:
     """Tell where leader epochs end."""
     named = call.partitions(call.body["topics"], "partitions", "partition")
     queries = tuple(
-        EpochQuery(one.partition, one.fields["leader_epoch"], one.fields["current_leader_epoch"])
-        for one in named
-        if one.partition is not None
+        EpochQuery(requested.partition, requested.fields["leader_epoch"], requested.fields["current_leader_epoch"])
+        for requested in named
+        if requested.partition is not None
     )
     results = paired(named, (await call.send_request(OffsetForLeaderEpochRequest(queries))).partitions)
     return {
         "topics": by_topic(
-            (one, end_of_epoch(call, one, result or FoundOffset(one.unknown))) for one, result in results
+            (requested, end_of_epoch(call, requested, result or FoundOffset(requested.unknown)))
+            for requested, result in results
         )
     }
 
 
-def end_of_epoch(call: Call, one: RequestedPartition, found: FoundOffset) -> Fields:
+def end_of_epoch(call: Call, one: RequestedPartition, result: FoundOffset) -> Fields:
     """The log of the model knows only the epochs of its records. Apache Kafka's also knows that of its leader."""
     requested = one.fields["leader_epoch"]
     replica = call.replica(one.partition)
-    if found.error or replica is None or not 0 <= requested <= replica.state.leader_epoch:
-        return {"error_code": found.error}
-    is_own = requested == replica.state.leader_epoch or found.leader_epoch == NO_EPOCH
-    return {"leader_epoch": requested if is_own else found.leader_epoch, "end_offset": found.offset}
+    if result.error or replica is None or not 0 <= requested <= replica.state.leader_epoch:
+        return {"error_code": result.error}
+    is_own = requested == replica.state.leader_epoch or result.leader_epoch == NO_EPOCH
+    return {"leader_epoch": requested if is_own else result.leader_epoch, "end_offset": result.offset}

@@ -41,10 +41,10 @@ class Api(NamedTuple):
 
 def error_code(error: str | int) -> int:
     """The code of an error, which may be given by its name. Raises UserError."""
-    found = next((code for code in ErrorCode if code and error in (code.value, code.name.upper())), None)
-    if found is None:
+    matching = next((code for code in ErrorCode if code and error in (code.value, code.name.upper())), None)
+    if matching is None:
         raise UserError(f"{error!r} is no error of Kafka's protocol, such as NOT_ENOUGH_REPLICAS or 19")
-    return int(found)
+    return int(matching)
 
 
 async def api_versions(call: Call) -> Fields:

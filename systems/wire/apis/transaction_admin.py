@@ -22,9 +22,9 @@ STATES: Final = {state: state.name.title().replace("_", "") for state in State}
 async def describe_producers(call: Call) -> Fields:
     """Tell of the producers that a replica knows."""
 
-    def producers_of(one: RequestedPartition) -> Fields:
-        if (replica := call.replica(one.partition)) is None:
-            return failure(one.unknown if one.partition is None else Error.NOT_LEADER_OR_FOLLOWER)
+    def producers_of(requested: RequestedPartition) -> Fields:
+        if (replica := call.replica(requested.partition)) is None:
+            return failure(requested.unknown if requested.partition is None else Error.NOT_LEADER_OR_FOLLOWER)
         producers = [
             {
                 "producer_id": producer.producer_id,
@@ -38,7 +38,7 @@ async def describe_producers(call: Call) -> Fields:
         return {"active_producers": producers}
 
     named = call.partitions(call.body["topics"], "partition_indexes")
-    return {"topics": by_topic((one, producers_of(one)) for one in named)}
+    return {"topics": by_topic((requested, producers_of(requested)) for requested in named)}
 
 
 def service_of(call: Call) -> TransactionService:
@@ -97,7 +97,7 @@ async def list_transactions(call: Call) -> Fields:
     ids = body["producer_id_filters"]
     age_ms = body.get("duration_filter", -1)
     entries = ((name, entry) for coordinator in coordinators for name, entry in coordinator.entries.items())
-    found = [
+    transactions = [
         transaction
         for transaction in (
             described(call, name, entry) for name, entry in entries if entry.current.state is not State.DEAD
@@ -107,4 +107,4 @@ async def list_transactions(call: Call) -> Fields:
         if matches(transaction["transactional_id"])
     ]
     unknown = [state for state in states if state not in (*STATES.values(), "PrepareEpochFence")]
-    return {"unknown_state_filters": unknown, "transaction_states": found}
+    return {"unknown_state_filters": unknown, "transaction_states": transactions}

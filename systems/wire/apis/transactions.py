@@ -69,13 +69,16 @@ async def add_partitions_to_txn(call: Call) -> Fields:
     body = {name.removeprefix("v3_and_below_"): value for name, value in call.body.items()}
     named = call.partitions(body["topics"])
     error = 0
-    if any(one.partition is None for one in named):
+    if any(requested.partition is None for requested in named):
         error = ErrorCode.operation_not_attempted
-        named = list({(one.topic["name"], one.number): one for one in named}.values())
-    for partition in (one.partition for one in named if one.partition is not None):
+        named = list({(requested.topic["name"], requested.number): requested for requested in named}.values())
+    for partition in (requested.partition for requested in named if requested.partition is not None):
         request = AddPartitionsToTxnRequest(body["transactional_id"], producer_in(body), partition, version=1)
         error = error or known_error(call, (await call.send_request(request)).error)
-    responses = ((one, {"partition_error_code": one.unknown if one.partition is None else error}) for one in named)
+    responses = (
+        (requested, {"partition_error_code": requested.unknown if requested.partition is None else error})
+        for requested in named
+    )
     return {"results_by_topic_v3_and_below": by_topic(responses, "results_by_partition")}
 
 
@@ -91,7 +94,7 @@ async def txn_offset_commit(call: Call) -> Fields:
     """Stage offsets."""
     body = call.body
     named = call.partitions(call.body["topics"])
-    if all(one.partition is None for one in named):
+    if all(requested.partition is None for requested in named):
         return committed(call, named, Error.NONE)
     request = TxnOffsetCommitRequest(
         *identity(call, body),

@@ -143,7 +143,12 @@ MUTANTS: dict[str, tuple[str, tuple[tuple[str, str], ...]]] = {
     ),
     "a queue may give the second value first": (
         "linearizability/fifo_order.py",
-        (("        self.report(values.dequeue[found[over]], OVERTOOK_DEQUEUED, values.enqueue[order[which]])\n", ""),),
+        (
+            (
+                "self.report(values.dequeue[dequeued[over]], OVERTOOK_DEQUEUED, values.enqueue[order[which]])",
+                "pass",
+            ),
+        ),
     ),
     "a queue may keep what comes first": (
         "linearizability/fifo_order.py",
@@ -164,15 +169,15 @@ MUTANTS: dict[str, tuple[str, tuple[tuple[str, str], ...]]] = {
     ),
     "a value may be found twice": (
         "linearizability/fifo_order.py",
-        (("again = earlier >= times_put[found]", "again = earlier > times_put[found]"),),
+        (("again = earlier >= times_put[dequeued]", "again = earlier > times_put[dequeued]"),),
     ),
     "a value may be taken before it was put in again": (
         "linearizability/fifo_order.py",
-        (("- times_put[found] + earlier", "- times_put[found]"),),
+        (("- times_put[dequeued] + earlier", "- times_put[dequeued]"),),
     ),
     "a value that is given again was lost": (
         "linearizability/fifo_order.py",
-        (("            np.minimum.at(own, found, self.begin[finds])\n", ""),),
+        (("            np.minimum.at(own, dequeued, self.begin[finds])\n", ""),),
     ),
     "an open dequeue takes a value each time that the queue is empty": (
         "linearizability/fifo_order.py",
@@ -192,7 +197,7 @@ MUTANTS: dict[str, tuple[str, tuple[tuple[str, str], ...]]] = {
     ),
     "a write without a version disables the check of the others": (
         "linearizability/partitions.py",
-        (("asked = some if self.checks_conditions else fine", "asked = fine"),),
+        (("requested = versioned if self.checks_conditions else fine", "requested = fine"),),
     ),
     "a condition that is only necessary decides where the prefix ends": (
         "linearizability/partitions.py",

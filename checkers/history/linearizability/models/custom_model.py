@@ -60,7 +60,7 @@ def custom_calls(history: History, functions: frozenset[str], *, one_object: boo
     operations = operations_of(history)
     wanted = np.isin(history.function[operations.event], known)
     event = operations.event[wanted]
-    key = np.array([key_of(history, one) for one in event.tolist()], np.int32)
+    key = np.array([key_of(history, invocation) for invocation in event.tolist()], np.int32)
     nothing = np.full(len(event), NIL)
     return Calls(
         object=np.zeros(len(event), np.int64) if one_object else key.astype(np.int64),

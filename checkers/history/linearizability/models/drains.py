@@ -62,10 +62,10 @@ def is_undisturbed(history: History, drain: Drain) -> bool:
     return not np.any(np.isin(history.kind[between], QUEUE_KINDS) & (history.key[between] == key))
 
 
-def _count_extra_events(history: History, found: list[Drain], *, in_order: bool) -> Ints:
+def _count_extra_events(history: History, drains: list[Drain], *, in_order: bool) -> Ints:
     """For each event, how many more the dequeues of its drain take."""
     extra = np.zeros(len(history), np.int64)
-    for drain in found:
+    for drain in drains:
         more = len(drain.found) - 1
         if has_returned(history, drain) and (in_order or drain.invoke == NONE):
             extra[drain.complete] += 2 * more if drain.invoke != NONE else more
@@ -76,13 +76,13 @@ def _count_extra_events(history: History, found: list[Drain], *, in_order: bool)
     return extra
 
 
-def replace_drains(history: History, found: list[Drain], *, in_order: bool) -> tuple[History, Ints]:
+def replace_drains(history: History, drains: list[Drain], *, in_order: bool) -> tuple[History, Ints]:
     """The history with dequeues in place of drains, and for each of its events the original event that it stands for.
 
     With `in_order`, the first dequeue has the time of the drain and the others follow at its end. Otherwise all of them
     have the time of the drain.
     """
-    extra = _count_extra_events(history, found, in_order=in_order)
+    extra = _count_extra_events(history, drains, in_order=in_order)
     place = np.arange(len(history)) + np.cumsum(extra) - extra
     source = np.repeat(np.arange(len(history)), 1 + extra)
     first = history.rows[source]
@@ -99,7 +99,7 @@ def replace_drains(history: History, found: list[Drain], *, in_order: bool) -> t
     original_event = source.copy()
     known = np.flatnonzero(history.partner != NONE)
     partner[place[known]] = place[history.partner[known]]
-    for drain in found:
+    for drain in drains:
         returned = has_returned(history, drain)
         for invoke, complete, code in _dequeues(drain, place, in_order=in_order, returned=returned):
             if invoke != NONE:

@@ -140,8 +140,8 @@ def encode_counter(calls: Calls, history: History) -> Encoding:
     start = history.initial if isinstance(history.initial, int) else 0
     if abs(start) + np.abs(calls.value[adds].astype(float)).sum() >= COUNT_MAX:
         raise TooLarge(f"its counter may go beyond {COUNT_MAX:,}")
-    found = np.where(np.abs(calls.value.astype(float)) < COUNT_MAX, calls.value - start, COUNT_MAX)
-    amounts = np.where(adds, calls.value, found)
+    counts = np.where(np.abs(calls.value.astype(float)) < COUNT_MAX, calls.value - start, COUNT_MAX)
+    amounts = np.where(adds, calls.value, counts)
     numbers, effect = np.unique(np.stack([adds, amounts], axis=1), axis=0, return_inverse=True)
     action = np.where(numbers[:, 0] == 1, machine.number_of("add"), machine.number_of("read"))
     count = np.where(np.abs(numbers[:, 1].astype(float)) < COUNT_MAX, numbers[:, 1], COUNT_MAX)

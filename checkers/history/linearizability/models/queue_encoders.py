@@ -79,18 +79,18 @@ def encode_bag(calls: Calls, history: History, *, again: bool) -> Encoding:
     values, counts = number_values_by_object(calls)
     machine = compile_spec("bag", next(c for c in CAPACITIES if c >= counts.max(initial=0)))
     names = ("enqueue", "deliver" if again else "dequeue", "dequeue_nothing", "dequeue")
-    enqueue, found, nothing, take = (machine.number_of(name) for name in names)
+    enqueue, dequeue, nothing, take = (machine.number_of(name) for name in names)
     finds_nothing = values < 0
-    action = np.where(calls.kind == Kind.ENQUEUE, enqueue, np.where(finds_nothing, nothing, found))
+    action = np.where(calls.kind == Kind.ENQUEUE, enqueue, np.where(finds_nothing, nothing, dequeue))
     takes_any = finds_nothing & (calls.complete == OPEN) & (counts > 0)
     # There is one effect for each action on a value, and one for each number of values from which any may be taken.
     effect_codes = np.where(takes_any, -counts, action * CAPACITIES[-1] + np.maximum(values, 0))
     effect_codes, effect = np.unique(effect_codes, return_inverse=True)
     ways = [
-        [(take, value) for value in range(-one)] if one < 0 else [divmod(one, CAPACITIES[-1])]
-        for one in effect_codes.tolist()
+        [(take, value) for value in range(-code)] if code < 0 else [divmod(code, CAPACITIES[-1])]
+        for code in effect_codes.tolist()
     ]
-    ends = np.cumsum([len(each) for each in ways], dtype=np.int64)
+    ends = np.cumsum([len(way) for way in ways], dtype=np.int64)
     unsaid = np.full(ends[-1] if len(ends) else 0, NOTHING)
     effects = Effects(
         first=np.concatenate([[0], ends[:-1]]).astype(np.int64),
@@ -116,13 +116,13 @@ def number_values_by_object(calls: Calls) -> tuple[Ints, Ints]:
     """For each call, the number of its value among those of its object, or -1; and the number of these values."""
     bounds = calls.object_bounds()
     objects = np.repeat(np.arange(len(bounds) - 1), np.diff(bounds))
-    some = calls.value != NIL
-    pairs, number = np.unique(np.stack([objects, calls.value], axis=1)[some], axis=0, return_inverse=True)
+    has_value = calls.value != NIL
+    pairs, number = np.unique(np.stack([objects, calls.value], axis=1)[has_value], axis=0, return_inverse=True)
     first = np.searchsorted(pairs[:, 0], np.arange(len(bounds)))
     values = np.full(len(calls), -1)
-    values[some] = number.ravel() - first[objects[some]]
+    values[has_value] = number.ravel() - first[objects[has_value]]
     counts = np.diff(first)[objects]
-    copies = np.bincount(number.ravel()[calls.kind[some] == Kind.ENQUEUE], minlength=1)
+    copies = np.bincount(number.ravel()[calls.kind[has_value] == Kind.ENQUEUE], minlength=1)
     if counts.max(initial=0) > CAPACITIES[-1] or copies.max() > COPIES_MAX:
         raise TooLarge(f"the search takes up to {CAPACITIES[-1]} different values, each up to {COPIES_MAX} times")
     return values, counts

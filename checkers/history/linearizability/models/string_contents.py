@@ -82,13 +82,13 @@ def _number_texts(contents: Contents, calls: Calls, here: slice, other: int) -> 
             raise _not_text_error(contents.history, calls.select(np.arange(here.start, here.stop)), code)
         texts.append(text or "")
     completed = (kind != Kind.GET) | (calls.complete[here] != OPEN)
-    got, put, pieces = (
+    read, put, pieces = (
         {texts[n] for n in np.unique(numbers[(kind == k) & completed])} for k in (Kind.GET, Kind.PUT, Kind.APPEND)
     )
     start = contents.history.initial or ""
     if not isinstance(start, str):
         raise UserError(f"--initial {shorten_value(start)}: a key that is appended to holds text, a string")
-    borders = Borders({start, *got}, {start, *put}, pieces)
+    borders = Borders({start, *read}, {start, *put}, pieces)
     borders.start_with(start)
     impossible = len(borders.texts)
     for k, missing in ((Kind.GET, impossible), (Kind.PUT, other)):
@@ -159,12 +159,12 @@ class Borders:
     def _extend(self, path: list[tuple[int, int]], text: str, shared: int, starts: Sequence[str]) -> None:
         """Find the borders of one result. Those in `path` lie in the part that it shares with the previous one."""
         longest = self._lengths[-1] if self._lengths else 0
-        found: dict[int, int] = {}
+        numbers: dict[int, int] = {}
         waiting = [len(start) for start in starts]
         for position, number in reversed(path):
             if position + longest <= shared:
                 break
-            found[position] = number
+            numbers[position] = number
             waiting.append(position)
         heapify(waiting)
         done = -1
@@ -173,25 +173,25 @@ class Borders:
             if position == done:
                 continue
             done = position
-            number = self._number(path, found, text, position)
+            number = self._number(path, numbers, text, position)
             for length in self._lengths:
                 end = position + length
                 if shared < end <= len(text) and text[position:end] in self.pairs:
                     heappush(waiting, end)
-                    self.pairs[text[position:end]].append((number, self._number(None, found, text, end)))
+                    self.pairs[text[position:end]].append((number, self._number(None, numbers, text, end)))
         for start in starts:
-            self.numbers[start] = found[len(start)]
+            self.numbers[start] = numbers[len(start)]
         if path and path[-1][0] == len(text):
             self.numbers[text] = path[-1][1]
 
-    def _number(self, path: list[tuple[int, int]] | None, found: dict[int, int], text: str, position: int) -> int:
+    def _number(self, path: list[tuple[int, int]] | None, numbers: dict[int, int], text: str, position: int) -> int:
         """The number of a beginning, a new one if it has none.
 
         If a path is given, the beginning is added to it in order.
         """
-        number = found.get(position)
+        number = numbers.get(position)
         if number is None:
-            number = found[position] = len(self.texts)
+            number = numbers[position] = len(self.texts)
             self.texts.append((text, position))
         if path is not None and (not path or path[-1][0] < position):
             path.append((position, number))

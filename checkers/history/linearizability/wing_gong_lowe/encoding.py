@@ -86,8 +86,8 @@ class Encoded:
         effects = self.effects
         first = effects.alternatives[np.minimum(effects.first, len(effects.alternatives) - 1), 0]
         single = effects.end - effects.first == 1
-        found: NDArray[np.bool_] = (single & self.stepper.overwrites[first])[self.effect]
-        return found
+        overwrites: NDArray[np.bool_] = (single & self.stepper.overwrites[first])[self.effect]
+        return overwrites
 
     def select(self, operations: NDArray[np.intp]) -> Encoded:
         """Only some of the operations, whose positions must ascend."""

@@ -200,12 +200,12 @@ def note_effect(operations: Signed, at: Signed, current: Words, operation: int, 
 @machine_code
 def has_choice(operations: Signed, current: Words) -> bool:
     """Whether more than one operation could take effect next, so that other paths may lead to this configuration."""
-    found = 0
+    count = 0
     operation = operations[operations.shape[0] - WRITERS, NEXT]
-    while operation != NOTHING and found < 2:
-        found += int(may_come_next(operations, current, operation))
+    while operation != NOTHING and count < 2:
+        count += int(may_come_next(operations, current, operation))
         operation = operations[operation, NEXT]
-    return found > 1
+    return count > 1
 
 
 @machine_code

@@ -222,12 +222,12 @@ def outcomes_of(simulation: Simulation) -> Outcomes:
     ends = simulation.check(EndReads).ends
     acknowledged = list(acknowledgements(cluster))
     highest = list(accumulate((offset for _, offset, _ in acknowledged), max, initial=-1))
-    there = {int(record.value or b"") for record in read_log(simulation.cluster.partitions[0])}
+    stored = {int(record.value or b"") for record in read_log(simulation.cluster.partitions[0])}
     history = Recorder((*simulation.recorder.entries, *place_ends(ends))).build()
     return Outcomes(
         side_of(cluster, ends, PRODUCERS[0], CONSUMERS[0]),
         side_of(cluster, ends, PRODUCERS[1], CONSUMERS[1]),
-        lost=sum(ticket not in there for _, _, ticket in acknowledged),
+        lost=sum(ticket not in stored for _, _, ticket in acknowledged),
         outdated=sum(highest[bisect_left(acknowledged, (end.since,))] >= end.end_offset for end in ends),
         is_linearizable=check_history(history, CheckOptions(settings=HistorySettings(drained=True))).verdict == "holds",
     )

@@ -128,10 +128,10 @@ def measure_latency(load: Load, hardware: Hardware, records: int, seed: int = 0)
 
 def records_to_measure(load: Load, hardware: Hardware) -> int:
     """How many records give a fair mean; 0 if that would take more than a few seconds, or if µs are too coarse."""
-    found = latency_of(load, hardware)
-    batches = max(BATCHES / found.records_per_batch**0.5, BATCHES_MIN, REFUSALS / load.refused if load.refused else 0)
-    records = round(batches * found.records_per_batch)
-    seconds = (records / load.rate + sum(found.parts)) / 1e6
+    latency = latency_of(load, hardware)
+    batches = max(BATCHES / latency.records_per_batch**0.5, BATCHES_MIN, REFUSALS / load.refused if load.refused else 0)
+    records = round(batches * latency.records_per_batch)
+    seconds = (records / load.rate + sum(latency.parts)) / 1e6
     work = records * (1 + load.record_bytes / 2000) + (10 * batches + 20 * seconds) * load.replicas
     is_fine = hardware.latency >= RESOLUTION and load.rate <= 1 and load.batch_bytes < NEVER / 1000
-    return records if is_fine and found.busy < 1 and work <= WORK_MAX else 0
+    return records if is_fine and latency.busy < 1 and work <= WORK_MAX else 0

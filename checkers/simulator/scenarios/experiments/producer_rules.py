@@ -61,14 +61,14 @@ def connect(make: MakeProducer, settings: ProducerSettings) -> Producer:
 
 def expected_batches(arrivals: list[tuple[int, int]], settings: ProducerSettings) -> Batches:
     """When batches of records that arrive at these times, with these sizes, must be sent if nothing hinders them."""
-    found: Batches = []
+    batches: Batches = []
     created = count = size = 0
     for now, record_size in arrivals:
         if count and now >= created + settings.linger_ms:
-            found.append((created + settings.linger_ms, count))
+            batches.append((created + settings.linger_ms, count))
             count = 0
         elif count and size + record_size > settings.batch_size:
-            found.append((now, count))
+            batches.append((now, count))
             count = 0
         if not count:
             created = now
@@ -76,9 +76,9 @@ def expected_batches(arrivals: list[tuple[int, int]], settings: ProducerSettings
         count = count + 1
         size = size + record_size
         if size >= settings.batch_size or not settings.linger_ms:
-            found.append((now, count))
+            batches.append((now, count))
             count = 0
-    return [*found, (created + settings.linger_ms, count)] if count else found
+    return [*batches, (created + settings.linger_ms, count)] if count else batches
 
 
 def wrong_batches(seed: int, make: MakeProducer = make_producer) -> str | None:

@@ -34,15 +34,15 @@ class Findings:
 
 def compare_spec_and_clients(switches: Switches, seeds: Sequence[int]) -> Findings:
     """Let both checkers look for the bugs of a cluster."""
-    spec = next(((seed, said) for seed in seeds if (said := check_by_spec(seed, switches))), (0, ""))
-    clients = next(((seed, said) for seed in seeds if (said := check_by_clients(seed, switches))), (0, ""))
+    spec = next(((seed, problem) for seed in seeds if (problem := check_by_spec(seed, switches))), (0, ""))
+    clients = next(((seed, problem) for seed in seeds if (problem := check_by_clients(seed, switches))), (0, ""))
     return Findings(spec, clients)
 
 
 def check_by_spec(seed: int, switches: Switches) -> str:
     """The first step of a run that the spec does not allow, or nothing."""
-    found = simulate(seed, RunOptions("replication", Bugs(switches), EVENTS), SPECS).violations
-    return found[0].property if found else ""
+    result = simulate(seed, RunOptions("replication", Bugs(switches), EVENTS), SPECS).violations
+    return result[0].property if result else ""
 
 
 def check_by_clients(seed: int, switches: Switches) -> str:
@@ -54,5 +54,5 @@ def check_by_clients(seed: int, switches: Switches) -> str:
     stopped = (
         replace(plan, steps=plan.steps[: violation.event + later]) for violation in wrong[:1] for later in EVENTS_LATER
     )
-    found = next(filter(None, map(problem_after, stopped)), None)
-    return ", ".join(seen if found is None else found.anomalies)
+    problem = next(filter(None, map(problem_after, stopped)), None)
+    return ", ".join(seen if problem is None else problem.anomalies)

@@ -50,5 +50,5 @@ def anomalies_after(plan: Plan, elected: int) -> tuple[str, ...]:
     cluster.partitions[0].settings = replace(cluster.settings, one_step_per_event=False)
     while find_pending(simulation.state) is not None and len(simulation.events) < end:
         simulation.run_events(100)
-    found = simulation.find_in_histories(is_drained=True)
-    return tuple(violation.property for violation in found if violation.property != "log_is_linearizable")
+    violations = simulation.find_in_histories(is_drained=True)
+    return tuple(violation.property for violation in violations if violation.property != "log_is_linearizable")

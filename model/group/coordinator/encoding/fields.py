@@ -59,9 +59,9 @@ class Source:
             raise error.relocate(0, self.within) from None
         return number
 
-    def error(self, field: str, found: object, expected: str) -> CorruptBatch:
+    def error(self, field: str, actual: object, expected: str) -> CorruptBatch:
         """A fault at the present position."""
-        return CorruptBatch(field, found, expected, self.position, self.within)
+        return CorruptBatch(field, actual, expected, self.position, self.within)
 
 
 class Type(Protocol):

@@ -34,8 +34,8 @@ class GroupNames:
 
     def by_topic(self, partitions: PartitionSet) -> dict[str, list[int]]:
         """The numbers that partitions have within their topics."""
-        found: dict[str, list[int]] = {}
+        topics: dict[str, list[int]] = {}
         for partition in partitions_of(partitions):
             topic, number = self.partitions[partition]
-            found.setdefault(topic, []).append(number)
-        return found
+            topics.setdefault(topic, []).append(number)
+        return topics

@@ -104,7 +104,7 @@ def test_only_complete_results_that_are_as_expected_are_kept(tmp_path: Path) -> 
     kept.keep("lease", RUN, HOLDS, code_in_use())
     (path,) = tmp_path.iterdir()
     whole = path.read_bytes()
-    for damaged in (whole[:-9], b"", b"[]", whole.replace(b'"complaint":null', b'"complaint":"no"')):
+    for damaged in (whole[:-9], b"", b"[]", whole.replace(b'"problem":null', b'"problem":"no"')):
         path.write_bytes(damaged)
         assert kept.find("lease", RUN) is None
 
