@@ -119,6 +119,17 @@ def test_modules_say_what_they_are_and_functions_stay_short() -> None:
     assert wrong == [], "\n".join(wrong)
 
 
+def test_only_the_module_of_reports_asks_whether_json_is_wanted():
+    asking = {
+        path
+        for path, nodes in sources().items()
+        for node in nodes
+        if isinstance(node, ast.Attribute) and node.attr == "json" and isinstance(node.ctx, ast.Load)
+        if ast.unparse(node.value).endswith("arguments")
+    }
+    assert asking == {"logproof/cli/report.py"}
+
+
 def lines_of(function: ast.FunctionDef | ast.AsyncFunctionDef) -> int:
     """The lines of a function, its docstring not counted."""
     first = function.body[0]

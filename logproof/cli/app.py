@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import sys
 from argparse import ArgumentParser, Namespace
 from collections.abc import Callable
@@ -16,6 +15,7 @@ from logproof.checkers.host.files.atomic_write import refuse_unwritable, write_a
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import EXIT_CODES, UserError
 from logproof.cli.interruption import on_interrupt
+from logproof.cli.report import Report, emit, render
 from logproof.cli.serve import topic_in
 from logproof.systems.applications.application import EXPECTATIONS, PROMISES, Application, Task
 from logproof.systems.applications.process import printed_effects
@@ -194,13 +194,17 @@ class Result:
             words.append("--health-check")
         return printable(join([*words, "--", *arguments.program]))
 
-    def text(self) -> str:
-        from logproof.reports.application_search import as_json, lines_of  # noqa: PLC0415
+    def report(self, search: Search) -> Report:
+        from logproof.reports.application_search import as_json, as_page, lines_of  # noqa: PLC0415
 
-        assert self.search is not None
-        if self.arguments.json:
-            return json.dumps(as_json(self.search) | ({"scenario": str(self.path)} if self.saved else {}))
-        return "\n".join([*lines_of(self.search), *([f"\nAgain: {self.command}"] if self.command else [])])
+        again = ["", f"Again: {self.command}"] if self.command else []
+        saved = {"scenario": str(self.path)} if self.saved else {}
+        return Report(
+            verdict=search.verdict,
+            lines=lambda: [*lines_of(search), *again],
+            json=lambda: as_json(search) | saved,
+            page=lambda: as_page(search, self.command),
+        )
 
     def interrupted(self, progress: str) -> str:
         """What is printed after Ctrl-C."""
@@ -209,12 +213,11 @@ class Result:
         self.search.ended_by = "the search was interrupted"
         if not self.search.doubt and not self.search.findings:
             self.search.doubt = f"interrupted at {progress}"
-        return self.text()
+        return render(self.report(self.search), self.arguments)
 
 
 def run(arguments: Namespace) -> int:
     """Returns 0 if the promises hold in all scenarios, 1 if one is broken, and 2 if there is no verdict."""
-    from logproof.reports.application_search import as_page  # noqa: PLC0415
     from logproof.reports.progress import text_progress  # noqa: PLC0415
     from logproof.systems.applications.search import SearchOptions  # noqa: PLC0415
 
@@ -236,14 +239,11 @@ def run(arguments: Namespace) -> int:
         search = run_search(application, task, SearchOptions(*limits, progress))
     result.see(search)
     try:
-        if arguments.html is not None:
-            write_atomically(arguments.html, as_page(search, result.command).encode())
+        emit(result.report(search), arguments)
     except UserError as error:
         if not search.findings:
             raise
         result.problem = result.problem or str(error)
-    finally:  # after the page, which a closed pipe must not prevent
-        print(result.text(), flush=True)
     if result.problem:
         print(f"logproof: {printable(result.problem)}", file=sys.stderr)
     return EXIT_CODES[search.verdict]

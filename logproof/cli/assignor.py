@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import shutil
 from argparse import ArgumentParser, Namespace
@@ -22,8 +21,9 @@ from logproof.checkers.host.cache_folder import cache_folder
 from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.host.load_spec import relative_subject, resolve_subject
 from logproof.checkers.results.printable import printable
-from logproof.checkers.results.verdict import EXIT_CODES, UserError
+from logproof.checkers.results.verdict import UserError
 from logproof.cli.options import add_flag, add_list, add_number, add_output, add_verbose, parse_settings
+from logproof.cli.report import Report, emit, no_verdict, print_text
 from logproof.model.group.assignors.catalogue import CATALOGUE
 from logproof.reports.assignor import AssignorReport
 from logproof.systems.assignors.command import Consumer
@@ -79,12 +79,11 @@ def run(arguments: Namespace) -> int:
     os.environ.setdefault("HYPOTHESIS_STORAGE_DIRECTORY", str(cache_folder() / "hypothesis"))
     with open_subject(target, arguments.patience, deep=arguments.deep) as subject:
         result = check_assignor(subject, promises, effort)
-    show(result, target, arguments)
+    code = emit(report_of(result, target, arguments), arguments)
     if arguments.save is not None and result.verdict == "violated":
         save(result, target, arguments.patience, arguments.save)
-        if not arguments.json:
-            print(f"\nAgain: {replay_command(arguments.save, target)}")
-    return EXIT_CODES[result.verdict]
+        print_text(arguments, f"\nAgain: {replay_command(arguments.save, target)}")
+    return code
 
 
 def target_of(arguments: Namespace) -> str | Consumer:
@@ -100,12 +99,9 @@ def target_of(arguments: Namespace) -> str | Consumer:
     return words[0]
 
 
-def show(result: AssignorResult, target: str | Consumer, arguments: Namespace) -> None:
-    """Print the report, and write its page."""
-    report = AssignorReport(result, arguments_for(target), arguments.verbose)
-    print(json.dumps(report.as_json()) if arguments.json else report)
-    if arguments.html is not None:
-        write_atomically(arguments.html, report.as_page().encode())
+def report_of(result: AssignorResult, target: str | Consumer, arguments: Namespace) -> Report:
+    shown = AssignorReport(result, arguments_for(target), arguments.verbose)
+    return Report(verdict=result.verdict, lines=lambda: [str(shown)], json=shown.as_json, page=shown.as_page)
 
 
 def save(result: AssignorResult, target: str | Consumer, patience: float | None, path: Path) -> None:
@@ -164,8 +160,6 @@ def replay_refutations(content: object, arguments: Namespace) -> int:
         search.sample("saved group", groups)
     result = search.finish()
     if result.verdict == "violated":
-        show(result, target, arguments)
-        return 1
+        return emit(report_of(result, target, arguments), arguments)
     reason = f"{arguments.file}: no longer applies: its groups do not violate {', '.join(promises)}"
-    print(json.dumps({"verdict": "unknown", "reason": reason}) if arguments.json else reason)
-    return 2
+    return emit(no_verdict(reason), arguments)

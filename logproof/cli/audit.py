@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import gc
-import json
 import os
 from argparse import ArgumentParser, Namespace
 from collections.abc import Iterator
@@ -14,12 +13,13 @@ from typing import TYPE_CHECKING
 
 from logproof.checkers.audit.repository.paths import is_repository
 from logproof.checkers.audit.settings.risks import HARMS
-from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.results.scope import NotExamined, Scope
-from logproof.checkers.results.verdict import EXIT_CODES, UserError
+from logproof.checkers.results.verdict import UserError
 from logproof.cli.connection import add_command_config, connection_settings
 from logproof.cli.help_text import Values
 from logproof.cli.options import add_flag, add_list, add_number, add_output, refuse_unknown
+from logproof.cli.report import Report, emit, shows_text
+from logproof.cli.terminal import print_command
 
 if TYPE_CHECKING:
     from logproof.checkers.audit.settings.clients import Client
@@ -63,7 +63,7 @@ def values(_subcommand: str) -> Values:
 
 
 def run(arguments: Namespace) -> int:
-    if arguments.annotations and arguments.json:
+    if arguments.annotations and not shows_text(arguments):
         raise UserError("--annotations and --json both write to standard output; choose one")
     repositories = [path for path in arguments.directories if is_repository(path)]
     others = [path for path in arguments.directories if path not in repositories]
@@ -109,18 +109,17 @@ def audit_cluster(arguments: Namespace, repositories: list[Path]) -> int:
     if not any(client.producer for client in clients):
         clients.append(client_of("the defaults of java", None, {}))
     result = audit_settings(cluster, clients, requested, sum((scope for _, scope in files), others))
-    lines = (
-        [json.dumps(settings_audit.as_json(result))]
-        if arguments.json
-        else settings_audit.lines_of(result, text_width())
+    report = Report(
+        verdict=result.verdict,
+        lines=lambda: settings_audit.lines_of(result, text_width()),
+        json=lambda: settings_audit.as_json(result),
+        page=lambda: settings_audit.as_page(result),
     )
-    print("\n".join(lines))
+    code = emit(report, arguments)
     if arguments.annotations:
         for line in settings_fixes.annotations_of(result):
-            print(line)
-    if arguments.html is not None:
-        write_atomically(arguments.html, settings_audit.as_page(result).encode())
-    return EXIT_CODES[result.verdict]
+            print_command(line)
+    return code
 
 
 def read_repositories(
@@ -170,10 +169,13 @@ def audit_directories(arguments: Namespace) -> int:
     with byte_progress() as progress:
         options = AuditOptions(arguments.compacted, arguments.transaction_max_timeout_ms, progress)
         result = audit_disks(arguments.directories, options)
-    print(json.dumps(disk_audit.as_json(result)) if arguments.json else "\n".join(disk_audit.lines_of(result)))
-    if arguments.html is not None:
-        write_atomically(arguments.html, disk_audit.as_page(result).encode())
-    return EXIT_CODES[result.verdict]
+    report = Report(
+        verdict=result.verdict,
+        lines=lambda: disk_audit.lines_of(result),
+        json=lambda: disk_audit.as_json(result),
+        page=lambda: disk_audit.as_page(result),
+    )
+    return emit(report, arguments)
 
 
 @contextmanager

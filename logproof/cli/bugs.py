@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from argparse import ArgumentParser, Namespace
 from dataclasses import asdict
 from typing import Any
@@ -10,6 +9,7 @@ from typing import Any
 from logproof.checkers.evidence.model_checking import ExpectedViolation, options_for
 from logproof.checkers.results.verdict import UserError
 from logproof.cli.injected_bugs import injected_bugs
+from logproof.cli.report import Report, emit
 from logproof.specs.catalogue import find_spec
 from logproof.specs.known_bug import KnownBug
 from logproof.specs.known_bugs import KNOWN_BUGS
@@ -30,25 +30,26 @@ def add(parser: ArgumentParser) -> None:
 
 
 def run(arguments: Namespace) -> int:
+    return emit(report_of(arguments.id), arguments)
+
+
+def report_of(wanted: str | None) -> Report:
+    """All bugs, those of a source, or a single one. Raises UserError."""
     bugs = {bug.id: bug for bug in (*KNOWN_BUGS, *injected_bugs())}
-    of_source = [bug for bug in bugs.values() if arguments.id is not None and arguments.id.upper() in bug.sources]
-    if of_source and arguments.json:
-        print(json.dumps(list(map(as_json, of_source))))
-    elif of_source:
-        print("\n\n".join(map(explain, of_source)))
-    elif arguments.id is not None:
-        name = arguments.id if arguments.id in bugs or "_" in arguments.id else arguments.id.upper()
-        if name not in bugs:
-            raise UserError(f"bugs {name}: {hint_for(name, bugs, 'there is no such bug; `logproof bugs` lists them')}")
-        print(json.dumps(as_json(bugs[name])) if arguments.json else explain(bugs[name]))
-    elif arguments.json:
-        print(json.dumps(list(map(as_json, bugs.values()))))
-    else:
-        for bug in bugs.values():
-            ways = {"explore": bug.demonstrated_by, "simulate": bug.simulated_by}
-            shown_by = ", ".join(f"{way} {subject} --bug {name}" for way in ways for subject, name in ways[way])
-            print(f"{bug.id}  {bug.title}\n     shown by: {shown_by or 'no command yet'}")
-    return 0
+    if wanted is None:
+        return Report(lines=lambda: map(summary, bugs.values()), json=lambda: list(map(as_json, bugs.values())))
+    if of_source := [bug for bug in bugs.values() if wanted.upper() in bug.sources]:
+        return Report(lines=lambda: ["\n\n".join(map(explain, of_source))], json=lambda: list(map(as_json, of_source)))
+    name = wanted if wanted in bugs or "_" in wanted else wanted.upper()
+    if name not in bugs:
+        raise UserError(f"bugs {name}: {hint_for(name, bugs, 'there is no such bug; `logproof bugs` lists them')}")
+    return Report(lines=lambda: [explain(bugs[name])], json=lambda: as_json(bugs[name]))
+
+
+def summary(bug: KnownBug) -> str:
+    ways = {"explore": bug.demonstrated_by, "simulate": bug.simulated_by}
+    shown_by = ", ".join(f"{way} {subject} --bug {name}" for way in ways for subject, name in ways[way])
+    return f"{bug.id}  {bug.title}\n     shown by: {shown_by or 'no command yet'}"
 
 
 def explain(bug: KnownBug) -> str:

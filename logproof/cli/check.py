@@ -30,12 +30,12 @@ from logproof.checkers.history.linearizability.models.own_model import OwnModel,
 from logproof.checkers.history.recordings import ReadOptions, Recordings
 from logproof.checkers.history.settings import Settings
 from logproof.checkers.history.severity import SEVERITIES
-from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.host.files.decompress import UNPACKED_BYTES_MAX
-from logproof.checkers.results.verdict import EXIT_CODES, UserError
+from logproof.checkers.results.verdict import UserError
 from logproof.cli.help_text import Values
 from logproof.cli.model.units import size
 from logproof.cli.options import add_flag, add_list, add_number, add_output, add_verbose
+from logproof.cli.report import Report, emit
 from logproof.cli.spec_arguments import parse_bound
 from logproof.reports.history_verdict.json_form import SHOWN_JSON, as_json, losses_in
 from logproof.reports.history_verdict.progress import read_progress
@@ -163,15 +163,13 @@ def run(arguments: Namespace) -> int:
         )
     assessment = apply_failure_rule(found, rule)
     losses = losses_in(found)
-    if arguments.html is not None:
-        page = page_of(history, found, assessment, losses, everything=arguments.verbose)
-        write_atomically(arguments.html, page.encode())
-    if arguments.json:
-        print(json.dumps(as_json(history, found, assessment, losses, arguments)))
-    else:
-        for line in report(history, found, assessment, everything=arguments.verbose):
-            print(line)
-    return EXIT_CODES[assessment.verdict]
+    result = Report(
+        verdict=assessment.verdict,
+        lines=lambda: report(history, found, assessment, everything=arguments.verbose),
+        json=lambda: as_json(history, found, assessment, losses, arguments),
+        page=lambda: page_of(history, found, assessment, losses, everything=arguments.verbose),
+    )
+    return emit(result, arguments)
 
 
 def requested_model(arguments: Namespace) -> str | OwnModel | None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from argparse import ArgumentParser, BooleanOptionalAction, Namespace
 from collections.abc import Callable, Iterator
 from dataclasses import replace
@@ -21,10 +20,11 @@ from logproof.checkers.host.load_spec import describe_ablations, further_ablatio
 from logproof.checkers.host.platforms import processors
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.quantity import quantity
-from logproof.checkers.results.verdict import EXIT_CODES, Unknown, UserError, Verdict, Violated, worst_verdict
+from logproof.checkers.results.verdict import Unknown, UserError, Verdict, Violated, worst_verdict
 from logproof.cli.help_text import Values
 from logproof.cli.interruption import on_interrupt
 from logproof.cli.options import add_executor, add_flag, add_number, add_output
+from logproof.cli.report import Report, emit, render, shows_text
 from logproof.cli.spec_arguments import add_subject, requested_properties, unchecked_instance_of
 from logproof.reports.progress import progress_line
 from logproof.specs.catalogue import all_specs
@@ -75,12 +75,12 @@ def run(arguments: Namespace) -> int:
 
         export.writer_of(arguments.graph)
     instance = unchecked_instance_of(arguments)  # a search checks the code, and caches the result
-    show, stop = progress_line() if not arguments.json else (None, lambda: None)
+    show, stop = progress_line() if shows_text(arguments) else (None, lambda: None)
     started: list[Callable[[Verdict], Exploration]] = [partial(nothing_explored, instance)]
 
     def summary_at_interrupt() -> str:
         stop()
-        return as_text(arguments, instance, started[-1](INTERRUPTED))
+        return render(report_of(arguments, instance, started[-1](INTERRUPTED)), arguments)
 
     on_interrupt(summary_at_interrupt)
     options = replace(search_options(arguments, instance), progress=show, on_start=started.append)
@@ -95,11 +95,11 @@ def run(arguments: Namespace) -> int:
         from logproof.checkers.counterexample.file_format import from_violation, save  # noqa: PLC0415 - a quick start
 
         save(from_violation(instance, result.verdict, arguments.subject), arguments.save)
-    print(as_text(arguments, instance, result))
+    code = emit(report_of(arguments, instance, result), arguments)
     if arguments.graph is not None:
         on_interrupt(lambda: "")  # the result is printed
         export.export_graph(instance, arguments.graph, options)
-    return EXIT_CODES[result.verdict.verdict]
+    return code
 
 
 def search_options(arguments: Namespace, instance: Instance) -> SearchOptions:
@@ -118,19 +118,24 @@ def search_options(arguments: Namespace, instance: Instance) -> SearchOptions:
     )
 
 
-def as_text(arguments: Namespace, instance: Instance, result: Exploration) -> str:
-    """What the command prints: text, with the counterexample if there is one, or JSON."""
-    if arguments.json:
-        return json.dumps(as_json(arguments, instance, result))
-    drawing = draw_violation(arguments, instance, result.verdict) if isinstance(result.verdict, Violated) else []
-    return "\n".join([*map(printable, lines(arguments, instance, result)), *drawing])
+def report_of(arguments: Namespace, instance: Instance, result: Exploration) -> Report:
+    return Report(
+        verdict=result.verdict.verdict,
+        lines=lambda: [
+            *map(printable, lines(arguments, instance, result)),
+            *draw_violation(arguments, instance, result.verdict),
+        ],
+        json=lambda: as_json(arguments, instance, result),
+    )
 
 
-def draw_violation(arguments: Namespace, instance: Instance, violated: Violated) -> list[str]:
-    """The drawing of the counterexample for this terminal, and the command that replays it, if it is saved."""
+def draw_violation(arguments: Namespace, instance: Instance, verdict: Verdict) -> list[str]:
+    """The drawing of the counterexample, if there is one, and the command that replays it, if it is saved."""
+    if not isinstance(verdict, Violated):
+        return []
     from logproof.reports.counterexample import draw, terminal_look  # noqa: PLC0415 - for a quick start
 
-    drawing = draw(instance, violated, terminal_look(full=arguments.verbose)).rstrip("\n")
+    drawing = draw(instance, verdict, terminal_look(full=arguments.verbose)).rstrip("\n")
     return ["", drawing, *([] if arguments.save is None else [f"saved: logproof replay {arguments.save}"])]
 
 

@@ -8,7 +8,6 @@ verdict leave this open.
 
 from __future__ import annotations
 
-import json
 import shutil
 from argparse import ArgumentParser, Namespace
 from collections.abc import Iterator
@@ -20,10 +19,10 @@ from typing import Any
 from rich.console import Console
 from rich.markdown import Markdown
 
-from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.results.verdict import UserError
 from logproof.cli.bugs import command_for
 from logproof.cli.options import add_flag, add_number, add_output, refuse_unknown
+from logproof.cli.report import Report, emit
 from logproof.reports.counterexample import draw, terminal_look
 from logproof.reports.gallery.variants import counterexample_of
 from logproof.specs.findings import FINDINGS, BugReport, unlinked
@@ -55,11 +54,11 @@ def run(arguments: Namespace) -> int:
     if arguments.name is None:
         if arguments.reproduce or arguments.html is not None:
             raise UserError(f"--{'reproduce' if arguments.reproduce else 'html'} needs the name of a finding")
-        if arguments.json:
-            print(json.dumps([as_json(finding) for finding in FINDINGS]))
-        else:
-            print("\n".join(line for finding in FINDINGS for line in summary(finding)))
-        return 0
+        report = Report(
+            lines=lambda: (line for finding in FINDINGS for line in summary(finding)),
+            json=lambda: [as_json(finding) for finding in FINDINGS],
+        )
+        return emit(report, arguments)
     findings = {finding.name: finding for finding in FINDINGS}
     refuse_unknown("findings", arguments.name, findings)
     finding = findings[arguments.name]
@@ -67,13 +66,18 @@ def run(arguments: Namespace) -> int:
         from logproof.cli.recording.reproduction import show_on_cluster  # noqa: PLC0415 - --help starts without
 
         return show_on_cluster(finding, arguments)
-    if arguments.html is not None:
-        from logproof.reports.pages.finding_page import finding_page  # noqa: PLC0415 - few need pages
+    report = Report(
+        lines=lambda: page(finding) if arguments.html is None else (),
+        json=lambda: as_json(finding),
+        page=lambda: html_page(finding),
+    )
+    return emit(report, arguments)
 
-        write_atomically(arguments.html, finding_page(finding, facts(finding)).encode())
-    if arguments.json or arguments.html is None:
-        print(json.dumps(as_json(finding)) if arguments.json else "\n".join(page(finding)))
-    return 0
+
+def html_page(finding: BugReport) -> str:
+    from logproof.reports.pages.finding_page import finding_page  # noqa: PLC0415 - few need pages
+
+    return finding_page(finding, facts(finding))
 
 
 def summary(finding: BugReport) -> Iterator[str]:

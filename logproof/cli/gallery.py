@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from argparse import ArgumentParser, Namespace
 from pathlib import Path
 
@@ -12,8 +11,8 @@ from logproof.checkers.host.files.atomic_write import refuse_unwritable, write_a
 from logproof.checkers.results.quantity import quantity
 from logproof.cli.options import (
     add_verbose,
-    text_aside,
 )
+from logproof.cli.report import Report, emit, text_aside
 from logproof.reports.gallery import FOLDER
 from logproof.specs.catalogue import find_spec
 from logproof.specs.language.instance import variants
@@ -36,12 +35,15 @@ def run(arguments: Namespace) -> int:
     if arguments.html is not None:
         with text_aside(arguments):
             write_pages(arguments.html, names)
-    if arguments.json:
-        print(json.dumps(list(map(describe, names))))
-    elif arguments.html is None:
-        entries = ("{name}: {length}\n    {bug}".format_map(describe(name)) for name in names)
-        print("\n".join(entries if arguments.verbose else names))
-    return 0
+    report = Report(
+        lines=lambda: lines(names, is_verbose=arguments.verbose) if arguments.html is None else (),
+        json=lambda: list(map(describe, names)),
+    )
+    return emit(report, arguments)
+
+
+def lines(names: list[str], *, is_verbose: bool) -> list[str]:
+    return ["{name}: {length}\n    {bug}".format_map(describe(name)) for name in names] if is_verbose else names
 
 
 def write_pages(folder: Path, names: list[str]) -> None:

@@ -5,7 +5,6 @@ What goes wrong is shown with the fewest steps that lead to it.
 
 from __future__ import annotations
 
-import json
 import sys
 from argparse import ArgumentParser, Namespace
 from collections import Counter
@@ -14,10 +13,11 @@ from pathlib import Path
 
 from logproof.checkers.host.clock import now
 from logproof.checkers.results.quantity import quantity
-from logproof.checkers.results.verdict import EXIT_CODES, UserError
+from logproof.checkers.results.verdict import UserError
 from logproof.cli.options import (
     add_number,
 )
+from logproof.cli.report import Report, emit
 from logproof.reports.progress import status_line
 from logproof.specs.known_bugs import KNOWN_BUGS
 from logproof.systems.brokers.kafka_install import VERSION
@@ -59,14 +59,21 @@ def read_folder(arguments: Namespace) -> int:
     """Check a log by its folder. Returns 1 if a coordinator can't load it, and 2 if it ends within a batch."""
     with KafkaCoordinator({}) as coordinator:
         contents = load_folder(coordinator, arguments.folder)
-    if arguments.json:
-        incomplete = contents.incomplete and contents.incomplete._asdict()
-        unreadable = [record._asdict() for record in contents.unreadable]
-        parts = {"unreadable": unreadable, "incomplete": incomplete}
-        print(json.dumps({"verdict": contents.verdict} | contents._asdict() | parts))
-    else:
-        print("\n".join(contents_lines(arguments.folder, contents)))
-    return EXIT_CODES[contents.verdict]
+    report = Report(
+        verdict=contents.verdict,
+        lines=lambda: contents_lines(arguments.folder, contents),
+        json=lambda: contents_as_json(contents),
+    )
+    return emit(report, arguments)
+
+
+def contents_as_json(contents: Contents) -> dict[str, object]:
+    return {
+        "verdict": contents.verdict,
+        **contents._asdict(),
+        "unreadable": [record._asdict() for record in contents.unreadable],
+        "incomplete": contents.incomplete and contents.incomplete._asdict(),
+    }
 
 
 def contents_lines(folder: Path, contents: Contents) -> Iterator[str]:
@@ -111,11 +118,12 @@ def run_seeds(arguments: Namespace) -> int:
     except KeyboardInterrupt:
         print(f"interrupted: {quantity(counts.total(), 'problem')} so far", file=sys.stderr)
         raise
-    if arguments.json:
-        print(json.dumps(as_json(arguments, counts, smallest)))
-    else:
-        print("\n".join(lines(arguments, counts, smallest, seconds)))
-    return 1 if counts else 0
+    report = Report(
+        verdict="violated" if counts else "holds",
+        lines=lambda: lines(arguments, counts, smallest, seconds),
+        json=lambda: as_json(arguments, counts, smallest),
+    )
+    return emit(report, arguments)
 
 
 def size(problem: CoordinatorViolation) -> int:

@@ -14,6 +14,7 @@ from urllib.parse import unquote, urlsplit
 import logproof.testing
 from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.results.verdict import UserError
+from logproof.cli.report import Report, emit
 
 EXAMPLE = Path(logproof.testing.__file__).parent / "replicated_log"
 FILES = ("replicated_log.py", "replicated_log_spec.py", "test_replicated_log.py")
@@ -93,10 +94,15 @@ def run(arguments: Namespace) -> int:
     for path, text in files.items():
         path.parent.mkdir(parents=True, exist_ok=True)
         write_atomically(path, text.encode())
-    if arguments.json:
-        print(json.dumps({"wrote": [path.as_posix() for path in files], "remark": remark or None}))
-        return 0
-    print(*(f"wrote {path.as_posix()}" for path in files), sep="\n")
+    written = [path.as_posix() for path in files]
+    lines = [*(f"wrote {path}" for path in written), next_steps(arguments, needs)]
+    if remark:
+        lines.append(remark)
+    return emit(Report(lines=lambda: lines, json=lambda: {"wrote": written, "remark": remark or None}), arguments)
+
+
+def next_steps(arguments: Namespace, needs: str) -> str:
+    """The command that runs the example, and what it will find."""
     finds = f"finds one bug in five ways. With BATCH = 1 in {FILES[0]}"
     if arguments.app:
         finds = (
@@ -104,10 +110,8 @@ def run(arguments: Namespace) -> int:
         )
     if arguments.assignor:
         finds = "finds a partition without an owner. With SHARES_THE_REST = True in assignor.py"
-    print(f"\npytest {quote(folder.as_posix())}\n\n{finds}, all tests pass. Then put your own code in its place.")
-    if remark:
-        print(remark)
-    return 0
+    command = f"pytest {quote(arguments.folder.as_posix())}"
+    return f"\n{command}\n\n{finds}, all tests pass. Then put your own code in its place."
 
 
 def own_dependencies() -> list[str]:

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import json
 from argparse import ArgumentParser, Namespace
 from collections.abc import Iterator
 from typing import Any
 
+from logproof.cli.report import Report, emit
 from logproof.old_names.tables import STILL_LISTED
 from logproof.reports.paragraphs import indented, text_width
 from logproof.specs.catalogue import all_specs, first_sentence, properties
@@ -20,16 +20,16 @@ def add(_parser: ArgumentParser) -> None:
 
 
 def run(arguments: Namespace) -> int:
-    if arguments.json:
-        print(json.dumps([as_json(spec) for spec in all_specs()]))
-        return 0
+    return emit(Report(lines=lines, json=lambda: [as_json(spec) for spec in all_specs()]), arguments)
+
+
+def lines() -> Iterator[str]:
     width = text_width()
     for spec in all_specs():
-        print("\n".join(indented(f"{spec.name}: {spec.doc}", 0, width)))
+        yield from indented(f"{spec.name}: {spec.doc}", 0, width)
         for line in describe(spec):
-            print("\n".join(indented(line, 2, width)))
-        print()
-    return 0
+            yield from indented(line, 2, width)
+        yield ""
 
 
 def describe(spec: Spec) -> Iterator[str]:

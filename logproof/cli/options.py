@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import sys
 from argparse import Action, ArgumentParser, Namespace, _ActionsContainer
 from collections.abc import Collection, Iterable
-from contextlib import AbstractContextManager, nullcontext, redirect_stdout
 from pathlib import Path
 from typing import Any
 
@@ -69,8 +67,3 @@ def refuse_unknown(option: str, name: str | None, known: Collection[str], more: 
     if name is not None and name not in known:
         hint = hint_for(name, known, f"choose from {', '.join(known) or 'none'}{more}")
         raise UserError(f"{option} {name}: {hint}")
-
-
-def text_aside(arguments: Namespace) -> AbstractContextManager[object]:
-    """With --json, what is printed within this context goes to standard error."""
-    return redirect_stdout(sys.stderr) if arguments.json else nullcontext()

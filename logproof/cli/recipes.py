@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from argparse import ArgumentParser, Namespace
 from collections.abc import Collection, Iterator, Mapping
 from textwrap import fill
@@ -13,6 +12,7 @@ from logproof.checkers.simulator.fault_recipes import FAULT_RECIPES
 from logproof.checkers.simulator.scenarios.questions import QUESTIONS
 from logproof.cli.group_settings import possible_settings
 from logproof.cli.options import refuse_unknown
+from logproof.cli.report import Report, emit
 from logproof.systems.workload.recipes import RECIPES, missing_parts
 
 WIDTH: Final = 100
@@ -31,16 +31,20 @@ def add(parser: ArgumentParser) -> None:
 
 def run(arguments: Namespace) -> int:
     refuse_unknown("--recipe", arguments.name, COMMAND_OF)
-    if arguments.name is not None:
-        recipe = as_json(arguments.name)
-        settings = (f"  --set {name}={value}" for name, value in recipe["settings"].items())
-        print(json.dumps(recipe) if arguments.json else "\n".join([*describe(recipe), *settings]))
-    elif arguments.json:
-        lists = {"record": list(map(as_json, RECIPES)), "groups": list(map(as_json, QUESTIONS))}
-        print(json.dumps(lists | {"simulate": {name: [faults] for name, faults in FAULT_RECIPES.items()}}))
-    else:
-        print("\n\n".join("\n".join(describe(as_json(name))) for name in COMMAND_OF))
-    return 0
+    if arguments.name is None:
+        texts = ["\n".join(describe(as_json(name))) for name in COMMAND_OF]
+        return emit(Report(lines=lambda: ["\n\n".join(texts)], json=all_as_json), arguments)
+    recipe = as_json(arguments.name)
+    settings = [f"  --set {name}={value}" for name, value in recipe["settings"].items()]
+    return emit(Report(lines=lambda: [*describe(recipe), *settings], json=lambda: recipe), arguments)
+
+
+def all_as_json() -> dict[str, object]:
+    return {
+        "record": list(map(as_json, RECIPES)),
+        "groups": list(map(as_json, QUESTIONS)),
+        "simulate": {name: [faults] for name, faults in FAULT_RECIPES.items()},
+    }
 
 
 def refuse_other_recipe(name: str | None, command: str) -> None:

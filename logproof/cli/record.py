@@ -5,19 +5,19 @@ With a recipe, they are those that answer its question, and the explanation is t
 
 from __future__ import annotations
 
-import json
 import signal
 import sys
 from argparse import ArgumentParser, Namespace
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, nullcontext
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from types import FrameType
 
 from logproof.checkers.history.formats.json_lines_writer import Recorder
 from logproof.checkers.results.printable import printable
-from logproof.checkers.results.verdict import EXIT_CODES, UserError
+from logproof.checkers.results.verdict import UserError
 from logproof.cli.connection import add_command_config, connection_settings
 from logproof.cli.group_settings import possible_settings
 from logproof.cli.help_text import Values
@@ -32,6 +32,7 @@ from logproof.cli.options import (
 from logproof.cli.recipes import refuse_other_recipe
 from logproof.cli.recording import SIMULATION, SOUND_WORKLOAD
 from logproof.cli.recording.figures import as_json, as_text
+from logproof.cli.report import Report, emit, print_text
 from logproof.systems.brokers.existing_cluster import Cluster
 from logproof.systems.catalogue import SYSTEMS, find_system
 from logproof.systems.custom_system import EXAMPLE, SIMPLE, load_system, names_a_file, report_errors_in
@@ -52,8 +53,6 @@ from logproof.systems.workload.settings import (
 OPERATIONS = 1_000
 PAUSE_MS_MAX = 200
 """With --duration, each client pauses for up to so long before an operation."""
-INCOMPLETE = 2
-"""The exit code for an incomplete recording, which is not a pass."""
 
 
 def add(parser: ArgumentParser) -> None:
@@ -98,16 +97,25 @@ def run(arguments: Namespace) -> int:
         arguments.operations = recipe.operations if recipe else OPERATIONS
     if recipe is not None and arguments.out is None:
         arguments.out = Path(f"{arguments.recipe}.jsonl")
-    if recipe is not None and not (arguments.json or arguments.plan):
-        print(recipe.question)
+    if recipe is not None and not arguments.plan:
+        print_text(arguments, recipe.question)
     result = _record_requested(arguments, recipe)
     if result is None:
         return 0
     if recipe is None and result.complete and arguments.bootstrap is not None and arguments.out.is_file():
-        return _check(result, arguments)
+        return emit(_verdict_report(result, arguments), arguments)
     if recipe is None or not result.complete:
-        _print_figures(result, arguments, {})
-        return 0 if result.complete else INCOMPLETE
+        report = Report(
+            verdict=None if result.complete else "unknown",
+            lines=lambda: as_text(result),
+            json=lambda: as_json(result, arguments.seed),
+        )
+        return emit(report, arguments)
+    return emit(_recipe_report(result, recipe, arguments), arguments)
+
+
+def _recipe_report(result: Recording, recipe: Recipe, arguments: Namespace) -> Report:
+    """Whether a recording shows what its recipe promises."""
     from logproof.checkers.history.detect import read_history  # noqa: PLC0415 - --help starts without
     from logproof.cli.recording.recipe_outcome import build_story, check_recording  # noqa: PLC0415
 
@@ -115,17 +123,19 @@ def run(arguments: Namespace) -> int:
     outcome = check_recording(recipe, history)
     more = {
         "recipe": arguments.recipe,
-        "as_expected": outcome.code == 0,
+        "as_expected": outcome.verdict == "holds",
         "outcome": outcome.sentence,
         "findings": outcome.findings,
     }
-    _print_figures(result, arguments, more)
-    if not arguments.json:
-        print("", *build_story(recipe, history, outcome), "", f"{arguments.recipe}: {outcome.sentence}", sep="\n")
+
+    def lines() -> Iterator[str]:
+        yield from as_text(result)
+        yield from ("", *build_story(recipe, history, outcome), "", f"{arguments.recipe}: {outcome.sentence}")
         if recipe.control:
-            print(f"to compare: logproof record {arguments.system or 'SYSTEM'} --recipe {recipe.control}")
-        print(f"all findings, and a page: logproof check {arguments.out} --html {arguments.out.with_suffix('.html')}")
-    return outcome.code
+            yield f"to compare: logproof record {arguments.system or 'SYSTEM'} --recipe {recipe.control}"
+        yield f"all findings, and a page: logproof check {arguments.out} --html {arguments.out.with_suffix('.html')}"
+
+    return Report(verdict=outcome.verdict, lines=lines, json=lambda: as_json(result, arguments.seed) | more)
 
 
 def _refuse_misplaced_options(arguments: Namespace) -> None:
@@ -143,22 +153,19 @@ def _refuse_real_system(arguments: Namespace, recipe: Recipe | None) -> None:
         raise UserError(f"--recipe {arguments.recipe}: needs a known bug, so it is for `logproof record {SIMULATION}`")
 
 
-def _check(result: Recording, arguments: Namespace) -> int:
-    """Tell the verdict on the recording of a user's cluster, and under which faults it was made."""
+def _verdict_report(result: Recording, arguments: Namespace) -> Report:
+    """The verdict on the recording of a user's cluster, and under which faults it was made."""
     from logproof.checkers.history.detect import read_history  # noqa: PLC0415 - --help starts without
     from logproof.cli.recording.recipe_outcome import describe_verdict  # noqa: PLC0415
 
     verdict, lines = describe_verdict(read_history(arguments.out))
-    _print_figures(result, arguments, {"verdict": verdict})
-    if not arguments.json:
-        seen = "; ".join(dict.fromkeys(text for text in result.faults if text != HEALED))
-        print(
-            "",
-            *lines,
-            f"\n{verdict}; faults seen: {seen or 'none, so this says nothing about what a failure would do'}",
-            sep="\n",
-        )
-    return EXIT_CODES[verdict]
+    seen = "; ".join(dict.fromkeys(text for text in result.faults if text != HEALED))
+    conclusion = f"{verdict}; faults seen: {seen or 'none, so this says nothing about what a failure would do'}"
+    return Report(
+        verdict=verdict,
+        lines=lambda: [*as_text(result), "", *lines, "", conclusion],
+        json=lambda: as_json(result, arguments.seed) | {"verdict": verdict},
+    )
 
 
 def _record_requested(arguments: Namespace, recipe: Recipe | None) -> Recording | None:
@@ -184,8 +191,9 @@ def _record_requested(arguments: Namespace, recipe: Recipe | None) -> Recording 
         raise UserError("--out FILE is missing: it names the file to which the history is written")
     if file is None:
         check_acks(workload)
-    if not arguments.json:
-        print(f"{system.name}, with\n{format_workload(workload)}" if recipe is None else f"starting {system.name}")
+    print_text(
+        arguments, f"{system.name}, with\n{format_workload(workload)}" if recipe is None else f"starting {system.name}"
+    )
     with interrupt_on_sigterm(), report_errors_in(file) if file else nullcontext():
         return _record(system, plan, arguments)
 
@@ -208,8 +216,10 @@ def _defaults_of(cluster: System, arguments: Namespace, requested: Mapping[str, 
     if not isinstance(cluster, Cluster) or arguments.plan or arguments.out is None:
         return {}
     draw_workload(arguments.seed, arguments.operations, {**requested, "fault_kinds": ""})  # it refuses a wrong setting
-    if not arguments.json:
-        print(f"this creates topics, groups and transactional ids named {cluster.prefix}*, and removes the first two")
+    print_text(
+        arguments,
+        f"this creates topics, groups and transactional ids named {cluster.prefix}*, and removes the first two",
+    )
     is_given = {"replication", "min_insync_replicas"} <= {KAFKA_NAMES.get(name, name) for name in requested}
     return {} if is_given else cluster.defaults()
 
@@ -226,24 +236,12 @@ def _possible_fault(system: System, requested: Mapping[str, object]) -> object:
     )
 
 
-def _print_figures(result: Recording, arguments: Namespace, more: Mapping[str, object]) -> None:
-    """Print the figures of a recording. `more` is added to --json."""
-    if arguments.json:
-        print(json.dumps(as_json(result, arguments.seed) | dict(more)))
-        return
-    print(*as_text(result), sep="\n")
-
-
 def _record(system: System, plan: Plan, arguments: Namespace) -> Recording:
-    def report(text: str) -> None:
-        if not arguments.json:
-            print(text, flush=True)
-
     recorder = Recorder(arguments.out)
     duration = arguments.duration and Duration(arguments.duration)
     try:
         with recorder, end_on_ctrl_c(duration) if duration else nullcontext():
-            return record(system, plan, recorder, report, duration)
+            return record(system, plan, recorder, partial(print_text, arguments), duration)
     except UserError as error:
         raise UserError(f"{error}; {recorder.partial_notice}" if recorder.partial_notice else str(error)) from error
     except BaseException:

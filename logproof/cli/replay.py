@@ -24,6 +24,7 @@ from logproof.cli.options import (
     add_output,
     add_verbose,
 )
+from logproof.cli.report import Report, emit, no_verdict
 from logproof.reports.counterexample import draw, terminal_look
 from logproof.reports.gallery import FOLDER
 from logproof.specs.language.instance import Instance
@@ -73,11 +74,8 @@ def run(arguments: Namespace) -> int:
         counterexample = replace(counterexample, subject=relative_subject(arguments.file.parent, arguments.spec))
     result = replay(counterexample)
     if isinstance(result, Stale):
-        reason = f"{arguments.file}: no longer applies: {result}"
-        print(json.dumps({"verdict": "unknown", "reason": reason}) if arguments.json else reason)
-        return 2
-    show(result.instance, result.violated, arguments)
-    return 1
+        return emit(no_verdict(f"{arguments.file}: no longer applies: {result}"), arguments)
+    return show(result.instance, result.violated, arguments)
 
 
 def find_file(given: Path) -> Path:
@@ -96,15 +94,16 @@ def find_file(given: Path) -> Path:
     raise UserError(f"{name}: there is no such file; {hint}")
 
 
-def show(instance: Instance, violated: Violated, arguments: Namespace) -> None:
-    """Draw a counterexample, and write the files that the user asks for."""
-    if arguments.json:
-        steps = [str(entry.step) for entry in violated.trace.steps]
-        print(
-            json.dumps({"verdict": "violated", "property": violated.broken, "found": violated.detail, "steps": steps})
-        )
-    else:
-        print(draw(instance, violated, terminal_look(full=arguments.verbose)), end="")
+def show(instance: Instance, violated: Violated, arguments: Namespace) -> int:
+    """Draw a counterexample, and write the files that the user asks for. Returns the exit code."""
+    steps = [str(entry.step) for entry in violated.trace.steps]
+    report = Report(
+        verdict="violated",
+        lines=lambda: [draw(instance, violated, terminal_look(full=arguments.verbose)).removesuffix("\n")],
+        json=lambda: {"verdict": "violated", "property": violated.broken, "found": violated.detail, "steps": steps},
+        page=lambda: page_of(instance, violated, arguments.file),
+    )
+    code = emit(report, arguments)
     if arguments.itf is not None:
         write_atomically(arguments.itf, json.dumps(to_itf(instance, violated), indent=1).encode())
     if arguments.svg is not None:
@@ -114,8 +113,10 @@ def show(instance: Instance, violated: Violated, arguments: Namespace) -> None:
 
         drawing = as_svg(lay_out(instance, violated.trace), title_of(instance, violated))
         write_atomically(arguments.svg, drawing.encode())
-    if arguments.html is not None:
-        from logproof.reports.pages.counterexample import counterexample_page  # noqa: PLC0415 - few need pages
+    return code
 
-        page = counterexample_page(instance, violated, f"logproof replay {quote(str(arguments.file))}")
-        write_atomically(arguments.html, page.encode())
+
+def page_of(instance: Instance, violated: Violated, file: Path) -> str:
+    from logproof.reports.pages.counterexample import counterexample_page  # noqa: PLC0415 - few need pages
+
+    return counterexample_page(instance, violated, f"logproof replay {quote(str(file))}")

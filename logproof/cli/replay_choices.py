@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from argparse import Namespace
 
 from logproof.checkers.fuzzers.catalogue import fuzzer_of
@@ -11,6 +10,7 @@ from logproof.checkers.host.files.json_input import Node
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError
 from logproof.cli.debugger import debug_in_model
+from logproof.cli.report import Report, emit, no_verdict
 from logproof.reports.fuzzer_failure import end_of_story
 from logproof.reports.run_story import describe_violation
 
@@ -29,16 +29,17 @@ def replay_choices(node: Node, arguments: Namespace) -> int:
     if (command := OF_USERS.get(saved.fuzzer.text())) is not None:
         raise UserError(f"{node.file}: is a run of your own code; repeat it with {command}")
     outcome = saved.replay(fuzzer_of(saved))
-    if outcome.violation is None:
-        reason = f"{node.file}: no longer applies: the run does not violate {saved.broken}"
-        print(json.dumps({"verdict": "unknown", "reason": reason}) if arguments.json else printable(reason))
-        return 2
-    if arguments.json:
-        details = {"violation": outcome.violation.as_json(), "story": list(outcome.story())}
-        print(json.dumps({"verdict": "violated", "property": outcome.violation.property, **details}))
-    else:
+    violation = outcome.violation
+    if violation is None:
+        return emit(no_verdict(f"{node.file}: no longer applies: the run does not violate {saved.broken}"), arguments)
+
+    def lines() -> list[str]:
         story = map(printable, outcome.story()) if arguments.verbose else end_of_story(outcome)
-        print(*describe_violation(outcome.violation), "", *story, sep="\n")
+        return [*describe_violation(violation), "", *story]
+
+    fields = {"verdict": "violated", "property": violation.property, "violation": violation.as_json()}
+    report = Report(verdict="violated", lines=lines, json=lambda: {**fields, "story": list(outcome.story())})
+    code = emit(report, arguments)
     if arguments.pdb and outcome.repeat is not None:
         debug_in_model(outcome.repeat)
-    return 1
+    return code

@@ -17,11 +17,12 @@ from logproof.checkers.simulator.saved.evidence import check_saved_history, chec
 from logproof.checkers.simulator.saved.file import CLUSTER_VERSION, SavedRun, read_run, save, to_json
 from logproof.checkers.simulator.story import build_story, last_events
 from logproof.cli.debugger import debug_in_model
+from logproof.cli.report import Report, emit, no_verdict, print_text
 from logproof.cli.simulate.run_report import SHOWN_MAX, write_drawings
 from logproof.reports.run_story import describe_violation, story_as_json, story_lines
 from logproof.specs.language.instance import Instance
 
-Show = Callable[[Instance, Violated], None]
+Show = Callable[[Instance, Violated], int]
 
 
 def replay_run(node: Node, arguments: Namespace, show: Show) -> int:
@@ -46,18 +47,20 @@ def repeat(saved: SavedRun, arguments: Namespace) -> int:
     if (failure := saved.replay()) is None:
         return report_unknown(saved, arguments, f"no longer applies: the run does not violate {saved.broken}")
     story = build_story(failure)
-    if arguments.json:
-        found = {"property": saved.broken, "violation": story.violation.as_json(), "story": story_as_json(story)}
-        print(json.dumps({"verdict": "violated", **found}))
-    else:
-        lines = story_lines(story, None if arguments.verbose else SHOWN_MAX)
-        print(*describe_violation(story.violation), "", *lines, sep="\n")
+    shown = None if arguments.verbose else SHOWN_MAX
+    fields = {"verdict": "violated", "property": saved.broken, "violation": story.violation.as_json()}
+    report = Report(
+        verdict="violated",
+        lines=lambda: [*describe_violation(story.violation), "", *story_lines(story, shown)],
+        json=lambda: {**fields, "story": story_as_json(story)},
+    )
+    code = emit(report, arguments)
     write_drawings(failure, story, arguments, f"logproof replay {quote(str(arguments.file))}")
     if arguments.save is not None:
         save(failure, arguments.save, saved.origin)
     if arguments.pdb:
         debug_in_model(partial(last_events.repeat, failure))
-    return 1
+    return code
 
 
 def check_evidence(saved: SavedRun, arguments: Namespace, show: Show) -> int:
@@ -70,20 +73,16 @@ def check_evidence(saved: SavedRun, arguments: Namespace, show: Show) -> int:
         refuse_drawings(arguments, "the evidence is a history")
         lines = (*describe_violation(violation), f"  in the saved history of {quantity(count, 'event')}")
         as_json = {"verdict": "violated", "property": saved.broken, "violation": violation.as_json()}
-        print(json.dumps(as_json) if arguments.json else "\n".join(lines))
-        return 1
+        return emit(Report(verdict="violated", lines=lambda: lines, json=lambda: as_json), arguments)
     checked = check_saved_trace(trace) if trace else None
     if checked and checked.problem and checked.trace.steps[-1].step.action == saved.broken:
-        if not arguments.json:
-            steps = quantity(checked.trace.depth, "step")
-            guard = f"; refused by {checked.guard}" if checked.guard else ""
-            print(f"violated: {checked.violated.broken}, after {steps} of the saved trace{guard}")
-        show(checked.instance, checked.violated)
-        return 1
+        steps = quantity(checked.trace.depth, "step")
+        guard = f"; refused by {checked.guard}" if checked.guard else ""
+        print_text(arguments, f"violated: {checked.violated.broken}, after {steps} of the saved trace{guard}")
+        return show(checked.instance, checked.violated)
     if saved.checker in ("spec", "quorum") or (history and saved.fields["version"].integer() > 2):
         return report_unknown(saved, arguments, f"no longer applies: the evidence does not violate {saved.broken}")
-    if not arguments.json:
-        print(*(printable(json.dumps(event.value)) for event in saved.fields["events"].items()), sep="\n")
+    print_text(arguments, *(printable(json.dumps(event.value)) for event in saved.fields["events"].items()))
     return report_unknown(
         saved, arguments, f"unknown: only a run can show a violation of {saved.broken}, and no trace or history"
     )
@@ -98,6 +97,4 @@ def refuse_drawings(arguments: Namespace, reason: str) -> None:
 
 def report_unknown(saved: SavedRun, arguments: Namespace, reason: str) -> int:
     """Say why there is no verdict. Returns 2."""
-    text = f"{saved.fields['judge'].file}: {reason}"
-    print(json.dumps({"verdict": "unknown", "reason": text}) if arguments.json else printable(text))
-    return 2
+    return emit(no_verdict(f"{saved.fields['judge'].file}: {reason}"), arguments)

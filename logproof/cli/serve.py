@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import gc
-import json
 import re
 import signal
 import sys
@@ -22,8 +21,8 @@ from logproof.cli.options import (
     add_list,
     add_output,
     parse_settings,
-    text_aside,
 )
+from logproof.cli.report import Report, emit, text_aside
 from logproof.model.client.partitioner import partition_of
 from logproof.systems.applications.payloads import Encoder
 from logproof.systems.applications.records import read_encoded
@@ -115,24 +114,26 @@ async def write_messages(control: Control, messages: Iterable[Message], recordin
             recording.complete(sends, offset, is_acknowledged=True)
 
 
-def describe_addresses(servers: str, registry_url: str | None, *, as_json: bool) -> str:
+def describe_addresses(servers: str, registry_url: str | None) -> Report:
     fields = {"bootstrap_servers": servers}
     lines = [f"three brokers serve until Ctrl-C: bootstrap.servers={servers}"]
     if registry_url is not None:
         fields["schema_registry_url"] = registry_url
         lines.append(f"schema.registry.url={registry_url}")
-    return json.dumps(fields) if as_json else "\n".join(lines)
+    return Report(lines=lambda: lines, json=lambda: fields)
 
 
-def describe_steps(steps: Mapping[str, int], unchecked: Iterable[str], *, as_json: bool) -> list[str]:
+def describe_steps(steps: Mapping[str, int], unchecked: Iterable[str]) -> Report:
     """The verdict on the cluster's own steps, with its account. A violation has ended the program before."""
     examined = tuple(Examined(count, "step", f"of {kind}") for kind, count in steps.items())
     clients = NotExamined("what the clients did", "serve does not check it", "the verdict is about the cluster")
     scope = Scope(examined, (*(NotExamined("the rest of the steps", reason) for reason in unchecked), clients))
     verdict = Conclusion(scope, is_violated=False).verdict
-    if as_json:
-        return [json.dumps({"verdict": verdict, **scope.as_json()})]
-    return [f"{verdict}: the specs allow all steps that they have checked", *scope.lines()]
+    return Report(
+        verdict=verdict,
+        lines=lambda: [f"{verdict}: the specs allow all steps that they have checked", *scope.lines()],
+        json=lambda: {"verdict": verdict, **scope.as_json()},
+    )
 
 
 def next_signal() -> asyncio.Future[int]:
@@ -181,7 +182,7 @@ async def serve(
     gc.freeze()  # the modules stay anyway
     gc.set_threshold(10_000)
     stop = next_signal()
-    print(describe_addresses(listeners.bootstrap_servers, registry_url, as_json=arguments.json), flush=True)
+    emit(describe_addresses(listeners.bootstrap_servers, registry_url), arguments)
     while not (stop.done() or cluster.checkers.wrong or isinstance(cluster.failure, UserError)):
         await asyncio.wait((stop,), timeout=LOOK_SECONDS)
     await listeners.close()
@@ -193,5 +194,5 @@ async def serve(
         with text_aside(arguments):
             print(f"{len(recorder):,} events are in {arguments.out}" if len(recorder) else "nothing was recorded")
     cluster.close()
-    print("\n".join(describe_steps(cluster.checkers.steps, cluster.checkers.unchecked, as_json=arguments.json)))
+    emit(describe_steps(cluster.checkers.steps, cluster.checkers.unchecked), arguments)
     return stop.result()

@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-import json
 from argparse import ArgumentParser, Namespace
+from collections.abc import Iterator
 
 from logproof.checkers.results.verdict import UserError
-from logproof.cli.options import (
-    text_aside,
-)
+from logproof.cli.report import Report, emit, text_aside
 from logproof.systems.catalogue import SYSTEMS, find_system
 
 
@@ -25,23 +23,22 @@ def run(arguments: Namespace) -> int:
     if arguments.action == "install":
         with text_aside(arguments):
             _install(arguments.name, arguments.version)
-        if arguments.json:
-            print(json.dumps({"name": arguments.name, "version": arguments.version, "ready": True}))
-        return 0
+        fields = {"name": arguments.name, "version": arguments.version, "ready": True}
+        return emit(Report(json=lambda: fields), arguments)
     missing = {name: _missing_requirement(name) for name in SYSTEMS}
     faults = {name: list(entry.make().faults) for name, entry in SYSTEMS.items()}
-    if arguments.json:
-        entries = [
-            {"name": name, "what": entry.description, "faults": faults[name], "missing": missing[name]}
-            for name, entry in SYSTEMS.items()
-        ]
-        print(json.dumps(entries))
-        return 0
-    for name, entry in SYSTEMS.items():
-        print(f"{name}: {entry.description}")
-        print(f"  faults   {', '.join(faults[name]) or 'none'}")
-        print("  ready" if missing[name] is None else f"  missing  {missing[name]}")
-    return 0
+
+    def lines() -> Iterator[str]:
+        for name, entry in SYSTEMS.items():
+            yield f"{name}: {entry.description}"
+            yield f"  faults   {', '.join(faults[name]) or 'none'}"
+            yield "  ready" if missing[name] is None else f"  missing  {missing[name]}"
+
+    entries = [
+        {"name": name, "what": entry.description, "faults": faults[name], "missing": missing[name]}
+        for name, entry in SYSTEMS.items()
+    ]
+    return emit(Report(lines=lines, json=lambda: entries), arguments)
 
 
 def _missing_requirement(name: str) -> str | None:

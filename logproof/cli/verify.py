@@ -5,7 +5,6 @@ The results are kept, so that the next time only what has changed since is check
 
 from __future__ import annotations
 
-import json
 import os
 import sys
 from argparse import ArgumentParser, Namespace
@@ -17,7 +16,7 @@ from pathlib import Path
 from typing import Final
 
 from logproof.checkers.evidence.check import EFFORTS, Evidence, GuaranteeCheck, simulated
-from logproof.checkers.evidence.results.coverage import all_evidence, coverage_of, verdict_of
+from logproof.checkers.evidence.results.coverage import all_evidence, coverage_of, overall_verdict, verdict_of
 from logproof.checkers.evidence.results.kept_results import KeptResults
 from logproof.checkers.evidence.results.runner import Resources, Result, run_checks
 from logproof.checkers.host.clock import now
@@ -33,6 +32,7 @@ from logproof.cli.options import (
     add_output,
     add_verbose,
 )
+from logproof.cli.report import Report, emit, shows_text
 from logproof.cli.verify_output import publish
 from logproof.reports.evidence.causes import cause_of
 from logproof.reports.evidence.live_lines import LiveLines
@@ -80,10 +80,11 @@ def run(arguments: Namespace) -> int:
     """Run the checks. Returns 0 if all have the expected result, 1 if some don't, and 2 if some are unknown."""
     if arguments.max_seconds is not None and not arguments.max_seconds > 0:
         raise UserError(f"--max-seconds {arguments.max_seconds:g}: must be more than 0")
-    arguments.format = "json" if arguments.json else arguments.format
+    if arguments.format == "json":
+        arguments.json = True
     ids = select_guarantees(arguments.ids)
     if arguments.list:
-        return list_guarantees(ids, as_json=arguments.format == "json")
+        return emit(list_guarantees(ids), arguments)
     if broker.is_named(arguments):
         from logproof.cli.verify_broker import verify_broker  # noqa: PLC0415 - it needs the extra `wire`
 
@@ -94,7 +95,7 @@ def run(arguments: Namespace) -> int:
     checks, others = select_checks(ids, arguments.effort)
     detailed = ids if arguments.verbose else {name.upper() for name in arguments.ids}
     cover = partial(coverage_of, left_out=left_out_evidence(others) if arguments.effort == "quick" else ())
-    is_live = arguments.format == "text" and sys.stdout.isatty()
+    is_live = arguments.format == "text" and shows_text(arguments) and sys.stdout.isatty()
     live = LiveLines(checks, ids - detailed if is_live else (), cover)
     resources = Resources(arguments.jobs, arguments.executor, arguments.max_seconds)
     end = now() + (arguments.max_seconds or inf)
@@ -105,22 +106,22 @@ def run(arguments: Namespace) -> int:
     results = list(with_stories(results, end))
     warn_of_cache(kept)
     covered = [one for one in cover(results) if one.guarantee.id in ids]
-    if arguments.format == "json":
-        lines = [json.dumps({"guarantees": [as_json(one, results) for one in covered]})]
-    else:
-        lines = list(report(covered, results, detailed, live.shown))
-    code = publish(arguments, lines, covered, results)
-    return code or (2 if any(verdict_of(one, results) != "holds" for one in covered) else 0)
+    all_hold = all(verdict_of(one, results) == "holds" for one in covered)
+    result = Report(
+        verdict=overall_verdict(results, has_enough_evidence=all_hold),
+        lines=lambda: report(covered, results, detailed, live.shown),
+        json=lambda: {"guarantees": [as_json(one, results) for one in covered]},
+    )
+    return publish(arguments, result, covered, results)
 
 
-def list_guarantees(ids: Collection[str], *, as_json: bool) -> int:
-    """Print guarantees with their sentences, in the order of the catalogue."""
+def list_guarantees(ids: Collection[str]) -> Report:
+    """Guarantees with their sentences, in the order of the catalogue."""
     listed = [guarantee for guarantee in GUARANTEES.values() if guarantee.id in ids]
-    if as_json:
-        print(json.dumps({"guarantees": [{"id": one.id, "statement": one.statement} for one in listed]}))
-    else:
-        print("\n".join(list_statements(listed)))
-    return 0
+    return Report(
+        lines=lambda: list_statements(listed),
+        json=lambda: {"guarantees": [{"id": one.id, "statement": one.statement} for one in listed]},
+    )
 
 
 def left_out_evidence(checks: Sequence[GuaranteeCheck]) -> list[Evidence]:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import math
 import shlex
 import sys
@@ -11,14 +10,16 @@ from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from typing import NamedTuple
 
+from logproof.checkers.evidence.results.coverage import Coverage, overall_verdict
 from logproof.checkers.evidence.results.runner import Result
 from logproof.checkers.host.files.atomic_write import explained_errors, write_atomically
 from logproof.checkers.host.files.json_input import Node
 from logproof.checkers.results.printable import printable
-from logproof.checkers.results.verdict import UserError
+from logproof.checkers.results.verdict import UserError, VerdictName
 from logproof.cli.broker_options import SCRIPTS
 from logproof.cli.connection import connection_settings
 from logproof.cli.interruption import interrupt_on_sigterm
+from logproof.cli.report import Report, emit
 from logproof.cli.verify_output import publish
 from logproof.reports import broker_verdicts as reported
 from logproof.reports.evidence.machine_readable import as_json
@@ -123,21 +124,22 @@ def verify_broker(arguments: Namespace, ids: Collection[str]) -> int:
     checked = check_broker(arguments, ids)
     pairs = [pair for pair in zip(checked.verdicts, checked.results, strict=True) if pair[0].guarantee in GUARANTEES]
     covered = [reported.coverage_of(*pair) for pair in pairs]
-    results = checked.results
-    if arguments.format == "json":
-        rows = [
-            as_json(coverage, results) | status_of(verdict)
-            for coverage, (verdict, _) in zip(covered, pairs, strict=True)
-        ]
-        others = {
-            verdict.guarantee: status_of(verdict) for verdict in checked.verdicts if verdict.guarantee not in GUARANTEES
-        }
-        if checked.comparison is not None:
-            others["protocol"]["differences"] = [difference._asdict() for difference in checked.comparison.differences]
-        lines = [json.dumps({"guarantees": rows, **others})]
-    else:
-        lines = list(map(printable, text_lines(checked, everything=arguments.verbose)))
-    return publish(arguments, lines, covered, results) or (2 if all(verdict.is_skipped for verdict, _ in pairs) else 0)
+    is_all_skipped = all(verdict.is_skipped for verdict, _ in pairs)
+    result = Report(
+        verdict=overall_verdict(checked.results, has_enough_evidence=not is_all_skipped),
+        lines=lambda: map(printable, text_lines(checked, everything=arguments.verbose)),
+        json=lambda: json_fields(checked, covered),
+    )
+    return publish(arguments, result, covered, checked.results)
+
+
+def json_fields(checked: Checked, covered: Collection[Coverage]) -> dict[str, object]:
+    statuses = {verdict.guarantee: status_of(verdict) for verdict in checked.verdicts}
+    rows = [as_json(coverage, checked.results) | statuses[coverage.guarantee.id] for coverage in covered]
+    others = {name: status for name, status in statuses.items() if name not in GUARANTEES}
+    if checked.comparison is not None:
+        others["protocol"]["differences"] = [difference._asdict() for difference in checked.comparison.differences]
+    return {"guarantees": rows, **others}
 
 
 def status_of(verdict: Verdict) -> dict[str, object]:
@@ -172,12 +174,13 @@ def replay_script(node: Node, arguments: Namespace) -> int:
     played = min(runs, key=lambda run: (run.violation is None, not (run.stuck or run.skipped)))
     failed = sum(run.violation is not None for run in runs)
     problem = played.stuck or played.skipped
-    verdict = "violated" if played.violation else "unknown" if problem else "holds"
+    verdict: VerdictName = "violated" if played.violation else "unknown" if problem else "holds"
     found_text = f"{played.violation}, in {failed} of {REPEATS} runs" if played.violation else problem
-    if arguments.json:
-        head = {"verdict": verdict, "property": played.violation and played.violation.property, "found": found_text}
-        print(json.dumps(head | {"steps": list(map(str, saved.script)), "story": played.story}))
-    else:
-        last = f"{verdict}: {found_text or f'every response is right, in {REPEATS} runs'}"
-        print(*map(printable, (*reported.story_lines(saved.script, played.story), *last.splitlines())), sep="\n")
-    return {"holds": 0, "violated": 1}.get(verdict, 2)
+    head = {"verdict": verdict, "property": played.violation and played.violation.property, "found": found_text}
+    last = f"{verdict}: {found_text or f'every response is right, in {REPEATS} runs'}"
+    result = Report(
+        verdict=verdict,
+        lines=lambda: map(printable, (*reported.story_lines(saved.script, played.story), *last.splitlines())),
+        json=lambda: head | {"steps": list(map(str, saved.script)), "story": played.story},
+    )
+    return emit(result, arguments)

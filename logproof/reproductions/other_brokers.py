@@ -56,7 +56,7 @@ class ScriptReproduction:
     def _play_round(self, runner: Runner, current: Round) -> RoundResult:
         (played,) = runner.play([parse_script(self.finding.scripts[current.case])])
         for line in story_lines(played.script, played.story):
-            current.tell(printable(line))
+            current.report(printable(line))
         if played.violation:
             was_seen = played.violation.property == self.finding.violates
             line = printable(f"{'SEEN' if was_seen else 'not seen'}; {played.violation}")

@@ -44,7 +44,7 @@ class Round:
     directory: Path
     """New for each round. Its name also serves as the name of topics and groups."""
     history_path: Path
-    tell: Callable[[str], None]
+    report: Callable[[str], None]
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,7 +74,7 @@ class Reproduction(Protocol):
         """Start what the rounds share, and give the function that plays one. Raises UserError."""
 
 
-def reproduce(reproduction: Reproduction, request: Request, tell: Callable[[str], None]) -> Iterator[RoundResult]:
+def reproduce(reproduction: Reproduction, request: Request, report: Callable[[str], None]) -> Iterator[RoundResult]:
     """Play the rounds, and yield their results. Raises UserError if the software can't be started."""
     with tempfile.TemporaryDirectory() as parent, reproduction.start(request.version) as play:
         for number, case in enumerate(request.cases, start=1):
@@ -82,7 +82,7 @@ def reproduce(reproduction: Reproduction, request: Request, tell: Callable[[str]
             directory.mkdir()
             path = directory / "history.jsonl" if request.out is None else history_path(request, number)
             try:
-                result = play(Round(case, directory, path, tell))
+                result = play(Round(case, directory, path, report))
             except (NoVerdict, Refused, OutcomeUnknown, OSError) as error:
                 result = RoundResult(problem=f"{type(error).__name__}: {error}")
             yield result

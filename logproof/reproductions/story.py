@@ -70,7 +70,7 @@ class Story:
     def _play_round(self, cluster: KafkaCluster | None, current: Round) -> RoundResult:
         history = RecordedHistory(current.history_path)
         try:
-            self.play(Trial(history, current.directory, current.case, current.tell, cluster))
+            self.play(Trial(history, current.directory, current.case, current.report, cluster))
             result = history.check(self.model)
         finally:
             history.close(keep=True)

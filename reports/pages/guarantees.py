@@ -31,16 +31,15 @@ class Cell:
     problems: tuple[str, ...] = ()
 
 
-def guarantees_page(covered: Sequence[Coverage], results: Sequence[Result]) -> str:
+def guarantees_page(verdict: VerdictName, covered: Sequence[Coverage], results: Sequence[Result]) -> str:
     """Render the page for some guarantees and the results of their checks."""
     behind = {one.guarantee.id: [result for result in results if result.concerns(one.guarantee.id)] for one in covered}
-    verdict, headline = conclude(covered, results)
     return render_page(
         "guarantees.html",
         "What Kafka guarantees, and how far it is checked",
         styles=["guarantees.css"],
         verdict=verdict,
-        headline=headline,
+        headline=headline(verdict, covered, results),
         causes=list(causes(covered, results)),
         summary=summary(covered, results),
         headings=HEADINGS,
@@ -61,20 +60,19 @@ def guarantees_page(covered: Sequence[Coverage], results: Sequence[Result]) -> s
     )
 
 
-def conclude(covered: Sequence[Coverage], results: Sequence[Result]) -> tuple[VerdictName, str]:
-    """The verdict on everything, and a sentence for it. A check can fail without violating a guarantee."""
+def headline(overall: VerdictName, covered: Sequence[Coverage], results: Sequence[Result]) -> str:
+    """A sentence for the verdict on the whole run."""
     verdicts = {one.guarantee.id: verdict_of(one, results) for one in covered}
-    codes = {result.outcome.exit_code for result in results}
     violated = [name for name, verdict in verdicts.items() if verdict == "violated"]
     holding = sum(verdict == "holds" for verdict in verdicts.values())
     count = f"{holding} of {quantity(len(covered), 'guarantee')} {'holds' if 1 in (holding, len(covered)) else 'hold'}"
     if violated:
-        return "violated", f"{', '.join(violated)} {'is' if len(violated) == 1 else 'are'} violated; {count}"
-    if 1 in codes:
-        return "violated", f"A check has failed; {count}"
-    if 2 in codes or not covered or holding < len(covered):
-        return "unknown", f"No verdict; {count}"
-    return "holds", count
+        return f"{', '.join(violated)} {'is' if len(violated) == 1 else 'are'} violated; {count}"
+    if overall == "violated":
+        return f"A check has failed; {count}"
+    if overall == "unknown":
+        return f"No verdict; {count}"
+    return count if holding == len(covered) else f"{count}; the others are expected failures, or were skipped"
 
 
 def causes(covered: Sequence[Coverage], results: Sequence[Result]) -> Iterator[str]:

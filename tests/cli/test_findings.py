@@ -8,7 +8,8 @@ import re
 import pytest
 
 from logproof.checkers.evidence.histories import FOLDER
-from logproof.cli.recording.reproduction import exit_code
+from logproof.checkers.results.verdict import EXIT_CODES
+from logproof.cli.recording.reproduction import verdict_of
 from logproof.reproductions.apache_kafka.catalogue import REPRODUCTIONS
 from logproof.reproductions.rounds import RoundResult
 from logproof.specs.catalogue import find_spec, properties
@@ -77,7 +78,8 @@ NO_VERDICT = RoundResult(problem="TimeoutError: nobody was elected")
 def test_the_exit_code_says_whether_a_run_has_shown_what_it_was_to_show(
     rounds: list[RoundResult], code: int, control_code: int
 ) -> None:
-    assert (code, control_code) == (exit_code(rounds, expects_clean=False), exit_code(rounds, expects_clean=True))
+    assert EXIT_CODES[verdict_of(rounds, expects_clean=False)] == code
+    assert EXIT_CODES[verdict_of(rounds, expects_clean=True)] == control_code
 
 
 def test_a_reproduction_says_what_was_found_in_each_round(monkeypatch: pytest.MonkeyPatch) -> None:

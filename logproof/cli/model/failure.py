@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import json
 from argparse import Namespace
 
 from logproof.checkers.audit.settings.risks import Producer, Setup
 from logproof.checkers.host.files.atomic_write import refuse_unwritable, write_atomically
-from logproof.checkers.results.verdict import EXIT_CODES, UserError, VerdictName
+from logproof.checkers.results.verdict import UserError, VerdictName
 from logproof.checkers.simulator.scenarios.failures import SCRIPTS, FailureResult, FailureRun
+from logproof.cli.report import Report, emit
 from logproof.reports.settings_audit import describe_producer
 
 REPLICAS_MAX = 100
@@ -25,13 +25,15 @@ def run(arguments: Namespace) -> int:
     verdict: VerdictName = "violated" if any(outcome.harmed.values()) else "holds"
     if arguments.out is not None:
         write_atomically(arguments.out, cluster.simulation.recorder.as_lines())
-    if arguments.json:
-        story = [{"ms": ms, "text": text} for ms, text in cluster.story]
-        print(json.dumps({"verdict": verdict, "acknowledged": outcome.acknowledged, **outcome.harmed, "story": story}))
-    else:
-        print(describe_setup(setup), *(f"{ms:>7,} ms  {text}" for ms, text in cluster.story), sep="\n")
-        print(f"{verdict}: {describe_outcome(outcome)}")
-    return EXIT_CODES[verdict]
+    story_lines = [f"{ms:>7,} ms  {text}" for ms, text in cluster.story]
+    story = [{"ms": ms, "text": text} for ms, text in cluster.story]
+    harmed = {str(harm): numbers for harm, numbers in outcome.harmed.items()}
+    report = Report(
+        verdict=verdict,
+        lines=lambda: [describe_setup(setup), *story_lines, f"{verdict}: {describe_outcome(outcome)}"],
+        json=lambda: {"verdict": verdict, "acknowledged": outcome.acknowledged, **harmed, "story": story},
+    )
+    return emit(report, arguments)
 
 
 def setup_of(arguments: Namespace) -> Setup:

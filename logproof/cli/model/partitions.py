@@ -60,7 +60,7 @@ def run(arguments: Namespace) -> None:
     )
     chosen = spreads[arguments.partitioner]
     named = table_of_keys(arguments, keys.counts)
-    tables = [table_of_partitions(chosen, keys, wants_all=arguments.json)]
+    tables = [table_of_partitions(chosen, keys)]
     if named.rows:
         tables.append(named)
     tables.append(growth)
@@ -78,21 +78,21 @@ def peak_to_mean(loads: Sequence[int]) -> float:
     return max(loads) * len(loads) / sum(loads)
 
 
-def table_of_partitions(spread: Spread, keys: Keys, *, wants_all: bool) -> Table:
-    """The load of each partition; of many, the fullest and the emptiest ones."""
+def table_of_partitions(spread: Spread, keys: Keys) -> Table:
+    """The load of each partition; of many, people see the fullest and the emptiest ones."""
     loads = spread.loads(list(keys.counts.values()))
     total = keys.counts.total()
     rows = [
         (number, *counts, counts[1] / total) for number, counts in enumerate(zip(spread.loads(), loads, strict=True))
     ]
     title = f"{quantity(total, 'record')} with {quantity(len(keys.counts), 'key')} ({keys.form}), by {spread.scheme}"
-    if len(rows) > ROWS_MAX and not wants_all:
-        rows.sort(key=lambda row: -row[2])
-        rows = rows[: ROWS_MAX // 2] + rows[-ROWS_MAX // 2 :]
-        title = f"{title}: the fullest and the emptiest partitions"
-    return Table(
-        title, (Column("partition"), Column("keys", ","), Column("records", ","), Column("share", ".1%")), rows
-    )
+    columns = Column("partition"), Column("keys", ","), Column("records", ","), Column("share", ".1%")
+    if len(rows) <= ROWS_MAX:
+        return Table(title, columns, rows)
+    by_load = sorted(rows, key=lambda row: -row[2])
+    extremes = by_load[: ROWS_MAX // 2] + by_load[-ROWS_MAX // 2 :]
+    excerpt = Table(f"{title}: the fullest and the emptiest partitions", columns, extremes)
+    return Table(title, columns, rows, excerpt)
 
 
 def table_of_keys(arguments: Namespace, counts: Counter[str]) -> Table:

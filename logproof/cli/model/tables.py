@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import shutil
 from argparse import Namespace
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -10,6 +9,7 @@ from dataclasses import dataclass
 from textwrap import fill
 
 from logproof.checkers.results.printable import printable
+from logproof.cli.report import Report, emit
 from logproof.reports.text_table import Row, lines_of, widths_of
 
 WIDTH = 120
@@ -23,6 +23,12 @@ class Table:
     title: str
     columns: Sequence[Column]
     rows: Sequence[Sequence[Cell]]
+    excerpt: Table | None = None
+    """What people see in place of a long table."""
+
+    def as_json(self) -> dict[str, object]:
+        names = [column.json_name for column in self.columns]
+        return {"title": self.title, "rows": [dict(zip(names, row, strict=True)) for row in self.rows]}
 
     def lines(self, width: int) -> Iterator[str]:
         """The title and the table."""
@@ -57,18 +63,12 @@ class Column:
 
 def print_tables(arguments: Namespace, tables: Sequence[Table], notes: Iterable[str] = ()) -> None:
     """Print tables and then notes, or one JSON list with an object for each table."""
-    if arguments.json:
-        names = [[column.json_name for column in table.columns] for table in tables]
-        print(
-            json.dumps(
-                [
-                    {"title": table.title, "rows": [dict(zip(header, row, strict=True)) for row in table.rows]}
-                    for header, table in zip(names, tables, strict=True)
-                ]
-            )
-        )
-        return
+    report = Report(lines=lambda: text_lines(tables, notes), json=lambda: [table.as_json() for table in tables])
+    emit(report, arguments)
+
+
+def text_lines(tables: Sequence[Table], notes: Iterable[str]) -> Iterator[str]:
     width = min(shutil.get_terminal_size((WIDTH, 0)).columns, WIDTH)
-    print("\n\n".join("\n".join(table.lines(width)) for table in tables))
+    yield "\n\n".join("\n".join((table.excerpt or table).lines(width)) for table in tables)
     for note in notes:
-        print(f"\n{fill(note, width)}")
+        yield f"\n{fill(note, width)}"

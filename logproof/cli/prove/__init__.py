@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-import json
 from argparse import ArgumentParser, Namespace
 from collections.abc import Sequence
+from dataclasses import replace
 
 from logproof.checkers.prove.catalogue import find_proofs
 from logproof.checkers.prove.proof import Proof, ProofResult, carry_out
 from logproof.checkers.results.quantity import quantity
-from logproof.checkers.results.verdict import EXIT_CODES, worst
+from logproof.checkers.results.verdict import VerdictName, worst
 from logproof.cli.interruption import on_interrupt
 from logproof.cli.prove import traces
+from logproof.cli.report import Report, emit, print_text, render
 
 
 def add(parser: ArgumentParser) -> None:
@@ -39,29 +40,27 @@ def run_proofs(arguments: Namespace) -> int:
     for proof in proofs:
         proved = carry_out(proof, deep=arguments.deep)
         done.append((proof, proved))
-        if not arguments.json:
-            print(format_proof(proof, proved, deep=arguments.deep))
-            for line in proved.detail.splitlines():
-                print(f"  {line}")
-    if arguments.json:
-        print(list_as_json(arguments, done))
-    return exit_code([proved for _, proved in done])
+        details = (f"  {line}" for line in proved.detail.splitlines())
+        print_text(arguments, format_proof(proof, proved, deep=arguments.deep), *details)
+    return emit(report_of(done, deep=arguments.deep), arguments)
 
 
-def list_as_json(arguments: Namespace, done: Sequence[tuple[Proof, ProofResult]]) -> str:
-    return json.dumps([as_json(proof, proved, deep=arguments.deep) for proof, proved in done])
+def report_of(done: Sequence[tuple[Proof, ProofResult]], *, deep: bool) -> Report:
+    return Report(
+        verdict=worst(verdict_of(proved) for _, proved in done),
+        json=lambda: [as_json(proof, proved, deep=deep) for proof, proved in done],
+    )
 
 
 def summary_at_interrupt(arguments: Namespace, done: Sequence[tuple[Proof, ProofResult]], proofs: int) -> str:
     """The results of the proofs that were finished before Ctrl-C."""
-    if arguments.json:
-        return list_as_json(arguments, done)
-    return f"interrupted (Ctrl-C): {len(done)} of {quantity(proofs, 'proof')} done, the others are unknown"
+    line = f"interrupted (Ctrl-C): {len(done)} of {quantity(proofs, 'proof')} done, the others are unknown"
+    return render(replace(report_of(done, deep=arguments.deep), lines=lambda: [line]), arguments)
 
 
-def exit_code(done: list[ProofResult]) -> int:
-    """The exit code for all results. A proof whose negative control doesn't fail counts as violated."""
-    return EXIT_CODES[worst("violated" if p.verdict == "holds" and not p.is_sound else p.verdict for p in done)]
+def verdict_of(proved: ProofResult) -> VerdictName:
+    """A proof whose negative control doesn't fail counts as violated."""
+    return "violated" if proved.verdict == "holds" and not proved.is_sound else proved.verdict
 
 
 def format_proof(proof: Proof, proved: ProofResult, *, deep: bool) -> str:

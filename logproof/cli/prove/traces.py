@@ -6,7 +6,6 @@ length, and "unknown" if no trace of up to N steps breaks them but longer ones m
 
 from __future__ import annotations
 
-import json
 from argparse import ArgumentParser, Namespace
 from typing import Any
 
@@ -14,12 +13,13 @@ from logproof.checkers.counterexample.file_format import from_violation, save
 from logproof.checkers.host.clock import now
 from logproof.checkers.prove.induction.bounded import BoundedResult, SafetyProperties, k_induction
 from logproof.checkers.results.quantity import quantity
-from logproof.checkers.results.verdict import EXIT_CODES, Holds, UserError, Violated
+from logproof.checkers.results.verdict import Holds, UserError, Violated
 from logproof.cli.explore import INTERRUPTED, draw_violation, json_head, title
 from logproof.cli.interruption import on_interrupt
 from logproof.cli.options import (
     add_number,
 )
+from logproof.cli.report import Report, emit, render
 from logproof.cli.spec_arguments import add_spec_options, instance_of
 from logproof.specs.language.instance import FIXED, Instance
 from logproof.specs.renamed_properties import current_property
@@ -55,18 +55,19 @@ def run(arguments: Namespace) -> int:
     started = now()
     searched = [-1]
 
-    def describe(result: BoundedResult) -> str:
+    def report_of(result: BoundedResult) -> Report:
         seconds = now() - started
-        if arguments.json:
-            return json.dumps(as_json(arguments, instance, result) | {"seconds": round(seconds, 6)})
-        return as_text(arguments, instance, result, seconds)
+        return Report(
+            verdict=result.verdict.verdict,
+            lines=lambda: text_lines(arguments, instance, result, seconds),
+            json=lambda: as_json(arguments, instance, result) | {"seconds": round(seconds, 6)},
+        )
 
-    on_interrupt(lambda: describe(BoundedResult(INTERRUPTED, searched[-1], None, 0)))
+    on_interrupt(lambda: render(report_of(BoundedResult(INTERRUPTED, searched[-1], None, 0)), arguments))
     result = k_induction(instance, properties, arguments.max_steps, progress=searched.append)
     if isinstance(result.verdict, Violated) and arguments.save is not None:
         save(from_violation(instance, result.verdict, arguments.subject), arguments.save)
-    print(describe(result))
-    return EXIT_CODES[result.verdict.verdict]
+    return emit(report_of(result), arguments)
 
 
 def select_properties(instance: Instance, names: list[str]) -> SafetyProperties:
@@ -84,7 +85,7 @@ def select_properties(instance: Instance, names: list[str]) -> SafetyProperties:
     )
 
 
-def as_text(arguments: Namespace, instance: Instance, result: BoundedResult, seconds: float) -> str:
+def text_lines(arguments: Namespace, instance: Instance, result: BoundedResult, seconds: float) -> list[str]:
     """The result for people, with the counterexample if there is one."""
     lines = title(instance)
     if isinstance(result.verdict, Violated):
@@ -96,9 +97,7 @@ def as_text(arguments: Namespace, instance: Instance, result: BoundedResult, sec
         lines.append(f"unknown: {result.verdict.reason}")
     searched = f"all traces of up to {quantity(result.steps, 'step')}" if result.steps >= 0 else "no trace"
     lines.append(f"searched {searched} in {seconds:.2f} s")
-    if isinstance(result.verdict, Violated):
-        lines += draw_violation(arguments, instance, result.verdict)
-    return "\n".join(lines)
+    return lines + draw_violation(arguments, instance, result.verdict)
 
 
 def as_json(arguments: Namespace, instance: Instance, result: BoundedResult) -> dict[str, Any]:

@@ -23,8 +23,8 @@ EVIDENCE_MAX = 3
 class RecipeOutcome:
     """Whether a recording shows what its recipe promises."""
 
-    code: int
-    """The exit code: 0 if so, 1 if the promise is broken, 2 if nothing is shown."""
+    verdict: VerdictName
+    """It is about the promise, and unknown if nothing is shown."""
     sentence: str
     found: CheckResult
     assessment: Assessment
@@ -48,26 +48,26 @@ def describe_verdict(history: History) -> tuple[VerdictName, list[str]]:
     return assessment.verdict, list(report(history, found, assessment, everything=False))
 
 
-def _compare(recipe: Recipe, history: History, assessment: Assessment) -> tuple[int, str]:
+def _compare(recipe: Recipe, history: History, assessment: Assessment) -> tuple[VerdictName, str]:
     if assessment.failures and not recipe.shows:
-        return 1, f"NOT as expected: {', '.join(finding.name for finding in assessment.failures)}"
+        return "violated", f"NOT as expected: {', '.join(finding.name for finding in assessment.failures)}"
     if recipe.shows and recipe.shows.isdisjoint(finding.name for finding in assessment.failures):
-        return 2, f"inconclusive, because this run has none of {', '.join(sorted(recipe.shows))}"
+        return "unknown", f"inconclusive, because this run has none of {', '.join(sorted(recipe.shows))}"
     missing = [name for name in recipe.needs if NONE == history.functions.find(name) == history.errors.find(name)]
     if missing:
-        return 2, f"inconclusive, because this never happened: {', '.join(missing)}"
+        return "unknown", f"inconclusive, because this never happened: {', '.join(missing)}"
     if missing_faults(history) and not recipe.shows:
-        return 2, f"inconclusive, because the run was too short: {missing_faults(history)}"
+        return "unknown", f"inconclusive, because the run was too short: {missing_faults(history)}"
     if assessment.verdict == "unknown":
-        return 2, "inconclusive, because the verdict on the history is unknown"
-    return 0, f"as expected, {recipe.outcome}"
+        return "unknown", "inconclusive, because the verdict on the history is unknown"
+    return "holds", f"as expected, {recipe.outcome}"
 
 
 def build_story(recipe: Recipe, history: History, outcome: RecipeOutcome) -> Iterator[str]:
     """Yield what became of the acknowledged messages, or all findings if the outcome is not as expected."""
     found = outcome.found
     assessment = outcome.assessment
-    if outcome.code:
+    if outcome.verdict != "holds":
         yield from report(history, found, assessment, everything=False)
         return
     losses = losses_in(found)

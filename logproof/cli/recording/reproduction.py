@@ -2,16 +2,13 @@
 
 from __future__ import annotations
 
-import json
 from argparse import Namespace
 from collections.abc import Sequence
 
 from logproof.checkers.results.quantity import quantity
-from logproof.checkers.results.verdict import UserError
+from logproof.checkers.results.verdict import UserError, VerdictName
 from logproof.cli.interruption import interrupt_on_sigterm
-from logproof.cli.options import (
-    text_aside,
-)
+from logproof.cli.report import Report, emit, text_aside
 from logproof.reproductions.catalogue import reproduction_of
 from logproof.reproductions.rounds import Case, Request, RoundResult, reproduce
 from logproof.specs.findings import BugReport
@@ -39,20 +36,19 @@ def show_on_cluster(finding: BugReport, arguments: Namespace) -> int:
         unknown = sum(result.problem is not None for result in rounds)
         total = quantity(len(rounds), "round")
         print(f"{title}: seen in {seen} of {total}; clean: {clean}; without a verdict: {unknown}")
-    code = exit_code(rounds, expects_clean=case != "bug")
-    if arguments.json:
-        counts = {"rounds": len(rounds), "seen": seen, "clean": clean, "unknown": unknown}
-        print(json.dumps({"name": finding.name, "case": case, "as_expected": code == 0, **counts}))
-    return code
+    verdict = verdict_of(rounds, expects_clean=case != "bug")
+    counts = {"rounds": len(rounds), "seen": seen, "clean": clean, "unknown": unknown}
+    fields = {"name": finding.name, "case": case, "as_expected": verdict == "holds", **counts}
+    return emit(Report(verdict=verdict, json=lambda: fields), arguments)
 
 
-def exit_code(rounds: Sequence[RoundResult], *, expects_clean: bool) -> int:
-    """0 if the rounds have the expected result, 1 if not, and 2 if rounds without a verdict leave this open."""
+def verdict_of(rounds: Sequence[RoundResult], *, expects_clean: bool) -> VerdictName:
+    """Whether the rounds have the expected result. Rounds without a verdict may leave this unknown."""
     decided = [result for result in rounds if result.problem is None]
     if expects_clean and not all(result.is_clean for result in decided):
-        return 1
+        return "violated"
     if not expects_clean and any(result.was_seen for result in decided):
-        return 0
+        return "holds"
     if len(decided) < len(rounds):
-        return 2
-    return 0 if expects_clean else 1
+        return "unknown"
+    return "holds" if expects_clean else "violated"

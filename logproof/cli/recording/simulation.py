@@ -26,6 +26,7 @@ from logproof.checkers.simulator.scenarios import recording
 from logproof.cli.injected_bugs import refuse_unknown_bug
 from logproof.cli.recording import SIMULATION, SOUND_WORKLOAD
 from logproof.cli.recording.group import GROUP_BUGS, describe_group, record_requested_group, selects_group
+from logproof.cli.report import print_text
 from logproof.model.client.fetcher import ConsumerSettings
 from logproof.model.client.settings import ProducerSettings
 from logproof.model.cluster.settings import Settings
@@ -66,8 +67,7 @@ def record_simulation(arguments: Namespace, given: dict[str, str], recipe: Recip
         )
         configuration = configuration_of(recorded)
     write_atomically(arguments.out, recorded.recorder.as_lines())
-    if not arguments.json:
-        print("the simulated reference cluster, with", *configuration, sep="\n")
+    print_text(arguments, "the simulated reference cluster, with", *configuration)
     return figures_of(recorded, now() - started)
 
 
@@ -76,10 +76,9 @@ def record_settings(arguments: Namespace, given: Mapping[str, object], bug: str 
     workload = draw_workload(arguments.seed, arguments.operations, given, tuple(recording.FAULTS))
     started = now()
     recorded = record_workload(workload, arguments.seed, bug)
-    if not arguments.json:
-        for now_ms, event in recorded.recorder.events():
-            if event.process == FAULTS and event.function != FAULT_BEGINS:
-                print(f"after {now_ms / 1000:.1f} s: {event.value}")
+    for now_ms, event in recorded.recorder.events():
+        if event.process == FAULTS and event.function != FAULT_BEGINS:
+            print_text(arguments, f"after {now_ms / 1000:.1f} s: {event.value}")
     settings = cast("Json", {"system": SIMULATION} | workload.as_json())
     header = -1, 0, Event("info", WORKLOAD, WORKLOAD, settings)
     write_atomically(arguments.out, Recorder((header, *recorded.recorder.entries)).as_lines())

@@ -7,7 +7,6 @@ A bug that neither shows is looked for in its saved run.
 
 from __future__ import annotations
 
-import json
 import re
 from argparse import Namespace
 from collections.abc import Iterator, Sequence
@@ -22,6 +21,7 @@ from logproof.checkers.simulator.saved.file import known_run
 from logproof.checkers.simulator.scenarios.schedules.checker_comparison import compare_spec_and_clients
 from logproof.checkers.simulator.shrink import shrink
 from logproof.cli.injected_bugs import descriptions
+from logproof.cli.report import Report, emit, print_text
 from logproof.cli.simulate.schedules import WIDTH, check_counterexamples
 from logproof.cli.simulate.shared_seeds import share_out
 from logproof.model.cluster.switches import Switches
@@ -67,20 +67,20 @@ def run(arguments: Namespace) -> int:
     bugs = bug_names(arguments.subject)
     known = list[Found]()
     missed = list[str]()
-    if not arguments.json:
-        print(*lines_for(), sep="\n", flush=True)
+    print_text(arguments, *lines_for())
     for bug, found in zip(bugs, share_out(look, bugs, arguments), strict=True):
         if found is None:
             missed.append(bug)
         else:
             known.append(found)
-            if not arguments.json:
-                print(*lines_for(*found), sep="\n", flush=True)
-    if arguments.json:
-        print(json.dumps({"found": [dict(zip(JSON_KEYS, result, strict=True)) for result in known], "missed": missed}))
-    elif missed:
-        print(f"nothing is wrong in {quantity(arguments.seeds, 'run')} with {', '.join(missed)}")
-    return 1 if missed else 0
+            print_text(arguments, *lines_for(*found))
+    note = f"nothing is wrong in {quantity(arguments.seeds, 'run')} with {', '.join(missed)}"
+    report = Report(
+        verdict="violated" if missed else "holds",
+        lines=lambda: [note] if missed else [],
+        json=lambda: {"found": [dict(zip(JSON_KEYS, result, strict=True)) for result in known], "missed": missed},
+    )
+    return emit(report, arguments)
 
 
 def lines_for(*cells: object) -> list[str]:
@@ -106,11 +106,12 @@ def find(bug: str, seeds: Sequence[int], events: int, budget: int) -> Found | No
 def compare_checkers(arguments: Namespace, seeds: Sequence[int]) -> int:
     """Print what the spec and what clients find of each bug of the replication. Returns 1 if both miss one."""
     rows = list(share_out(partial(check_bug, seeds=seeds), bug_names("replication"), arguments))
-    if arguments.json:
-        print(json.dumps([dict(zip(("mutant", "spec", "clients"), row, strict=True)) for row in rows]))
-    else:
-        print("\n".join(table(rows, len(seeds))))
-    return 1 if any(row[1:] == (NOTHING, NOTHING) for row in rows) else 0
+    report = Report(
+        verdict="violated" if any(row[1:] == (NOTHING, NOTHING) for row in rows) else "holds",
+        lines=lambda: table(rows, len(seeds)),
+        json=lambda: [dict(zip(("mutant", "spec", "clients"), row, strict=True)) for row in rows],
+    )
+    return emit(report, arguments)
 
 
 def check_bug(bug: str, seeds: Sequence[int]) -> tuple[str, str, str]:

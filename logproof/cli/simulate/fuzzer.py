@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
-import json
 import sys
 from argparse import Namespace
+from collections.abc import Iterator
 
 from logproof.checkers.evidence.fuzzing import outcome_of
 from logproof.checkers.fuzzers.catalogue import FUZZERS
 from logproof.checkers.fuzzers.fuzzer import Fuzzer
 from logproof.checkers.fuzzers.runner import FailingRun, Totals, run_seeds
 from logproof.checkers.results.quantity import quantity
-from logproof.checkers.results.verdict import EXIT_CODES, UserError
+from logproof.checkers.results.verdict import UserError
 from logproof.cli.injected_bugs import refuse_unknown_bug
 from logproof.cli.options import refuse_unknown
+from logproof.cli.report import Report, emit, print_text
 from logproof.reports.fuzzer_failure import report_failure
 from logproof.specs.guarantees import GUARANTEES
 
@@ -22,9 +23,8 @@ def run(arguments: Namespace) -> int:
     """Run all seeds, up to the first that fails. Returns the exit code of the verdict."""
     if arguments.name is None:
         summaries = {name: fuzzer.summary for name, fuzzer in FUZZERS.items()}
-        lines = (f"{name:<24}{summary}" for name, summary in summaries.items())
-        print(json.dumps({"fuzzers": summaries}) if arguments.json else "\n".join(lines))
-        return 0
+        lines = [f"{name:<24}{summary}" for name, summary in summaries.items()]
+        return emit(Report(lines=lambda: lines, json=lambda: {"fuzzers": summaries}), arguments)
     refuse_unknown("fuzzer", arguments.name, FUZZERS, "; `logproof simulate fuzzer` describes them")
     refuse_unknown_bug(arguments.bug, FUZZERS[arguments.name].bugs)
     if arguments.seed < 0:
@@ -42,29 +42,35 @@ def print_failure(fuzzer: Fuzzer, failure: FailingRun, arguments: Namespace) -> 
     command = f"logproof simulate fuzzer {fuzzer.name} --seed {failure.seed}"
     if arguments.bug is not None:
         command += f" --bug {arguments.bug}"
-    if not arguments.json:
-        print(f"seed {failure.seed} violates {failure.violation.guarantee}; shrinking it", flush=True)
-    report = report_failure(fuzzer, failure, arguments.max_shrink_events)
+    print_text(arguments, f"seed {failure.seed} violates {failure.violation.guarantee}; shrinking it")
+    shrunk = report_failure(fuzzer, failure, arguments.max_shrink_events)
     if arguments.save is not None:
-        command = report.save(arguments.save)
-    if arguments.json:
-        details = {"seed": failure.seed, "violation": report.violation.as_json(), "story": report.story}
-        print(json.dumps({"verdict": "violated", **details, "command": command}))
-    else:
-        print(*report.lines(), f"to reproduce: {command}", sep="\n")
-    return EXIT_CODES["violated"]
+        command = shrunk.save(arguments.save)
+    details = {"seed": failure.seed, "violation": shrunk.violation.as_json(), "story": shrunk.story}
+    report = Report(
+        verdict="violated",
+        lines=lambda: [*shrunk.lines(), f"to reproduce: {command}"],
+        json=lambda: {"verdict": "violated", **details, "command": command},
+    )
+    return emit(report, arguments)
 
 
 def print_totals(totals: Totals, arguments: Namespace) -> int:
     outcome = outcome_of(arguments.name, totals)
-    if arguments.json:
-        properties = [examination._asdict() for examination in outcome.examined]
-        details = {"runs": totals.runs, "reason": outcome.problem, "properties": properties}
-        print(json.dumps({"verdict": outcome.verdict, **details, **totals.scope.as_json()}))
-        return EXIT_CODES[outcome.verdict]
-    for guarantee in GUARANTEES:
-        if cases := [each.cases for each in outcome.examined if each.guarantee == guarantee]:
-            print(f"{guarantee:<9}{quantity(sum(cases), 'case')} of {quantity(len(cases), 'property', 'properties')}")
-    print(*totals.scope.lines(), sep="\n")
-    print(outcome.summary if outcome.problem is None else f"unknown: {outcome.problem}")
-    return EXIT_CODES[outcome.verdict]
+
+    def lines() -> Iterator[str]:
+        for guarantee in GUARANTEES:
+            if cases := [each.cases for each in outcome.examined if each.guarantee == guarantee]:
+                properties = quantity(len(cases), "property", "properties")
+                yield f"{guarantee:<9}{quantity(sum(cases), 'case')} of {properties}"
+        yield from totals.scope.lines()
+        yield outcome.summary if outcome.problem is None else f"unknown: {outcome.problem}"
+
+    fields = {
+        "verdict": outcome.verdict,
+        "runs": totals.runs,
+        "reason": outcome.problem,
+        "properties": [examination._asdict() for examination in outcome.examined],
+        **totals.scope.as_json(),
+    }
+    return emit(Report(verdict=outcome.verdict, lines=lines, json=lambda: fields), arguments)

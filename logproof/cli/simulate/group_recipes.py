@@ -6,7 +6,6 @@ compares the protocols in all recipes, for groups of 3 to 50 consumers.
 
 from __future__ import annotations
 
-import json
 from argparse import Namespace
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict
@@ -14,7 +13,6 @@ from shlex import quote
 from textwrap import wrap
 from typing import Final
 
-from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.simulator.scenarios.course import Cost, RebalanceResult, cost_of, window_of
 from logproof.checkers.simulator.scenarios.questions import (
@@ -28,6 +26,7 @@ from logproof.checkers.simulator.scenarios.questions import (
 from logproof.checkers.simulator.scenarios.rebalances import play
 from logproof.cli.group_settings import settings_of
 from logproof.cli.recipes import refuse_other_recipe
+from logproof.cli.report import Report, emit
 from logproof.cli.simulate.group_drawing import LETTERS, disturbances_of, draw, legend
 from logproof.reports.counterexample import terminal_look
 from logproof.reports.progress import status_line
@@ -48,19 +47,21 @@ def run(arguments: Namespace) -> int:
     scenario = SCENARIOS[arguments.recipe]
     courses = [play(scenario, settings) for settings in settings_of(arguments.set)]
     rows = [("protocol", *HEADINGS), *((course.protocol, *cells_of(cost_of(course))) for course in courses)]
-    if arguments.json:
-        costs = list(map(as_json, courses))
-        print(json.dumps({"recipe": arguments.recipe, "question": scenario.question, "costs": costs}))
-    else:
-        print("\n".join(lines(scenario, courses, rows)))
-    if arguments.html is not None:
+
+    def page() -> str:
         from logproof.reports.pages.rebalance_page import rebalance_page  # noqa: PLC0415 - starts without jinja2
 
         options = "".join(f" --set {text}" for text in arguments.set)
         html = quote(str(arguments.html))
         command = f"logproof simulate rebalance --recipe {arguments.recipe}{options} --html {html}"
-        write_atomically(arguments.html, rebalance_page(scenario, courses, command, rows).encode())
-    return 0
+        return rebalance_page(scenario, courses, command, rows)
+
+    report = Report(
+        lines=lambda: lines(scenario, courses, rows),
+        json=lambda: {"recipe": arguments.recipe, "question": scenario.question, "costs": list(map(as_json, courses))},
+        page=page,
+    )
+    return emit(report, arguments)
 
 
 def lines(scenario: GroupRecipe, courses: Sequence[RebalanceResult], rows: Sequence[Sequence[str]]) -> Iterator[str]:
@@ -112,18 +113,15 @@ def compare_protocols(arguments: Namespace) -> int:
                 show(f"{recipe} with {settings[0].members} consumers")
                 found[recipe, settings[0].members] = [cost_of(play(scenario, one)) for one in settings]
     protocols = [PROTOCOLS[settings.protocol] for settings in groups[0]]
-    if arguments.json:
-        costs = [
-            {"recipe": recipe, "members": members, "protocol": protocol, **asdict(cost)}
-            for (recipe, members), costs in found.items()
-            for protocol, cost in zip(protocols, costs, strict=True)
-        ]
-        print(json.dumps(costs))
-        return 0
+    entries = [
+        {"recipe": recipe, "members": members, "protocol": protocol, **asdict(cost)}
+        for (recipe, members), costs in found.items()
+        for protocol, cost in zip(protocols, costs, strict=True)
+    ]
     order = f"Each cell has the costs with {', '.join(protocols)}, in this order. Times are in seconds."
-    print(*QUESTIONS[COMPARISON], order, TIMES, "", sep="\n")
-    print("\n".join(table([("recipe", "consumers", *HEADINGS), *map(row_of, found, found.values())], 200)))
-    return 0
+    rows = [("recipe", "consumers", *HEADINGS), *map(row_of, found, found.values())]
+    report = Report(lines=lambda: [*QUESTIONS[COMPARISON], order, TIMES, "", *table(rows, 200)], json=lambda: entries)
+    return emit(report, arguments)
 
 
 def row_of(case: tuple[str, int], costs: Sequence[Cost]) -> tuple[str, ...]:

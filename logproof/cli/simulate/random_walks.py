@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from argparse import Namespace
 from collections.abc import Iterator
 from typing import Any
@@ -10,9 +9,10 @@ from typing import Any
 from logproof.checkers.counterexample.file_format import from_violation, save
 from logproof.checkers.explore.random_walk import Walker, WalkResult
 from logproof.checkers.results.quantity import quantity
-from logproof.checkers.results.verdict import EXIT_CODES, Unknown, Violated
+from logproof.checkers.results.verdict import Unknown, Violated
 from logproof.cli.explore import INTERRUPTED, draw_violation, json_head, title
 from logproof.cli.interruption import on_interrupt
+from logproof.cli.report import Report, emit, render
 from logproof.cli.spec_arguments import instance_of, requested_properties
 from logproof.specs.language.instance import Instance
 
@@ -24,22 +24,21 @@ def run(arguments: Namespace) -> int:
     """
     instance = instance_of(arguments)
     nothing = WalkResult(INTERRUPTED, arguments.seed, 0, 0, {}, None, 0.0, 0.0)
-    on_interrupt(lambda: as_text(arguments, instance, nothing))
+    on_interrupt(lambda: render(report_of(arguments, instance, nothing), arguments))
     walker = Walker(instance, arguments.seed, arguments.max_steps, requested_properties(arguments, instance))
-    on_interrupt(lambda: as_text(arguments, instance, walker.result_so_far(INTERRUPTED)))
+    on_interrupt(lambda: render(report_of(arguments, instance, walker.result_so_far(INTERRUPTED)), arguments))
     result = walker.result(arguments.walks)
     if isinstance(result.verdict, Violated) and arguments.save is not None:
         save(from_violation(instance, result.verdict, arguments.subject), arguments.save)
-    print(as_text(arguments, instance, result))
-    return EXIT_CODES[result.verdict.verdict]
+    return emit(report_of(arguments, instance, result), arguments)
 
 
-def as_text(arguments: Namespace, instance: Instance, result: WalkResult) -> str:
-    """What the command prints: text, with the counterexample if there is one, or JSON."""
-    if arguments.json:
-        return json.dumps(as_json(instance, result))
-    drawing = draw_violation(arguments, instance, result.verdict) if isinstance(result.verdict, Violated) else []
-    return "\n".join([*lines(instance, result), *drawing])
+def report_of(arguments: Namespace, instance: Instance, result: WalkResult) -> Report:
+    return Report(
+        verdict=result.verdict.verdict,
+        lines=lambda: [*lines(instance, result), *draw_violation(arguments, instance, result.verdict)],
+        json=lambda: as_json(instance, result),
+    )
 
 
 def as_json(instance: Instance, result: WalkResult) -> dict[str, Any]:

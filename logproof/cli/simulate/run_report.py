@@ -17,6 +17,7 @@ from logproof.checkers.simulator.reproduce import Failure
 from logproof.checkers.simulator.saved.file import Origin, save
 from logproof.checkers.simulator.shrink import shrink
 from logproof.checkers.simulator.story import Story, build_story
+from logproof.cli.report import print_text
 from logproof.reports.counterexample import draw, terminal_look
 from logproof.reports.progress import text_progress
 from logproof.reports.run_story import describe_violation, lay_out_story, story_lines
@@ -27,8 +28,7 @@ SHOWN_MAX = 200
 
 def report_violation(plan: Plan, violation: Violation, arguments: Namespace, origin: Origin | None = None) -> Plan:
     """Print a violation, shrink its run, and tell and save that. Returns the shrunk plan."""
-    if not arguments.json:
-        print(*describe_violation(violation), f"  after {quantity(violation.event, 'event')}", sep="\n", flush=True)
+    print_text(arguments, *describe_violation(violation), f"  after {quantity(violation.event, 'event')}")
     with text_progress() as (report, _):
         small = shrink(
             plan, violation, arguments.max_shrink_events,
@@ -38,9 +38,8 @@ def report_violation(plan: Plan, violation: Violation, arguments: Namespace, ori
         print("replaying its events does not reproduce it, so it is neither shrunk nor saved", file=sys.stderr)
         return plan
     story = build_story(small)
-    if not arguments.json:
-        print("", *story_lines(story, None if arguments.verbose else SHOWN_MAX), sep="\n")
-        print(*describe_violation(story.violation, is_brief=True), sep="\n")
+    print_text(arguments, "", *story_lines(story, None if arguments.verbose else SHOWN_MAX))
+    print_text(arguments, *describe_violation(story.violation, is_brief=True))
     if arguments.save is not None:
         save(small, arguments.save, origin)
         print(f"saved; to replay it: logproof replay {quote(str(arguments.save))}", file=sys.stderr)
@@ -65,8 +64,9 @@ def write_drawings(failure: Failure, story: Story, arguments: Namespace, command
         raise UserError(f"--itf {arguments.itf}: ITF has the states of a spec, and no spec has found this; use --html")
     if checker is not None and (requested.get("itf") or arguments.verbose):
         violated = Violated(story.violation.step or story.violation.property, checker.trace(), story.violation.found)
-        if arguments.verbose and not arguments.json:
-            print("\nWhat each step changes in the state of the spec, which counts its nodes from 0:")
-            print(draw(checker.oracle.instance, violated, terminal_look(full=False)), end="")
+        if arguments.verbose:
+            title = "What each step changes in the state of the spec, which counts its nodes from 0:"
+            drawing = draw(checker.oracle.instance, violated, terminal_look(full=False))
+            print_text(arguments, "", title, drawing.removesuffix("\n"))
         if requested.get("itf"):
             write_atomically(arguments.itf, json.dumps(to_itf(checker.oracle.instance, violated), indent=1).encode())

@@ -7,7 +7,6 @@ the one that shows it soonest.
 from __future__ import annotations
 
 import gc
-import json
 import sys
 from argparse import Namespace
 from collections import Counter
@@ -19,7 +18,7 @@ from typing import Final
 from logproof.checkers.host.clock import now
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import NotExamined
-from logproof.checkers.results.verdict import EXIT_CODES, UserError
+from logproof.checkers.results.verdict import UserError
 from logproof.checkers.simulator.bugs import PARTS, PROFILES, bug_names, bugs_of
 from logproof.checkers.simulator.options import EVENTS, RunOptions, Size
 from logproof.checkers.simulator.plan import Plan
@@ -31,6 +30,7 @@ from logproof.checkers.simulator.simulation import Simulation
 from logproof.cli.injected_bugs import refuse_unknown_bug
 from logproof.cli.interruption import on_interrupt
 from logproof.cli.recipes import refuse_other_recipe
+from logproof.cli.report import Report, emit, print_text, render
 from logproof.cli.simulate import SIZES, SYSTEMS
 from logproof.cli.simulate.run_report import report_violation
 from logproof.cli.simulate.shared_seeds import share_out
@@ -63,10 +63,10 @@ class Progress:
         """What is known when Ctrl-C ends the command."""
         arguments = self.arguments
         total = self.total
-        if arguments.json:
-            return json.dumps(self.as_json() | {"verdict": "violated" if self.counts else "unknown"})
         done = f"{quantity(total.runs, 'run')} of {arguments.seeds:,} in {now() - self.started:.0f} s"
-        return f"interrupted: {done}, from seed {arguments.seed} on; {self.counts.total() or 'none'} of them went wrong"
+        line = f"interrupted: {done}, from seed {arguments.seed} on; {self.counts.total() or 'none'} of them went wrong"
+        fields = self.as_json() | {"verdict": "violated" if self.counts else "unknown"}
+        return render(Report(lines=lambda: [line], json=lambda: fields), arguments)
 
     def as_json(self) -> dict[str, object]:
         total = self.total
@@ -102,8 +102,7 @@ def run(arguments: Namespace) -> int:
         raise UserError(f"--events {arguments.events}: too few, since {IDLE}; try 1000")
     if arguments.keep_going and total.violation:
         return print_buckets(progress)
-    if not arguments.json:
-        print(*describe_runs(progress, options), sep="\n")
+    print_text(arguments, *describe_runs(progress, options))
     if total.violation and total.plan is not None:
         origin = Origin(
             progress.seed, arguments.events, arguments.bug, arguments.recipe, arguments.subject, tuple(arguments.set)
@@ -112,9 +111,7 @@ def run(arguments: Namespace) -> int:
         found["shrunk"] = list(map(step_as_json, small.steps))
     elif arguments.save or arguments.html:
         print("nothing saved: no violation", file=sys.stderr)
-    if arguments.json:
-        print(json.dumps(found))
-    return EXIT_CODES[total.verdict]
+    return emit(Report(verdict=total.verdict, json=lambda: found), arguments)
 
 
 def options_of(arguments: Namespace) -> RunOptions:
@@ -151,18 +148,19 @@ def print_buckets(progress: Progress) -> int:
     runs = progress.total.runs
     counts = progress.counts
     seeds = progress.first_seeds
-    if progress.arguments.json:
-        buckets = [
-            dict(zip(("guarantee", "broken", "judge"), key, strict=True), event="", runs=count, seed=seeds[key])
-            for key, count in counts.most_common()
-        ]
-        print(json.dumps({"verdict": "violated", "runs": runs, "wrong": counts.total(), "buckets": buckets}))
-        return 1
-    print(f"violated in {counts.total():,} of {quantity(runs, 'run')} in {now() - progress.started:.0f} s")
-    for key, count in counts.most_common():
-        print("{}: {} ({}), found by {}; the first one has seed {}".format(quantity(count, "run"), *key, seeds[key]))
-    print("to see a run: the same command with its --seed, without --seeds and --keep-going")
-    return 1
+
+    def lines() -> Iterator[str]:
+        yield f"violated in {counts.total():,} of {quantity(runs, 'run')} in {now() - progress.started:.0f} s"
+        for key, count in counts.most_common():
+            yield "{}: {} ({}), found by {}; the first one has seed {}".format(quantity(count, "run"), *key, seeds[key])
+        yield "to see a run: the same command with its --seed, without --seeds and --keep-going"
+
+    buckets = [
+        dict(zip(("guarantee", "broken", "judge"), key, strict=True), event="", runs=count, seed=seeds[key])
+        for key, count in counts.most_common()
+    ]
+    fields = {"verdict": "violated", "runs": runs, "wrong": counts.total(), "buckets": buckets}
+    return emit(Report(verdict="violated", lines=lines, json=lambda: fields), progress.arguments)
 
 
 def run_seed(seed: int, options: RunOptions, wanted: str | None = None) -> Result:

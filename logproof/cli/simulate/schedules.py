@@ -5,7 +5,6 @@ A schedule is a counterexample of the spec from the gallery, or one of the walks
 
 from __future__ import annotations
 
-import json
 from argparse import Namespace
 from collections.abc import Iterator
 from dataclasses import dataclass, fields
@@ -14,12 +13,13 @@ from logproof.checkers.counterexample.file_format import load
 from logproof.checkers.counterexample.validation import instance_of, violation_of
 from logproof.checkers.host.clock import now
 from logproof.checkers.results.quantity import quantity
-from logproof.checkers.results.verdict import UserError
+from logproof.checkers.results.verdict import UserError, VerdictName
 from logproof.checkers.simulator.bugs import bug_names, bugs_of
 from logproof.checkers.simulator.scenarios.schedules.client_check import ClientProblem, problem_after
 from logproof.checkers.simulator.scenarios.schedules.counterexamples import Followed, follow
 from logproof.checkers.simulator.scenarios.schedules.state_cover import SMALL, explore_and_cover
 from logproof.cli.injected_bugs import refuse_unknown_bug
+from logproof.cli.report import Report, emit, print_text
 from logproof.cli.simulate.run_report import report_violation
 from logproof.model.cluster.switches import NO_BUGS, Switches
 from logproof.reports.gallery import FOLDER
@@ -56,8 +56,12 @@ def run_counterexamples(arguments: Namespace) -> int:
     rows = list(check_counterexamples(arguments.bug))
     if not rows:
         raise UserError(f"--bug {arguments.bug}: the spec has no counterexample of it; try `logproof simulate cluster`")
-    print(json.dumps([as_json(row) for row in rows]) if arguments.json else "\n".join(table(rows)))
-    return 0 if all(is_as_expected(row) for row in rows) else 1
+    report = Report(
+        verdict="holds" if all(is_as_expected(row) for row in rows) else "violated",
+        lines=lambda: table(rows),
+        json=lambda: [as_json(row) for row in rows],
+    )
+    return emit(report, arguments)
 
 
 def check_counterexamples(bug: str | None) -> Iterator[CheckedSchedule]:
@@ -132,18 +136,20 @@ def run_cover(arguments: Namespace, switches: Switches) -> int:
     cover = explore_and_cover(at(protocol.SPEC, **SMALL))
     result = cover.run(switches)
     wrong = result.violation
-    if arguments.json:
-        figures = {"states": cover.graph.nodes, "edges": cover.graph.edges, "steps": result.steps}
-        found = {"step": wrong and wrong.step, "problem": wrong and wrong.found, "refused": result.refused}
-        print(json.dumps({"verdict": "violated" if wrong else "holds"} | figures | found))
-        return 1 if wrong else 0
     graph = f"{quantity(cover.graph.nodes, 'state')} and {quantity(cover.graph.edges, 'step')}"
-    print(f"a state graph of {graph}, covered by {quantity(len(cover.schedules.ends), 'schedule')}")
-    print(f"the cluster took {quantity(result.steps, 'step')} in {now() - started:.0f} s")
+    print_text(
+        arguments,
+        f"a state graph of {graph}, covered by {quantity(len(cover.schedules.ends), 'schedule')}",
+        f"the cluster took {quantity(result.steps, 'step')} in {now() - started:.0f} s",
+    )
     if wrong is None:
-        print(f"it did the same as the spec in each, and refused {quantity(result.refused, 'event')} as the spec does")
-        return 0
-    assert result.plan is not None
-    print(f"violated by a schedule of {quantity(len(result.plan), 'event')}")
-    report_violation(result.plan, wrong, arguments)
-    return 1
+        refused = quantity(result.refused, "event")
+        print_text(arguments, f"it did the same as the spec in each, and refused {refused} as the spec does")
+    else:
+        assert result.plan is not None
+        print_text(arguments, f"violated by a schedule of {quantity(len(result.plan), 'event')}")
+        report_violation(result.plan, wrong, arguments)
+    verdict: VerdictName = "violated" if wrong else "holds"
+    figures = {"states": cover.graph.nodes, "edges": cover.graph.edges, "steps": result.steps}
+    found = {"step": wrong and wrong.step, "problem": wrong and wrong.found, "refused": result.refused}
+    return emit(Report(verdict=verdict, json=lambda: {"verdict": verdict, **figures, **found}), arguments)

@@ -64,7 +64,7 @@ class KafkaReproduction:
 
     def _play_round(self, cluster: KafkaCluster, current: Round) -> RoundResult:
         with Recorder(current.history_path) as recorder:
-            stage = Stage(cluster, current.directory.name, recorder, current.tell, current.case)
+            stage = Stage(cluster, current.directory.name, recorder, current.report, current.case)
             try:
                 self.play(stage)
             except Exception:  # not `finally`: an interrupt must not wait for brokers and clients

@@ -98,7 +98,7 @@ def test_two_brokers_are_not_told_to_keep_three_replicas(audit):
 
 
 def test_annotations_escape_the_name_of_the_file(audit):
-    assert "::error file=a%2Cb.tf,line=4," in audit({"a,b.tf": AIVEN}, "--annotations")[1]
+    assert " ::error file=a%2Cb.tf,line=4," in audit({"a,b.tf": AIVEN}, "--annotations")[1]
 
 
 def test_the_first_line_and_the_table_say_what_is_tolerated(audit):

@@ -13,7 +13,7 @@ from logproof.checkers.evidence.proofs import run_proof
 from logproof.checkers.prove import catalogue
 from logproof.checkers.prove.induction.counterexample import Disagreement
 from logproof.checkers.prove.proof import NegativeControl, Proof, ProofResult
-from logproof.checkers.results.verdict import UserError, VerdictName
+from logproof.checkers.results.verdict import EXIT_CODES, UserError, VerdictName
 from logproof.cli import prove
 from logproof.cli.main import main
 from logproof.specs.guarantees import GUARANTEES
@@ -35,7 +35,8 @@ def proof_of(verdict: VerdictName, *, control_fails: bool) -> Proof:
 )
 def test_the_exit_code_is_that_of_the_worst(verdict: VerdictName, control_fails: bool, code: int) -> None:  # noqa: FBT001
     proved = proof_of(verdict, control_fails=control_fails).run(deep=False)
-    assert code == prove.exit_code([proof_of("holds", control_fails=True).run(deep=False), proved])
+    sound = proof_of("holds", control_fails=True)
+    assert code == EXIT_CODES[prove.report_of([(sound, sound.run(deep=False)), (sound, proved)], deep=False).verdict]
 
 
 def test_json_has_what_was_proved_and_its_negative_control() -> None:

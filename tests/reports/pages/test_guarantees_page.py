@@ -32,7 +32,7 @@ def test_a_cell_says_what_holds_and_what_was_caught() -> None:
 
 def test_a_failure_is_seen_and_stays_text() -> None:
     results = [result_of("replication", FAILED), result_of("replication-kip_101_lookup-follower_prefix", CAUGHT)]
-    page = Page(guarantees_page(coverage_of(results), results))
+    page = Page(guarantees_page("violated", coverage_of(results), results))
     assert sum(attributes.get("class") == "failed" for _, attributes in page.elements) == 1
     assert any("<b>follower_prefix</b> is violated after 3 steps" in text for _, text in page.texts)
     assert any("1 failed" in text for _, text in page.texts)
@@ -50,7 +50,7 @@ def test_the_page_begins_with_its_verdict_and_its_cause(outcome, left_out, verdi
     results = [result_of("replication", outcome)]
     skipped = [Evidence("REP-4", kind, "reference", "prefix") for kind in left_out]
     covered = [one for one in coverage_of(results, skipped) if one.guarantee.id == "REP-4"]
-    page = Page(guarantees_page(covered, results))
+    page = Page(guarantees_page(verdict, covered, results))
     assert page.texts_in("span")[0] == verdict
     assert page.texts_in("p")[0].startswith(cause)
     assert ("left out by --quick" in page.texts_in("span")) == bool(left_out)

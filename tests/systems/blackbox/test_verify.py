@@ -66,7 +66,8 @@ def test_a_violation_is_told_saved_and_repeated_and_can_be_expected(capsys, monk
         assert cases == {"LOG-4 crash recovery": "skipped", "TXN-1 idempotence": "failure"}
         assert "retry_not_recognized" in Path("page.html").read_text(encoding="utf-8")
         Path("expected").write_text("TXN-1 retry_not_recognized\nTXN-1 duplicate sometimes\n")
-        code, found = logproof_json("verify", "TXN-1", *broker, "--expected-failures", "expected")
+        code, found = logproof_json("verify", "TXN-1", *broker, "--expected-failures", "expected", "--html", "p.html")
+        assert "the others are expected failures" in Path("p.html").read_text(encoding="utf-8")
         assert (code, found["guarantees"][0]["evidence"][0]["checks"][0]["is_expected"]) == (0, True)
         assert "line 1: `TXN-1 retry_not_recognized` names no script" in capsys.readouterr().err
     with serving() as cluster:

@@ -39,7 +39,7 @@ def test_a_recipe_shows_what_it_promises(name: str) -> None:
     recorded, recipe = run(name), RECIPES[name]
     outcome = check(name, recorded)
     assert recorded.is_complete
-    assert (outcome.code, outcome.sentence) == (0, f"as expected, {recipe.outcome}")
+    assert (outcome.verdict, outcome.sentence) == ("holds", f"as expected, {recipe.outcome}")
     assert recipe.shows.isdisjoint(outcome.findings) is not recipe.shows
 
 
@@ -57,14 +57,15 @@ def test_a_recipe_does_so_with_every_seed(name: str) -> None:
     for seed in range(10):
         workload = draw_workload(seed, recipe.operations, recipe.settings, tuple(FAULTS))
         outcome = check(name, recorded := record_workload(workload, seed, recipe.bug))
-        assert (outcome.code, recorded.is_complete) == (0, True), f"seed {seed}: {outcome.sentence}"
+        assert (outcome.verdict, recorded.is_complete) == ("holds", True), f"seed {seed}: {outcome.sentence}"
 
 
 @pytest.mark.slow
 def test_a_wrong_outcome_is_noticed() -> None:
     lossy, calm = run("acks-1"), run("acks-1", faults=0)
     assert check("acks-all", lossy).sentence.startswith("NOT as expected: inconsistent_offsets, ")
-    assert [check("acks-all", lossy).code, check("acks-1", calm).code, check("acks-all", calm).code] == [1, 2, 2]
+    assert check("acks-all", lossy).verdict == "violated"
+    assert check("acks-1", calm).verdict == check("acks-all", calm).verdict == "unknown"
     assert check("acks-all", calm).sentence.endswith("this never happened: fault")
 
 
@@ -96,7 +97,7 @@ def test_a_careful_producer_copes_with_every_fault(kind: str) -> None:
     recorded = run("acks-all", fault_kinds=kind, fault_seconds=8)
     assert recorded.is_complete
     assert [event.function for _, event in recorded.recorder.events() if event.process == "faults"] == ["fault", "heal"]
-    assert check("acks-all", recorded).code == 0
+    assert check("acks-all", recorded).verdict == "holds"
 
 
 def test_faults_that_did_not_happen_are_noted() -> None:
@@ -108,7 +109,7 @@ def test_a_run_with_fewer_faults_than_planned_proves_nothing() -> None:
     recorded = run("acks-all")
     missing = Event("info", "faults", "missing_faults", "only 1 of 2 planned faults happened")
     shorter = replace(recorded, recorder=Recorder((*recorded.recorder.entries, (10**9, 10**6, missing))))
-    assert (check("acks-all", recorded).code, check("acks-all", shorter).code) == (0, 2)
+    assert (check("acks-all", recorded).verdict, check("acks-all", shorter).verdict) == ("holds", "unknown")
     assert check("acks-all", shorter).sentence.endswith("too short: only 1 of 2 planned faults happened")
 
 

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from logproof.checkers.history.detect import read_history
+from logproof.checkers.results.verdict import EXIT_CODES
 from logproof.cli.recording.recipe_outcome import check_recording
 from logproof.systems.workload.recipes import RECIPES
 from tests.systems.messages import run
@@ -19,4 +20,4 @@ def test_a_zombie_that_writes_is_found(tmp_path: Path, flaw: str, code: int, fin
     outcome = check_recording(RECIPES["zombie-producer"], read_history(tmp_path / "h"))
     assert result.complete
     assert any(event["f"] == "takeover" for event in events)
-    assert (outcome.code, outcome.findings) == (code, findings)
+    assert (EXIT_CODES[outcome.verdict], outcome.findings) == (code, findings)
