@@ -110,6 +110,8 @@ class GuaranteeCheck:
     """The least effort that includes it."""
     may_examine: frozenset[str] = frozenset()
     """The guarantees for which its runs may turn out to be evidence."""
+    family: str | None = None
+    """Groups of one family import the same modules, so a process that is done with one may go on with the next."""
 
     @property
     def guarantees(self) -> frozenset[str]:

@@ -28,6 +28,7 @@ from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.results.violation import Property
 
+FAMILY: Final = "fuzzers"
 SEEDS_OF_A_CHECK: Final = 20
 """Of a fuzzer of the cluster; and ten times as many of a component, or in a deep check. This shares the work out."""
 SHARES_MAX: Final = {UNFOLLOWED: 0.1, STALLED: 0.5}
@@ -55,8 +56,7 @@ def checks_of(fuzzer: ReferenceFuzzer) -> Iterator[GuaranteeCheck]:
         for first in range(start, end, size):
             check = check_of_seeds(fuzzer.name, range(first, min(first + size, end)))
             groups = {"quick": "fuzz-quick", "deep": check.name}
-            group = groups.get(effort, check.group if is_of_cluster else "fuzz-components")
-            yield replace(check, group=group, effort=effort)
+            yield replace(check, group=groups.get(effort, check.group), effort=effort)
 
 
 def check_of_seeds(name: str, seeds: range) -> GuaranteeCheck:
@@ -67,6 +67,7 @@ def check_of_seeds(name: str, seeds: range) -> GuaranteeCheck:
         evidence=(),
         run=partial(fuzz, name, seeds),
         may_examine=FUZZERS[name].guarantees,
+        family=FAMILY,
     )
 
 
@@ -128,7 +129,7 @@ def check_of_goals(goals: Sequence[Goals]) -> GuaranteeCheck:
         missed.setdefault(each.fuzzer, set()).update(set(each.missed) - reached)
     wanted = {name: sorted(own) for name, own in sorted(missed.items()) if own}
     run = partial(reach_goals, wanted, len(reached))
-    return GuaranteeCheck("fuzz-goals", "fuzz-goals", "logproof verify", (), run, "gate", OF_CLUSTER)
+    return GuaranteeCheck("fuzz-goals", "fuzz-goals", "logproof verify", (), run, "gate", OF_CLUSTER, FAMILY)
 
 
 def reach_goals(wanted: Mapping[str, Iterable[str]], reached: int) -> CheckOutcome:

@@ -49,7 +49,7 @@ def checks() -> Iterator[GuaranteeCheck]:
 
 def deep(check: GuaranteeCheck) -> GuaranteeCheck:
     """A copy of a check for --deep alone and in its own process."""
-    return replace(check, effort="deep", group=check.name)
+    return replace(check, effort="deep", group=check.name, family=None)
 
 
 def larger_check(name: str, bounds: Mapping[str, int]) -> GuaranteeCheck:

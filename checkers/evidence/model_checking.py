@@ -105,6 +105,7 @@ def fixed_check(spec: Spec, evidence: tuple[Evidence, ...]) -> GuaranteeCheck:
         command=f"logproof explore {spec.name}{' --refine' if spec.refines else ''}",
         evidence=tuple(e for e in evidence if e.property in names),
         run=partial(explore_fixed, spec.name),
+        family=spec.name,
     )
 
 
@@ -117,6 +118,7 @@ def violation_check(expected: ExpectedViolation, evidence: tuple[Evidence, ...])
         command=f"logproof explore {expected.spec} --bug {expected.variant}{options_for(expected)}",
         evidence=tuple(e for e in evidence if e.property == breaks),
         run=partial(explore_variant, expected),
+        family=expected.spec,
     )
 
 
@@ -137,6 +139,7 @@ def liveness_check(spec: Spec, evidence: tuple[Evidence, ...]) -> GuaranteeCheck
         command=f"logproof explore {spec.name} --liveness",
         evidence=tuple(e for e in evidence if e.property in names),
         run=partial(explore_liveness, spec.name),
+        family=spec.name,
         effort="default",
     )
 

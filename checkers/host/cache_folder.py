@@ -31,7 +31,7 @@ def cached_result(name: str, cache_key: CacheKey, compute: Callable[[], bytes]) 
     result = compute()
     with suppress(OSError, UserError):
         path.parent.mkdir(parents=True, exist_ok=True)
-        write_atomically(path, f"{digest_of((cache_key.digest, result))}\n".encode() + result)
+        write_atomically(path, f"{digest_of((cache_key.digest, result))}\n".encode() + result, is_durable=False)
     return result
 
 

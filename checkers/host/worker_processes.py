@@ -16,11 +16,12 @@ import sys
 from collections.abc import Callable, Iterator
 from concurrent.futures import Executor, Future, ProcessPoolExecutor, ThreadPoolExecutor
 from contextlib import contextmanager
+from dataclasses import dataclass
 from functools import partial
 from multiprocessing import forkserver
 from multiprocessing.connection import Connection, wait
-from threading import Thread
-from typing import Any, Final, ParamSpec, TypeVar
+from threading import Thread, get_ident
+from typing import Any, Final, Generic, ParamSpec, TypeVar
 
 from logproof.checkers.host.platforms import processors as processors  # noqa: PLC0414
 
@@ -32,6 +33,8 @@ PRELOADED: Final = [
     "z3",
     "logproof.checkers.evidence.results.runner",
     "logproof.checkers.explore.liveness.liveness",
+    "logproof.checkers.explore.search.trace",
+    "logproof.checkers.explore.symmetry.scalarsets",
 ]
 """What a worker has imported when it starts. More modules of logproof would make more checks depend on each of them."""
 
@@ -41,6 +44,17 @@ T = TypeVar("T")
 
 class ProcessDied(Exception):
     """A process has ended before its task was done, for example because memory had run out."""
+
+
+@dataclass(frozen=True)
+class FamilyTask(Generic[T]):
+    """A task that needs the same modules and machine code as others of its family, and does not disturb them."""
+
+    family: str | None
+    run: Callable[[], T]
+
+    def __call__(self) -> T:
+        return self.run()
 
 
 def start_method() -> Any:
@@ -88,57 +102,101 @@ def end_with_parent() -> None:
         os._exit(1)
 
 
+class Worker:
+    """A process that does tasks of one family, one after the other. Without a family, it does one task."""
+
+    def __init__(self, family: str | None) -> None:
+        self.family = family
+        context = start_method()
+        self._connection, other_end = context.Pipe()
+        self.process = context.Process(target=serve_tasks, args=(other_end,))
+        self.process.start()
+        other_end.close()
+
+    def run(self, task: Callable[[], T]) -> T:
+        """The result of a task. Raises its error, or ProcessDied."""
+        try:
+            self._connection.send(task)
+            result, error = self._connection.recv()
+        except (EOFError, ConnectionError):
+            self.process.join()
+            raise ProcessDied(f"its process ended with exit code {self.process.exitcode}") from None
+        if error is not None:
+            raise error
+        return result  # type: ignore[no-any-return]
+
+    def close(self) -> None:
+        """Let the process end, and wait for that."""
+        self._connection.close()
+        self.process.join()
+
+
 class FreshProcesses(Executor):
-    """Does each task in a process of its own, several at a time. A process that dies takes no other task with it."""
+    """Does each task in a process of its own, several at a time. A process that dies takes no other task with it.
+
+    Only a `FamilyTask` may get a process that has done another one.
+    """
 
     def __init__(self, processes: int) -> None:
         self._threads = ThreadPoolExecutor(processes)
-        self._running: set[Any] = set()
+        self._worker_of_thread: dict[int, Worker] = {}
         self._has_ended = False
 
     def submit(self, function: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> Future[T]:
         """Do a task. Its future raises ProcessDied if the process ends too early."""
-        return self._threads.submit(self._run, partial(function, *args, **kwargs))
+        family = function.family if isinstance(function, FamilyTask) else None
+        return self._threads.submit(self._run, partial(function, *args, **kwargs), family)
 
-    def _run(self, task: Callable[[], T]) -> T:
-        context = start_method()
-        receiver, sender = context.Pipe(duplex=False)
-        process = context.Process(target=send_result, args=(task, sender))
-        process.start()
-        sender.close()
-        self._running.add(process)
-        if self._has_ended:  # while the process started, so `shutdown` may not have seen it
-            process.kill()
+    def _run(self, task: Callable[[], T], family: str | None) -> T:
         try:
-            result, error = receiver.recv()
-        except EOFError:
-            process.join()
-            raise ProcessDied(f"its process ended with exit code {process.exitcode}") from None
-        finally:
-            self._running.discard(process)
-        process.join()
-        if error is not None:
-            raise error
-        return result  # type: ignore[no-any-return]
+            result = self._worker_for(family).run(task)
+        except BaseException:
+            self._close_worker()
+            raise
+        if family is None:
+            self._close_worker()
+        return result
+
+    def _worker_for(self, family: str | None) -> Worker:
+        worker = self._worker_of_thread.get(get_ident())
+        if worker is None or worker.family != family:
+            self._close_worker()
+            worker = Worker(family)
+            self._worker_of_thread[get_ident()] = worker
+        if self._has_ended:  # while the process started, so `shutdown` may not have seen it
+            worker.process.kill()
+        return worker
+
+    def _close_worker(self) -> None:
+        if worker := self._worker_of_thread.pop(get_ident(), None):
+            worker.close()
 
     def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:  # noqa: FBT001, FBT002
         """End all processes, whether they are done or not."""
         self._has_ended = True
         self._threads.shutdown(wait=False, cancel_futures=True)
-        for process in tuple(self._running):
-            process.kill()
+        for worker in tuple(self._worker_of_thread.values()):
+            worker.process.kill()
         self._threads.shutdown(wait=wait, cancel_futures=cancel_futures)
+        if wait:
+            for worker in self._worker_of_thread.values():
+                worker.close()
 
 
-def send_result(task: Callable[[], object], sender: Connection) -> None:
-    """Do a task in a process of its own, and send its result and its error to the parent."""
+def serve_tasks(connection: Connection) -> None:
+    """Do the tasks that the parent sends, and send back the result and the error of each."""
     follow_the_parent()
     gc.freeze()  # the modules stay anyway
     gc.set_threshold(100_000)
-    try:
-        sender.send((task(), None))
-    except Exception as error:  # noqa: BLE001 - the parent raises it
-        sender.send((None, error))
+    while True:
+        try:
+            task = connection.recv()
+        except (EOFError, ConnectionError):
+            return
+        try:
+            connection.send((task(), None))
+        except Exception as error:  # noqa: BLE001 - the parent raises it
+            connection.send((None, error))
 
 
 def call_in_fresh_process(task: Callable[[], T]) -> T:

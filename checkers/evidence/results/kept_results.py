@@ -1,6 +1,6 @@
 """Results of checks, kept between runs. A result is used again only for the same cache key.
 
-A check runs in its own process. Its cache key is the function that it calls, with the arguments, and the code that the
+A check runs in another process. Its cache key is the function that it calls, with the arguments, and the code that the
 process has used in the end.
 
 Only results that are as expected are kept, and a check that fails deletes its earlier result. A result is not kept if
@@ -82,7 +82,7 @@ class KeptResults:
             self._unchanged = code
             try:
                 self.folder.mkdir(parents=True, exist_ok=True)
-                write_atomically(self._path(name), msgspec.json.encode(kept))
+                write_atomically(self._path(name), msgspec.json.encode(kept), is_durable=False)
             except (OSError, UserError) as error:
                 self.warning = self.warning or f"results are not cached: {error}"
 

@@ -11,14 +11,14 @@ import traceback
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import FIRST_COMPLETED, Future, wait
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cached_property, partial
 
 from logproof.checkers.evidence.check import EFFORTS, CheckOutcome, Evidence, GuaranteeCheck, simulated
 from logproof.checkers.evidence.results.kept_results import KeptResults
 from logproof.checkers.host.cache_key import CacheKey
 from logproof.checkers.host.cache_key.code import code_in_use, imported_modules
 from logproof.checkers.host.clock import now
-from logproof.checkers.host.worker_processes import open_executor, processors
+from logproof.checkers.host.worker_processes import FamilyTask, open_executor, processors
 from logproof.checkers.results.verdict import UserError
 
 Group = list[GuaranteeCheck]
@@ -87,7 +87,7 @@ def run_checks(
     with open_executor(resources.executor, resources.workers or processors()) as executor:
         groups = groups_of(waiting, kept)
         find_code = imported_modules if resources.executor is None else code_in_use
-        running = {executor.submit(run_group, [check.run for check in group], find_code): group for group in groups}
+        running = {executor.submit(task_of(group, find_code)): group for group in groups}
         while running:
             left = None if resources.seconds_max is None else max(0.0, started + resources.seconds_max - now())
             done = wait(running, left, FIRST_COMPLETED).done
@@ -116,6 +116,13 @@ def groups_of(checks: Sequence[GuaranteeCheck], kept: KeptResults | None) -> lis
         return not has_changed, effort, not group[0].may_examine, is_proof, seconds
 
     return sorted(groups.values(), key=rank)
+
+
+def task_of(group: Group, find_code: Callable[[], CacheKey | list[str]]) -> FamilyTask[GroupOutcome]:
+    """A group of mixed families has none, or later results would depend on modules that they don't use."""
+    families = {check.family for check in group}
+    family = families.pop() if len(families) == 1 else None
+    return FamilyTask(family, partial(run_group, [check.run for check in group], find_code))
 
 
 def results_of(group: Group, future: Future[GroupOutcome], kept: KeptResults | None) -> Iterator[Result]:
@@ -155,6 +162,7 @@ def run_group(
     runs: Sequence[Callable[[], CheckOutcome]], find_code: Callable[[], CacheKey | list[str]]
 ) -> GroupOutcome:
     """Run some checks, one after the other."""
+    gc.collect()  # what an earlier group has left
     gc.freeze()  # modules and machine code stay, so the collector need not look at them again
     return [run_one(run) for run in runs], find_code()
 

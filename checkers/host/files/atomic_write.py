@@ -18,11 +18,14 @@ _unfinished: set[Path] = set()
 """The temporary files that exist now."""
 
 
-def write_atomically(path: Path, data: bytes) -> None:
-    """Write a file. If that fails, the old file stays as it was, and UserError is raised."""
+def write_atomically(path: Path, data: bytes, *, is_durable: bool = True) -> None:
+    """Write a file. If that fails, the old file stays as it was, and UserError is raised.
+
+    A file that is not durable may be damaged by a loss of power. That is for caches, which notice it.
+    """
     with explained_errors(path):
         if is_replaceable(path):
-            _replace(path.resolve(), data)
+            _replace(path.resolve(), data, is_durable=is_durable)
         else:
             path.write_bytes(data)
 
@@ -69,13 +72,14 @@ def temporary_beside(path: Path) -> Path:
     return path.parent / f".logproof-{os.urandom(8).hex()}.tmp"
 
 
-def _replace(path: Path, data: bytes) -> None:
+def _replace(path: Path, data: bytes, *, is_durable: bool) -> None:
     with temporary_file(temporary_beside(path)) as temporary:
         descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o666)
         with os.fdopen(descriptor, "wb") as file:
             file.write(data)
-            file.flush()
-            os.fsync(file.fileno())
+            if is_durable:
+                file.flush()
+                os.fsync(file.fileno())
         temporary.replace(path)
 
 

@@ -6,12 +6,13 @@ import os
 import signal
 import subprocess
 import sys
+from functools import partial
 from pathlib import Path
 
 import pytest
 
 from logproof.checkers.host.cache_folder import cache_folder
-from logproof.checkers.host.worker_processes import FreshProcesses, ProcessDied
+from logproof.checkers.host.worker_processes import FamilyTask, FreshProcesses, ProcessDied
 
 ROOT = Path(__file__).parents[3]
 PARENT = """
@@ -38,6 +39,18 @@ def test_each_task_has_its_own_process_and_its_own_fate() -> None:
             died.result()
         assert not endless.done()
     assert isinstance(endless.exception(), ProcessDied)
+
+
+def test_only_tasks_of_one_family_share_a_process_and_only_until_one_fails() -> None:
+    first, second, alone = (FamilyTask(family, os.getpid) for family in ("first", "second", None))
+    raises = FamilyTask("first", partial(int, "x"))
+    dies = FamilyTask("first", partial(signal.raise_signal, signal.SIGKILL))
+    with FreshProcesses(1) as executor:
+        tasks = [executor.submit(task) for task in (first, first, raises, first, dies, first, alone, alone, second)]
+        pids = [task.result() for task in tasks if task.exception() is None]
+    assert [pids.index(pid) for pid in pids] == [0, 0, 2, 3, 4, 5, 6]
+    with pytest.raises(ProcessLookupError):
+        os.kill(pids[-1], 0)
 
 
 def test_a_process_that_is_just_starting_ends_with_the_others() -> None:

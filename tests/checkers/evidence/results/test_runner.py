@@ -7,7 +7,7 @@ from pathlib import Path
 
 from logproof.checkers.evidence.check import CheckOutcome
 from logproof.checkers.evidence.results.kept_results import KeptResults
-from logproof.checkers.evidence.results.runner import Resources, groups_of, run_checks
+from logproof.checkers.evidence.results.runner import Resources, groups_of, run_checks, task_of
 from logproof.checkers.host.cache_key.code import code_in_use
 from tests.checkers.evidence.results.processes import append_line, check, die, fail, hold, sleep_for_ever
 
@@ -50,6 +50,13 @@ def test_only_what_has_changed_or_failed_is_repeated(tmp_path: Path) -> None:
         assert results["counted"].outcome == hold("once more")
         assert results["fails"].outcome == fail("wrong")
         assert not results["fails"].is_kept
+
+
+def test_a_group_has_a_family_only_if_all_its_checks_have_it():
+    plain = check("plain", "1", hold, "x")
+    member = replace(plain, family="quorum")
+    families = [task_of(group, code_in_use).family for group in ([member, member], [member, plain], [plain])]
+    assert families == ["quorum", None, None]
 
 
 def test_what_has_changed_comes_first_and_then_what_is_cheap(tmp_path):
