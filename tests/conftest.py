@@ -13,7 +13,7 @@ import pytest
 
 from logproof.systems.brokers.kafka_install import jars_folder
 
-pytest_plugins = "tests.guarantees.plugin", "tests.costly_tests", "tests.long_tests"
+pytest_plugins = "tests.guarantees.plugin", "tests.costly_tests", "tests.long_tests", "tests.shared_collection"
 
 PROCESSES = 2
 """How many processes share the whole suite. `-n` asks for another number."""
