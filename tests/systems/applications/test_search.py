@@ -48,6 +48,17 @@ MISTAKES = {
     "kafka_python commits_first": ("at-least-once", "lost"),
     "kafka_python does_not_wait_for_its_commit": ("at-most-once", "repeated"),
 }
+SAME_WHEN_FIXED = {
+    "confluent commits_before_flush",
+    "confluent commits_the_whole_poll",
+    "confluent flushes_with_a_limit",
+    "confluent waits_only_for_the_leader",
+    "kafka_python commits_first",
+    "kafka_python trusts_flush",
+}
+"""Corrected, they write, wait and commit, as do `commits_at_shutdown` and `commits_in_finally`."""
+TWINS = [name for name in MISTAKES if name not in SAME_WHEN_FIXED and not name.startswith("aiokafka")]
+"""Those that get a whole search in real time. `simulated/` has one in virtual time for those on aiokafka."""
 
 
 def command_of(name, *more):
@@ -70,7 +81,7 @@ def search(name, *more, script=None):
 
 @pytest.mark.deep
 @pytest.mark.parametrize("name", MISTAKES)
-def test_a_mistake_is_caught_and_its_scenario_repeats(name):
+def test_a_mistake_is_caught_and_its_scenario_repeats_and_spares_the_twin(name):
     found = search(name)
     print(*lines_of(found), sep="\n")
     assert (found.verdict, found.violation.kind, found.findings[0].repeats) == (
@@ -78,12 +89,12 @@ def test_a_mistake_is_caught_and_its_scenario_repeats(name):
         MISTAKES[name][1],
         REPEATS,
     )
-    again = search(name, script=found.failure.script)
-    assert (again.verdict, again.violation.kind, again.findings[0].repeats) == ("violated", MISTAKES[name][1], REPEATS)
+    twin = search(name, "fixed", script=found.failure.script)
+    assert (twin.violation, twin.doubt) == (None, ""), "\n".join(lines_of(twin))
 
 
 @pytest.mark.deep
-@pytest.mark.parametrize("name", MISTAKES)
+@pytest.mark.parametrize("name", TWINS)
 def test_no_corrected_twin_is_accused(name):
     found = search(name, "fixed")
     assert found.verdict == "holds", "\n".join(lines_of(found))

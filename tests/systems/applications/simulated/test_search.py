@@ -76,8 +76,14 @@ def simulate_writer(tmp_path, line, fault):
 
 
 @pytest.mark.deep
-@pytest.mark.parametrize("name", WRONG | RIGHT)
-@pytest.mark.parametrize("search", [simulate_application, search_application], ids=["virtual", "real_time"])
+@pytest.mark.parametrize(
+    ("name", "search"),
+    [
+        *((name, simulate_application) for name in WRONG | RIGHT),
+        # The tests of the search in real time have the other programs.
+        *((name, search_application) for name in WRONG | RIGHT if name.startswith(("with_faststream", "slow_copier"))),
+    ],
+)
 def test_virtual_time_and_real_time_give_the_same_verdict(name, search):
     promise, kind = (WRONG | RIGHT)[name]
     found = search(Application(command_of(name)), task_of(promise), SearchOptions())
