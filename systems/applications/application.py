@@ -60,6 +60,8 @@ class Task:
     """Where an output has the id, if not in `id_field`."""
     schemas: Mapping[str, str] = field(default_factory=dict)
     """Avro schemas by subject. The messages are JSON, and are encoded when they are sent."""
+    spares_a_message: bool = False
+    """Whether the last message is a second round of its own, for a fed application that takes none twice."""
 
     def __post_init__(self) -> None:
         if not self.promises or not set(self.promises) <= set(PROMISES):
@@ -95,6 +97,8 @@ class Task:
 
     def messages_of_round(self, number: int) -> tuple[Message, ...]:
         """The input of a round, counted from 0."""
+        if self.spares_a_message:
+            return self.messages[:-1] if number == 0 else self.messages[-1:]
         if not self.is_numbered:
             return self.messages
         numbered = enumerate(self.messages, number * len(self.messages) + 1)

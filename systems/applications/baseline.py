@@ -39,6 +39,10 @@ NO_GROUP: Final = NotExamined(
 )
 FIXED_PORT: Final = NotExamined("two instances", "they need two addresses", "--port asks for one instance")
 ONE_FED: Final = NotExamined("two instances", "the command reaches only one", "--feed asks for one instance")
+NO_LATER_MESSAGE: Final = NotExamined(
+    "whether it still works after a fault",
+    "it takes no record twice, so --records needs two or more, and the last one needs an output",
+)
 
 
 @dataclass(slots=True)
@@ -172,6 +176,8 @@ async def run_later_rounds(trial: Trial, baseline: Baseline, rounds: int | None)
     began = trial.clock()
     commits_all = trial.input.is_committed
     due = [ledger.as_due()]
+    if task.spares_a_message:
+        rounds = 2
     seconds = max(LATER_ROUNDS_SECONDS, LATER_ROUNDS_STARTUPS * trial.habits.startup)
     trial.habits = replace(trial.habits, awaits_commits=not task.is_numbered)
     while len(due) < (rounds or ROUNDS_MAX) and (commits_all or not trial.habits.awaits_commits):

@@ -12,7 +12,7 @@ import os
 from collections import Counter
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 from contextlib import asynccontextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Final, TypeVar
 
@@ -23,6 +23,7 @@ from logproof.checkers.results.verdict import UserError, VerdictName
 from logproof.systems.applications.aim import Miss, describe_miss, has_struck, next_attempt
 from logproof.systems.applications.application import Application, Task
 from logproof.systems.applications.baseline import (
+    NO_LATER_MESSAGE,
     Baseline,
     agreed,
     first_habits,
@@ -257,6 +258,32 @@ class Searcher:
         """Run without faults, and plan."""
         search = self.search
         script = self.options.script
+        first = await self.run_without_faults()
+        if self.lacks_a_last_round(first) and len(search.task.messages) > 1:
+            # Copies would show nothing: a service may accept and drop them after its producer has stopped.
+            search.task = replace(search.task, spares_a_message=True)
+            first = await self.run_without_faults()
+        if self.lacks_a_last_round(first):
+            search.skipped.append(NO_LATER_MESSAGE)
+        search.baseline = first
+        search.doubt = first.doubt
+        self.habits = first.habits
+        search.notes |= {f"without a fault, the brokers refused {refusal}": None for refusal in first.refusals}
+        if first.outcome.violation is not None:
+            self.suspect(first.outcome)
+        elif not first.doubt:
+            search.left = [script] if script else self.plan(first)
+            search.planned = len(search.left)
+
+    def lacks_a_last_round(self, baseline: Baseline) -> bool:
+        """Whether nothing would show that the faults have stopped an application of --feed."""
+        has_passed = not baseline.doubt and baseline.outcome.violation is None
+        return self.search.task.is_fed and has_passed and baseline.habits.rounds == 1
+
+    async def run_without_faults(self) -> Baseline:
+        """Learn the habits of the application. The first time, this also decides how many trials run at once."""
+        search = self.search
+        script = self.options.script
         self.report("a run without faults")
 
         baselines = list[Baseline]()
@@ -278,17 +305,10 @@ class Searcher:
         before = os.times()
         await all_of(runs, until=lambda: any(result.doubt for result in baselines))
         is_light = sum(os.times()[2:4]) - sum(before[2:4]) < LIGHT_SECONDS * len(runs)
-        if is_light and self.options.jobs is None and not self.application.port:
+        if is_light and self.options.jobs is None and not (self.application.port or search.task.spares_a_message):
             self.jobs *= 2
             self.slots = asyncio.Semaphore(self.jobs)
-        first = search.baseline = agreed(baselines[0], baselines[-1])
-        search.doubt, self.habits = first.doubt, first.habits
-        search.notes |= {f"without a fault, the brokers refused {refusal}": None for refusal in first.refusals}
-        if first.outcome.violation is not None:
-            self.suspect(first.outcome)
-        elif not first.doubt:
-            search.left = [script] if script else self.plan(first)
-            search.planned = len(search.left)
+        return agreed(baselines[0], baselines[-1])
 
     def plan(self, baseline: Baseline) -> list[Script]:
         """The scenarios for what the application does."""

@@ -176,6 +176,20 @@ def test_what_a_relay_has_accepted_must_arrive(app, acks, fault, cause):
 
 
 @deep
+@pytest.mark.parametrize(
+    ("version", "records", "verdict"), [("stops", 2, "violated"), ("fixed", 2, "holds"), ("stops", 1, "unknown")]
+)
+def test_a_relay_that_drops_duplicates_must_go_on_after_its_last_write(app, version, records, verdict):
+    options = ["--feed", "cd {directory} && mkdir -p outbox && cat > new && mv new outbox/$$", "--patience", "6"]
+    command = [sys.executable, str(WORKERS / "deduplicating_relay.py"), version]
+    lines = [("", b"one"), ("", b"two")][:records]
+    result = app(command, Fault("refuse", WRITE, "INVALID_RECORD"), inputs=(), lines=lines, options=options)
+    assert result["verdict"] == verdict, result
+    if verdict == "violated":
+        assert (result["violation"]["kind"], result["violation"]["messages"]) == ("stuck", ["two"])
+
+
+@deep
 def test_a_feed_that_always_fails_gives_no_verdict(app):
     options = ["--feed", "echo no route; exit 7", "--patience", "3"]
     result = app([sys.executable, str(WORKERS / "relay.py"), "all"], REFUSAL, inputs=(), options=options)
