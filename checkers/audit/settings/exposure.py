@@ -36,6 +36,11 @@ class Usage(NamedTuple):
         java = (client for client in self.clients if client.library.startswith("java") and client.in_flight > 1)
         return any(client.producer is not None and client.producer.is_idempotent for client in java)
 
+    def has_idempotent_librdkafka(self) -> bool:
+        """Whether a producer of librdkafka is idempotent."""
+        producers = (client.producer for client in self.clients_of("librdkafka"))
+        return any(producer is not None and producer.is_idempotent for producer in producers)
+
     def clients_of(self, library: str) -> list[Client]:
         """The clients that use a library."""
         return [client for client in self.clients if client.library == library]
@@ -46,6 +51,12 @@ class Usage(NamedTuple):
         users = [client for client in self.clients if client.is_transactional]
         is_old = features is not None and features.get("transaction.version", 0) < 2
         return any(client.library != "java" for client in users) or (is_old and self.has_transactions())
+
+    def has_new_transactions(self) -> bool:
+        """Whether a client of Java has transactions, and the cluster is not known to lack version 2."""
+        features = self.cluster.features
+        may_be_offered = features is None or features.get("transaction.version", 0) >= 2
+        return may_be_offered and any(client.is_transactional for client in self.clients_of("java"))
 
     def has_transactions(self) -> bool:
         """Whether somebody uses them."""
@@ -91,6 +102,8 @@ CONDITIONS: Final[Mapping[str, tuple[Callable[[Usage], bool], tuple[str, ...]]]]
     "transactions of version 1": (
         Usage.has_old_transactions, ("replaced-coordinator", "delayed-marker", "fenced-successor"),
     ),
+    "transactions of version 2": (Usage.has_new_transactions, ("fatal-late-commit",)),
+    "librdkafka's idempotent producer": (Usage.has_idempotent_librdkafka, ("librdkafka-implicit-ack",)),
     "transactions of aiokafka": (
         lambda usage: any(client.is_transactional for client in usage.clients_of("aiokafka")),
         ("aiokafka-partial-commit", "aiokafka-unfenced-commit"),
@@ -135,6 +148,7 @@ CONDITIONS: Final[Mapping[str, tuple[Callable[[Usage], bool], tuple[str, ...]]]]
 }  # fmt: skip
 """For each feature, whether it is in use, and the findings that need it."""
 OF_CLIENTS: Final = (
+    "librdkafka's idempotent producer",
     "transactions of aiokafka",
     "transactions of kafka-python",
     "consumers of kafka-python",

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from logproof.reproductions.apache_kafka import (
     deaf_broker,
     delayed_marker,
+    fatal_late_commit,
     fenced_successor,
     forgotten_offsets,
     forgotten_share_state,
@@ -65,4 +66,5 @@ REPRODUCTIONS: Mapping[str, KafkaReproduction] = {
     "missed-high-watermark": missed_high_watermark.REPRODUCTION,
     "paused-coordinator": paused_coordinator.REPRODUCTION,
     "fenced-successor": fenced_successor.REPRODUCTION,
+    "fatal-late-commit": fatal_late_commit.REPRODUCTION,
 }

@@ -17,6 +17,7 @@ WITHOUT_RECORDING = {
     "aiokafka-unfenced-commit",
     "bytewax-refused-records",
     "faust-refused-records",
+    "librdkafka-implicit-ack",
     "librdkafka-reused-sequence",
     *OF_ASSIGNORS,
 }
