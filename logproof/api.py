@@ -98,9 +98,9 @@ def is_included(spec: Spec) -> bool:
 
 def instance_of(spec: Spec | str, variant: str, ablations: Iterable[str], bounds: Mapping[str, int]) -> Instance:
     """The instance that the arguments of `explore` describe. The code of a user's spec is checked. Raises UserError."""
-    requested = load_spec(spec) if isinstance(spec, str) else spec
-    instance = instantiate(requested, bounds, variant, ablations)
-    if not is_included(requested):
+    loaded = load_spec(spec) if isinstance(spec, str) else spec
+    instance = instantiate(loaded, bounds, variant, ablations)
+    if not is_included(loaded):
         require_valid_code(instance)
     return instance
 
@@ -157,8 +157,8 @@ def check_history(  # noqa: PLR0913 - as the options of the command
     """
     if level is not None and level not in LEVELS:
         raise UserError(f"unknown consistency level {level!r}; choose from {', '.join(LEVELS)}")
-    requested = resolve_model(model)
-    request = request_of(CheckOptions(model=requested, level=level, initial=initial), options)
+    resolved = resolve_model(model)
+    request = request_of(CheckOptions(model=resolved, level=level, initial=initial), options)
     files = [history] if isinstance(history, str | Path) else history
     if isinstance(files, Sequence) and files and all(isinstance(file, str | Path) for file in files):
         reading = ReadOptions(
@@ -172,7 +172,7 @@ def check_history(  # noqa: PLR0913 - as the options of the command
     if sent or (group, topic, partition) != (None, None, None):
         raise UserError("group, topic, partition and sent are about files, and the history is given as events")
     if not isinstance(files, History):
-        with reading_calls(is_wanted=isinstance(requested, type)):
+        with reading_calls(is_wanted=isinstance(resolved, type)):
             files = read_json_lines((msgspec.json.encode(event) + b"\n" for event in files), "history")
         if not len(files):
             raise UserError("history: has no events; a history has at least one")

@@ -84,10 +84,11 @@ class Deployment:
             system.cluster.brokers, self.effects, self.cluster.observer.truncate_position
         )
         self.seen = shared.seen
-        self.senders = [Sender(CLIENT + n, settings, shared) for n, settings in enumerate(system.producers)]
+        self.senders = [Sender(CLIENT + number, settings, shared) for number, settings in enumerate(system.producers)]
         first = CLIENT + len(self.senders)
         self.consumers = [
-            Consumer(first + n, settings, shared, self.membership(n)) for n, settings in enumerate(system.consumers)
+            Consumer(first + number, settings, shared, self.membership(number))
+            for number, settings in enumerate(system.consumers)
         ]
         self.clients: dict[int, NetworkClient] = {client.number: client for client in (*self.senders, *self.consumers)}
         self.operator = CLIENT + len(self.clients)
@@ -138,8 +139,8 @@ class Deployment:
                 f"processor_versions is {versions}; it must have 1 or 2 for each of {len(names)} processors"
             )
         self.processors = [
-            Processor(first + n, name, supervisor, range(n, MEMBER_IDS, len(names)), versions[n])
-            for n, name in enumerate(names)
+            Processor(first + number, name, supervisor, range(number, MEMBER_IDS, len(names)), versions[number])
+            for number, name in enumerate(names)
         ]
         self.clients |= {client.number: client for client in (*self.processors, Reader(first + len(names), supervisor))}
 
@@ -151,9 +152,11 @@ class Deployment:
         settings = next((group for group in self.system.cluster.groups if group.group_id == group_id), None)
         if settings is None:
             raise ValueError(f"group {group_id!r} is not configured")
-        if not set(own := self.system.consumers[index].subscription or ()) <= set(settings.topics):
-            raise ValueError(f"subscription is {own}; it must be among the topics of its group, {settings.topics}")
-        members = [n for n, consumer in enumerate(self.system.consumers) if consumer.group_id == group_id]
+        if not set(subscription := self.system.consumers[index].subscription or ()) <= set(settings.topics):
+            raise ValueError(
+                f"subscription is {subscription}; it must be among the topics of its group, {settings.topics}"
+            )
+        members = [number for number, consumer in enumerate(self.system.consumers) if consumer.group_id == group_id]
         ids = range(members.index(index), MEMBER_IDS, len(members))
         return Membership(settings, self.cluster.observer.observe_group(group_id), ids)
 
@@ -242,7 +245,9 @@ class Deployment:
             if epoch != self.broker_epochs[broker]:
                 self.broker_epochs[broker] = epoch
                 for client in self.clients.values():
-                    lost = [(n, exchange) for n, exchange in client.exchanges.items() if exchange.broker == broker]
+                    lost = [
+                        (number, exchange) for number, exchange in client.exchanges.items() if exchange.broker == broker
+                    ]
                     for number, exchange in lost:
                         exchange.has_arrived = True
                         exchange.response = None

@@ -320,6 +320,7 @@ _THEORY = _area(
 # fmt: on
 
 GUARANTEES: Mapping[str, Guarantee] = {
-    g.id: g for g in (*_LOG, *_PART, *_ASSIGN, *_REP, *_QUO, *_GRP, *_OFF, *_TXN, *_CLI, *_THEORY)
+    guarantee.id: guarantee
+    for guarantee in (*_LOG, *_PART, *_ASSIGN, *_REP, *_QUO, *_GRP, *_OFF, *_TXN, *_CLI, *_THEORY)
 }
 """All guarantees by id, in the order of the catalogue."""

@@ -107,8 +107,8 @@ class CustomClient:
 
     def positions(self) -> Mapping[str, int]:
         """The offset of the next poll for each assigned key."""
-        own = getattr(self._client, "positions", None)
-        return dict(self._positions) if own is None else cast("Mapping[str, int]", own())
+        method = getattr(self._client, "positions", None)
+        return dict(self._positions) if method is None else cast("Mapping[str, int]", method())
 
     def rewind(self, positions: Mapping[str, int]) -> None:
         """Go back to these positions."""

@@ -218,7 +218,7 @@ def record_outages(open_topic: Open) -> None:
     One control has min.insync.replicas=1 and states 2. In the other, the follower's log is deleted while it is down.
     """
     strict, lax, unclean, wiped = topics = [
-        open_topic(n) for n in ("min_isr", "min_isr_of_1", "unclean", "unclean_wiped")
+        open_topic(name) for name in ("min_isr", "min_isr_of_1", "unclean", "unclean_wiped")
     ]
     leader, follower, _ = strict.cluster.brokers
     for topic in topics:

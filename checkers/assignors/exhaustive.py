@@ -33,8 +33,9 @@ def format_group(group: Group) -> str:
     """Format a group on one line."""
     topics = " ".join(f"{topic.name}:{topic.partitions}" for topic in group.topics)
     members = "; ".join(
-        f"{m.id} wants {','.join(m.topics) or 'nothing'}" + "".join(f" {format_partition(p)}" for p in m.owned)
-        for m in group.members
+        f"{member.id} wants {','.join(member.topics) or 'nothing'}"
+        + "".join(f" {format_partition(partition)}" for partition in member.owned)
+        for member in group.members
     )
     return f"{topics}; {members}"
 
@@ -49,7 +50,11 @@ def one_owner(_assignor: Assignor, group: Group, assignment: Assignment) -> str:
 
 def one_owner_at_most(_assignor: Assignor, group: Group, assignment: Assignment) -> str:
     """ASSIGN-1 for assignors that withhold partitions: none has two owners, or one that does not subscribe to it."""
-    doubled = [f"{format_partition(p)} has {len(of)} owners" for p, of in assignment.owners().items() if len(of) > 1]
+    doubled = [
+        f"{format_partition(partition)} has {len(of)} owners"
+        for partition, of in assignment.owners().items()
+        if len(of) > 1
+    ]
     return "; ".join((*doubled, *subscription_faults(group, assignment)))
 
 
@@ -81,9 +86,13 @@ def nothing_moves_where_balanced(_assignor: Assignor, group: Group, assignment: 
     if has_equal_subscriptions(group) or len(former) < sum(topic.partitions for topic in group.subscribed_topics()):
         return ""
     former_loads = Counter(former.values())
-    wanting = {topic.name: [m.id for m in group.members if topic.name in m.topics] for topic in group.topics}
+    wanting = {
+        topic.name: [member.id for member in group.members if topic.name in member.topics] for topic in group.topics
+    }
     balanced = all(
-        former_loads[owner] <= former_loads[other] + 1 for p, owner in former.items() for other in wanting[p.topic]
+        former_loads[owner] <= former_loads[other] + 1
+        for partition, owner in former.items()
+        for other in wanting[partition.topic]
     )
     count = moves(group, assignment)
     return f"{count} partitions move, though no move would even things out" if balanced and count else ""
@@ -105,12 +114,14 @@ def compare_orders(
 ) -> str:
     """Describe an order of the members that changes the result. All other lists are reversed."""
     for members in orders:
-        turned = tuple(Member(m.id, m.topics[::-1], m.owned[::-1], m.generation, m.instance, m.rack) for m in members)
+        turned = tuple(
+            Member(member.id, member.topics[::-1], member.owned[::-1], member.generation, member.instance, member.rack)
+            for member in members
+        )
         other = assignor(Group(turned, group.topics[::-1]))
         if other != assignment:
-            return (
-                f"{format_assignment(assignment)}, or {format_assignment(other)} if {[m.id for m in members]} come so"
-            )
+            ids = [member.id for member in members]
+            return f"{format_assignment(assignment)}, or {format_assignment(other)} if {ids} come so"
     return ""
 
 
@@ -134,7 +145,10 @@ def withheld_only_to_move(assignor: Assignor, group: Group, assignment: Assignme
 def next_generation(group: Group, assignment: Assignment) -> Group:
     """The group in the next generation, in which every member owns exactly its assignment."""
     owned = assignment.by_member()
-    members = (Member(m.id, m.topics, owned.get(m.id, ()), 1, m.instance, m.rack) for m in group.members)
+    members = (
+        Member(member.id, member.topics, owned.get(member.id, ()), 1, member.instance, member.rack)
+        for member in group.members
+    )
     return Group(tuple(members), group.topics)
 
 

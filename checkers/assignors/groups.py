@@ -49,14 +49,14 @@ def shapes_up_to(sizes: Sizes) -> list[tuple[int, tuple[int, ...]]]:
         for shape in itertools.combinations_with_replacement(range(1, sizes.partitions + 1), topics)
         if sum(shape) <= sizes.partitions
     ]
-    return sorted(shapes, key=lambda s: (s[0] + sum(s[1]), s))
+    return sorted(shapes, key=lambda shape: (shape[0] + sum(shape[1]), shape))
 
 
 def groups_of_shape(members: int, shape: Sequence[int]) -> Iterator[Group]:
     """Every group with this number of members, and topics with these numbers of partitions."""
     topics = tuple(Topic(f"t{i}", count, uuid=i) for i, count in enumerate(shape))
     names = [topic.name for topic in topics]
-    partitions = [p for topic in topics for p in topic.each_partition()]
+    partitions = [partition for topic in topics for partition in topic.each_partition()]
     for wanted in itertools.product(subscriptions_to(names), repeat=members):
         for owners in itertools.product(range(-1, members), repeat=len(partitions)):
             yield Group(tuple(members_of(wanted, owners, partitions)), topics)
@@ -70,18 +70,22 @@ def groups_with_claims(sizes: Sizes, *, equal: bool) -> Iterator[Group]:
     """
     for members, shape in shapes_up_to(sizes):
         topics = tuple(Topic(f"t{i}", count, uuid=i) for i, count in enumerate(shape))
-        partitions = [p for topic in topics for p in topic.each_partition()]
+        partitions = [partition for topic in topics for partition in topic.each_partition()]
         wishes = subscriptions_to([topic.name for topic in topics])
         wanted = [(wish,) * members for wish in wishes] if equal else itertools.product(wishes, repeat=members)
-        generations = [g for g in itertools.product((1, 2), repeat=members) if min(g) == 1]
-        claims = [claim for n in range(len(partitions) + 1) for claim in itertools.combinations(partitions, n)]
+        generations = [
+            generations for generations in itertools.product((1, 2), repeat=members) if min(generations) == 1
+        ]
+        claims = [
+            claim for number in range(len(partitions) + 1) for claim in itertools.combinations(partitions, number)
+        ]
         for wish, owned, of in itertools.product(wanted, itertools.product(claims, repeat=members), generations):
             yield Group(tuple(map(Member, LETTERS, wish, owned, of)), topics)
 
 
 def subscriptions_to(names: Sequence[str]) -> list[tuple[str, ...]]:
     """All non-empty subsets of the topics."""
-    return [wish for n in range(1, len(names) + 1) for wish in itertools.combinations(names, n)]
+    return [wish for number in range(1, len(names) + 1) for wish in itertools.combinations(names, number)]
 
 
 def members_of(
@@ -89,7 +93,7 @@ def members_of(
 ) -> Iterator[Member]:
     """Members with the given subscriptions. `owners` has the former owner of each partition, or -1."""
     for i, topics in enumerate(wanted):
-        owned = tuple(p for p, owner in zip(partitions, owners, strict=True) if owner == i)
+        owned = tuple(partition for partition, owner in zip(partitions, owners, strict=True) if owner == i)
         yield Member(LETTERS[i], topics, owned, generation=1)
 
 

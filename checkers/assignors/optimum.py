@@ -30,16 +30,18 @@ class Optimum:
 def optimum(group: Group) -> Optimum:
     """The optimum for a group, independent of any assignor."""
     former = former_owners(group)
-    partitions = [p for topic in group.subscribed_topics() for p in topic.each_partition()]
-    kinds = Counter((p.topic, former.get(p)) for p in partitions)
+    partitions = [partition for topic in group.subscribed_topics() for partition in topic.each_partition()]
+    kinds = Counter((partition.topic, former.get(partition)) for partition in partitions)
     weight = len(partitions) + 1
     network: nx.DiGraph[object] = nx.DiGraph()
     network.add_node("sink", demand=len(partitions))
     for member in group.members:
         subscribed = [kind for kind in kinds if kind[0] in member.topics]
-        for n in range(1, sum(kinds[kind] for kind in subscribed) + 1):
-            network.add_edge(("member", member.id), ("place", member.id, n), capacity=1, weight=weight * (2 * n - 1))
-            network.add_edge(("place", member.id, n), "sink", capacity=1, weight=0)
+        for number in range(1, sum(kinds[kind] for kind in subscribed) + 1):
+            network.add_edge(
+                ("member", member.id), ("place", member.id, number), capacity=1, weight=weight * (2 * number - 1)
+            )
+            network.add_edge(("place", member.id, number), "sink", capacity=1, weight=0)
         for kind in subscribed:
             network.add_node(kind, demand=-kinds[kind])
             network.add_edge(kind, ("member", member.id), weight=int(kind[1] not in (None, member.id)))
@@ -53,7 +55,7 @@ def least_moves_of_equal_subscriptions(group: Group) -> int:
     Every member keeps its partitions up to the quota. As many members as may have one more partition keep one more, if
     they have it.
     """
-    quota, longer = divmod(sum(t.partitions for t in group.subscribed_topics()), len(group.members))
+    quota, longer = divmod(sum(topic.partitions for topic in group.subscribed_topics()), len(group.members))
     former_loads = Counter(former_owners(group).values())
     kept = sum(min(count, quota) for count in former_loads.values())
     return sum(former_loads.values()) - kept - min(longer, sum(count > quota for count in former_loads.values()))

@@ -57,7 +57,7 @@ def wrong_hashes(hashed: Hash, lengths: Iterable[int], keys_each: int) -> str:
 def uneven_partitions(partition_of: Callable[[bytes, int], int], keys: int, partitions: int) -> str:
     """PART-2: keys that differ only in a number are distributed less evenly than chance would explain."""
     counts = Counter(partition_of(b"key-%d" % key, partitions) for key in range(keys))
-    p_value = chi_square_p_value([counts[p] for p in range(partitions)])
+    p_value = chi_square_p_value([counts[partition] for partition in range(partitions)])
     return "" if p_value > P_VALUE_MIN else f"{keys:,} keys over {partitions} partitions: p = {p_value:.2g}"
 
 
@@ -104,14 +104,14 @@ def random_below(chance: np.random.Generator, below: int) -> int:
 
 def wrong_placement(place: Callable[[StripedPlacer, int], list[int]], racks: int, brokers: int, seeds: int) -> str:
     """PART-4: a broker that is twice in a list, or racks or leaders that are not evenly distributed."""
-    rack_of = {rack * 100 + b: str(rack) for rack in range(racks) for b in range(brokers)}
+    rack_of = {rack * 100 + broker: str(rack) for rack in range(racks) for broker in range(brokers)}
     for seed in range(seeds):
-        brokers_there = [UsableBroker(b, rack) for b, rack in rack_of.items()]
+        brokers_there = [UsableBroker(broker, rack) for broker, rack in rack_of.items()]
         placer = StripedPlacer.over(brokers_there, partial(random_below, np.random.default_rng(seed)))
         leaders: Counter[int] = Counter(dict.fromkeys(rack_of, 0))
         for _ in range(5 * len(rack_of)):
             replicas = place(placer, 1 + seed % len(rack_of))
-            used = Counter(rack_of[b] for b in replicas)
+            used = Counter(rack_of[broker] for broker in replicas)
             if len(set(replicas)) < len(replicas):
                 return f"{replicas} has a broker twice"
             if max(used.values()) - min(used[str(rack)] for rack in range(racks)) > 1:

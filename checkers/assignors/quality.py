@@ -72,13 +72,17 @@ def latest_claimants(group: Group) -> dict[TopicPartition, tuple[str, ...]]:
 def former_owners(group: Group) -> dict[TopicPartition, str]:
     """The former owner of each partition that has one."""
     topics = {member.id: member.topics for member in group.members}
-    return {p: of[0] for p, of in latest_claimants(group).items() if len(of) == 1 and p.topic in topics[of[0]]}
+    return {
+        partition: of[0]
+        for partition, of in latest_claimants(group).items()
+        if len(of) == 1 and partition.topic in topics[of[0]]
+    }
 
 
 def moves(group: Group, assignment: Assignment) -> int:
     """ASSIGN-3: how many partitions move from their former owner to another member."""
     owners = assignment.owners()
-    return sum(owners.get(p, (member,))[0] != member for p, member in former_owners(group).items())
+    return sum(owners.get(partition, (member,))[0] != member for partition, member in former_owners(group).items())
 
 
 def loads(group: Group, assignment: Assignment) -> tuple[int, ...]:
@@ -92,8 +96,10 @@ def largest_spread_of_a_topic(group: Group, assignment: Assignment) -> int:
     greatest = 0
     owned = assignment.by_member()
     for topic in group.subscribed_topics():
-        of = [m.id for m in group.members if topic.name in m.topics]
-        counts = Counter({member: sum(p.topic == topic.name for p in owned.get(member, ())) for member in of})
+        of = [member.id for member in group.members if topic.name in member.topics]
+        counts = Counter(
+            {member: sum(partition.topic == topic.name for partition in owned.get(member, ())) for member in of}
+        )
         greatest = max(greatest, max(counts.values()) - min(counts.values()))
     return greatest
 

@@ -330,10 +330,10 @@ class Search:
 
     def _refute_history(self, history: History, names: Sequence[str], *, is_counted: bool = False) -> list[Refutation]:
         living = LivingGroup(self._subject)
-        found: list[Refutation] = []
+        new_refutations: list[Refutation] = []
         for events, rebalance in living.rebalances(history):
             refutations = self._refute(rebalance, names, is_counted=is_counted)
-            found += [
+            new_refutations += [
                 replace(refutation, history=events, story=tuple(living.story)) for refutation in refutations or ()
             ]
             if (
@@ -342,7 +342,7 @@ class Search:
                 or now() > self._deadline
             ):
                 break
-        return found
+        return new_refutations
 
     def _record(self, refutation: Refutation) -> None:
         def rank(candidate: Refutation) -> tuple[object, ...]:

@@ -52,7 +52,9 @@ def value_of(shape: Shape, value: Any) -> Any:
         return [value_of(shape.element, element) for element in value.values]
     if shape.is_counted:
         elements = [value_of(shape.slots.element, element) for element in value.elements]
-        return next(iter(elements), "none") if shape.is_optional else {"#set": elements} if shape.is_set else elements
+        if shape.is_optional:
+            return next(iter(elements), "none")
+        return {"#set": elements} if shape.is_set else elements
     return {name: value_of(inner, value.values[name]) for name, inner in shape.fields}
 
 
@@ -63,7 +65,9 @@ def scalar_of(shape: Scalar, value: int) -> Any:
     if shape.kind == "bool":
         return bool(value)
     if shape.element is not None:
-        return {"#set": [scalar_of(shape.element, m) for m in range(value.bit_length()) if value >> m & 1]}
+        return {
+            "#set": [scalar_of(shape.element, member) for member in range(value.bit_length()) if value >> member & 1]
+        }
     named = dict(shape.names)
     if value in named:
         return named[value]

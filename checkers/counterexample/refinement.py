@@ -30,7 +30,8 @@ class RefinedStep:
     def __str__(self) -> str:
         if self.fault:
             return f"the mapping fails: {self.fault}"
-        how = f"by {self.step}" if self.step else "by a stutter" if self.allowed else "by no step"
+        without_step = "by a stutter" if self.allowed else "by no step"
+        how = f"by {self.step}" if self.step else without_step
         return f"from {self.before} to {self.after} {how}"
 
 

@@ -140,7 +140,10 @@ def _check_step_fault(instance: Instance, broken: str, trace: Trace) -> Stale | 
 
 def _check_property_fault(instance: Instance, broken: str, trace: Trace) -> Stale | None:
     """Check that a predicate over one state meets a fault in the last state, and no predicate meets one before."""
-    predicates = [(name_of(p), instance.predicate(p)) for p in (*instance.spec.invariants, *instance.spec.reachable)]
+    predicates = [
+        (name_of(predicate), instance.predicate(predicate))
+        for predicate in (*instance.spec.invariants, *instance.spec.reachable)
+    ]
     for number, state in enumerate(trace.states):
         for name, predicate in predicates:
             try:

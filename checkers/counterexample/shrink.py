@@ -86,7 +86,7 @@ def violation_test(instance: Instance, name: str) -> ViolationTest:
         return lambda _before, after: next(instance.steps(after), None) is None
     known = properties(instance.spec)
     if name not in known or known[name].kind == "liveness":
-        names = ", ".join(p.name for p in known.values() if p.kind != "liveness")
+        names = ", ".join(predicate.name for predicate in known.values() if predicate.kind != "liveness")
         raise UserError(f"{instance.spec.name} has no property {name!r} to shorten traces for; it has {names}")
     source = known[name].source
     if known[name].kind == "refinement":

@@ -51,12 +51,12 @@ def _check_property(counterexample: Counterexample, instance: Instance) -> None:
     promises = properties(instance.spec)
     known = (*promises, DEADLOCK, *FAULTS)
     if counterexample.broken not in known:
-        right = f"{instance.spec.name} has no such property; there are {', '.join(known)}"
-        raise UserError(f"{counterexample.file}: property = {counterexample.broken!r}: {right}")
+        requirement = f"{instance.spec.name} has no such property; there are {', '.join(known)}"
+        raise UserError(f"{counterexample.file}: property = {counterexample.broken!r}: {requirement}")
     lives = counterexample.broken in promises and promises[counterexample.broken].kind == "liveness"
     if lives != (counterexample.loop is not None):
-        right = "a loop is there if, and only if, the property is a liveness property"
-        raise UserError(f"{counterexample.file}: loop = {counterexample.loop}: {right}")
+        requirement = "a loop is there if, and only if, the property is a liveness property"
+        raise UserError(f"{counterexample.file}: loop = {counterexample.loop}: {requirement}")
 
 
 class TraceBuilder:
@@ -70,8 +70,8 @@ class TraceBuilder:
         }
         self.current = {name: scalar.default() for name, (_, scalar) in self.leaves.items()}
 
-    def _refuse(self, place: str, value: object, right: str) -> NoReturn:
-        raise UserError(f"{self.file}: {place} = {value}: {right}")
+    def _refuse(self, place: str, value: object, requirement: str) -> NoReturn:
+        raise UserError(f"{self.file}: {place} = {value}: {requirement}")
 
     def _write(self, place: str, path: str, value: int) -> None:
         where = f'{place}["{path}"]'
@@ -104,20 +104,20 @@ class TraceBuilder:
     def _change(self, place: str, path: str, change: Change) -> None:
         before, after = change
         if path in self.current and self.current[path] != before:
-            right = f"the value before must be {self.current[path]}, as the trace left it"
-            self._refuse(f'{place}["{path}"]', list(change), right)
+            requirement = f"the value before must be {self.current[path]}, as the trace left it"
+            self._refuse(f'{place}["{path}"]', list(change), requirement)
         self._write(place, path, after)
 
     def _step(self, place: str, taken: RecordedStep) -> Step:
         """A step, with its parameters in the order of the action's declaration."""
-        actions = {a.name: a for a in self.instance.actions}
+        actions = {action.name: action for action in self.instance.actions}
         if taken.action not in actions:
-            right = f"{self.instance.spec.name} ({self.instance.variant.name}) has no such action"
-            self._refuse(f"{place}.action", taken.action, f"{right}; it has {', '.join(actions)}")
+            requirement = f"{self.instance.spec.name} ({self.instance.variant.name}) has no such action"
+            self._refuse(f"{place}.action", taken.action, f"{requirement}; it has {', '.join(actions)}")
         ranges = dict(actions[taken.action].parameters)
         if set(ranges) != set(taken.parameters):
-            right = f"{taken.action} takes {', '.join(ranges) or 'none'}"
-            self._refuse(f"{place}.parameters", list(taken.parameters), right)
+            requirement = f"{taken.action} takes {', '.join(ranges) or 'none'}"
+            self._refuse(f"{place}.parameters", list(taken.parameters), requirement)
         for name, value in taken.parameters.items():
             if not ranges[name].allows(value):
                 self._refuse(f"{place}.parameters.{name}", value, f"must be {ranges[name].range_text}")

@@ -260,7 +260,7 @@ class _Search:
             return
         self._seen_points.add(moment)
         self.points += 1
-        at = disk.operations + (what == END)
+        operation = disk.operations + (what == END)
         checked = self._results.setdefault(point.allowed, {})
         for image, lost in self._crash_images(disk, point.program):
             recovered = self.recovery.recover(image)
@@ -269,7 +269,7 @@ class _Search:
             left = checked[id(recovered)]
             if left is None or (isinstance(left, ExpectedLog) and afterwards is None):
                 continue
-            lives = (*point.start.runs, CrashedRun(point.program, Crash(at, what, lost)))
+            lives = (*point.start.runs, CrashedRun(point.program, Crash(operation, what, lost)))
             if isinstance(left, str):
                 raise _FindingReached(CrashViolation(lives, left))
             if afterwards is not None:

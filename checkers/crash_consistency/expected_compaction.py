@@ -115,16 +115,24 @@ class Cleanings:
             return False
         if not header.is_control:
             return record.value is None
-        own = [batch for at, (batch, _) in new.items() if at < offset and batch.producer_id == header.producer_id]
-        return not own or own[-1].is_control or own[-1].base_offset < self.previous_marker(header)
+        producer_batches = [
+            batch
+            for base_offset, (batch, _) in new.items()
+            if base_offset < offset and batch.producer_id == header.producer_id
+        ]
+        return (
+            not producer_batches
+            or producer_batches[-1].is_control
+            or producer_batches[-1].base_offset < self.previous_marker(header)
+        )
 
     def previous_marker(self, marker: BatchHeader) -> int:
         """The offset of the marker of the producer's transaction before, or -1."""
         headers = map(peek_header, self.subject.expected.appended_batches)
-        own = (
+        marker_offsets = (
             header.base_offset for header in headers if header.is_control and header.producer_id == marker.producer_id
         )
-        return max((offset for offset in own if offset < marker.base_offset), default=-1)
+        return max((offset for offset in marker_offsets if offset < marker.base_offset), default=-1)
 
 
 def identity_of(header: BatchHeader) -> tuple[object, ...]:

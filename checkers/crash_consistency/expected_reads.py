@@ -92,8 +92,8 @@ def read_by_time(subject: FailingLog) -> None:
         first = next(
             (TimestampOffset(record.timestamp, record.offset) for record in stored if record.timestamp >= time), None
         )
-        right = first if first is not None and first.offset < end else None
-        require_equal(f"the first record from time {time} on", subject.log.offset_for_time(time, isolation), right)
+        expected = first if first is not None and first.offset < end else None
+        require_equal(f"the first record from time {time} on", subject.log.offset_for_time(time, isolation), expected)
 
 
 def read_epochs(subject: FailingLog) -> None:
@@ -103,11 +103,11 @@ def read_epochs(subject: FailingLog) -> None:
     starts = {entry.epoch: entry.start_offset for entry in log.epochs.entries}
     for epoch in range(-1, subject.writer.epoch + 2):
         floor = max((known for known in starts if known <= epoch), default=epoch)
-        right = floor, min((start for known, start in starts.items() if known > epoch), default=end)
+        expected = floor, min((start for known, start in starts.items() if known > epoch), default=end)
         actual = log.end_offset_for_epoch(epoch)
         is_known = 0 <= epoch <= max(starts, default=-1)
         require_equal(
-            f"the end of epoch {epoch}", actual and (actual.epoch, actual.end_offset), right if is_known else None
+            f"the end of epoch {epoch}", actual and (actual.epoch, actual.end_offset), expected if is_known else None
         )
     for offset in range(end + 1):
         latest = max((known for known, start in starts.items() if start <= offset), default=None)
@@ -120,7 +120,7 @@ def read_aborted_transactions(subject: FailingLog) -> None:
     stable = subject.log.last_stable_offset
     start = subject.expected.start
     aborted = aborted_transactions(subject.expected.appended_batches)
-    for low, high in ((at, end) for at in range(start, stable) for end in (at + 1, stable)):
+    for low, high in ((offset, end) for offset in range(start, stable) for end in (offset + 1, stable)):
         reported = {(entry.producer_id, entry.last_offset) for entry in subject.log.aborted_transactions(low, high)}
         for producer, first, last in readable_aborted_transactions(aborted, actual):
             if first < high and last >= low and (producer, last) not in reported:

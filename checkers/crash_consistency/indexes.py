@@ -207,7 +207,7 @@ def _lookups(segment: Segment, written: Sequence[_WrittenBatch]) -> Iterator[str
         yield "" if start == nearest else f"offset {offset} is looked for from {start} on, not {nearest}"
     records = [record for batch in written for record in batch.records]
     for start, timestamp in product(range(BASE_OFFSET, end + 1), range(TIMESTAMP_MAX + 2)):
-        at = segment.offset_for_time(timestamp, start)
+        by_time = segment.offset_for_time(timestamp, start)
         first = next(((time, offset) for time, offset in records if time >= timestamp and offset >= start), None)
-        seen = None if at is None else (at.timestamp, at.offset)
+        seen = None if by_time is None else (by_time.timestamp, by_time.offset)
         yield "" if seen == first else f"time {timestamp} from offset {start} on is found at {seen}, not {first}"

@@ -113,9 +113,9 @@ class _Search:
         first = disk.operations + 1
         if not run(writer, program[-1]):
             return False
-        for at in range(first, disk.operations + 1):
+        for failing_operation in range(first, disk.operations + 1):
             for seed in range(2):
-                self._fail(program, at, seed)
+                self._fail(program, failing_operation, seed)
         return True
 
     def _before(self, program: Program) -> tuple[SimulatedDisk, Writer]:
@@ -126,14 +126,14 @@ class _Search:
             run(writer, operation)
         return disk, writer
 
-    def _fail(self, program: Program, at: int, seed: int) -> None:
+    def _fail(self, program: Program, failing_operation: int, seed: int) -> None:
         """Run the last step of a program on a disk that fails."""
         disk, writer = self._before(program)
         disk.choices = choices_from_seed(seed)
         if self._bounds.fault is Fault.FULL:
-            fill_at(disk, at)
+            fill_at(disk, failing_operation)
         else:
-            disk.error_at, disk.failed_flush_drops = at, self._bounds.fault is Fault.DROPPED
+            disk.error_at, disk.failed_flush_drops = failing_operation, self._bounds.fault is Fault.DROPPED
         try:
             run(writer, program[-1])
         except DiskError:
@@ -141,7 +141,7 @@ class _Search:
             failed = _FailedOperation(program[-1], writer.allowed_after_error)
             for when, problem in self._problems(disk, writer, failed):
                 steps = ", ".join(operation.value for operation in program)
-                self.findings.setdefault(f"{steps}; operation {at} of the disk fails; {when}: {problem}")
+                self.findings.setdefault(f"{steps}; operation {failing_operation} of the disk fails; {when}: {problem}")
 
     def _problems(self, disk: SimulatedDisk, writer: Writer, failed: _FailedOperation) -> Iterator[tuple[str, str]]:
         """Everything that is wrong after an error, with the situation in which it shows."""
@@ -176,11 +176,11 @@ class _Search:
             yield from timed_problems(when, self._recovery.recover(image), allowed)
 
 
-def fill_at(disk: SimulatedDisk, at: int) -> None:
+def fill_at(disk: SimulatedDisk, failing_operation: int) -> None:
     """Make the disk full from an operation on."""
 
     def fill(_what: str) -> None:
-        if disk.operations >= at - 1 and disk.capacity is None:
+        if disk.operations >= failing_operation - 1 and disk.capacity is None:
             disk.capacity = total_bytes(disk.image)
 
     disk.watch = fill

@@ -54,8 +54,8 @@ class LogClients:
         first_ms = writer.now - choices.choose(60, "delay in ms")
         producer = None
         records = [
-            Record(n, first_ms + 3 * (n % 2), choices.pick(KEYS, "key"), b"value%d" % writer.now)
-            for n in range(choices.between(1, 3, "records"))
+            Record(number, first_ms + 3 * (number % 2), choices.pick(KEYS, "key"), b"value%d" % writer.now)
+            for number in range(choices.between(1, 3, "records"))
         ]
         if choices.happens("a tombstone", once_in=4):
             records[-1] = Record(len(records) - 1, records[-1].timestamp, records[-1].key, None)
@@ -150,8 +150,8 @@ class LogClients:
             for data in writer.expected.appended_batches:
                 if (header := peek_header(data)).last_offset in due:
                     result = writer.log.append_as_leader(data, writer.epoch, writer.now)
-                    right = Appended(header.base_offset, header.last_offset, is_duplicate=True)
-                    require_equal("the result of a retry", result, right)
+                    expected = Appended(header.base_offset, header.last_offset, is_duplicate=True)
+                    require_equal("the result of a retry", result, expected)
 
     def send_out_of_turn(self) -> None:
         """Batches and markers of known producers that skip records, are fenced, or leave their transactions."""

@@ -100,7 +100,7 @@ class _LogWithClock:
         first = self.log.log_end_offset + self.choices.between(1, 3, "offsets to the leader's first batch")
         self.expected = first + self.choices.choose(3, "deleted records of this batch")
         self.log.truncate_fully_and_start_at(self.expected, self.now)
-        records = [Record(first + n, self.now, b"k", b"v") for n in range(3)]
+        records = [Record(first + number, self.now, b"k", b"v") for number in range(3)]
         self.log.append_as_follower(encode(Batch(first, records, leader_epoch=0)), self.now)
 
     def crash(self) -> None:

@@ -72,8 +72,8 @@ def _try_program(program: Program, medium: Medium, config: LogConfig, result: Mi
     first = disk.operations + 1
     if not run(writer, program[-1]):
         return False
-    for at in range(first, disk.operations + 1):
-        paths = EveryPath(partial(_outcome, program, medium, config, at), PLACES_MAX)
+    for misdirected_operation in range(first, disk.operations + 1):
+        paths = EveryPath(partial(_outcome, program, medium, config, misdirected_operation), PLACES_MAX)
         for path in paths:
             if path.result == NOTICED:
                 result.noticed += 1
@@ -81,7 +81,9 @@ def _try_program(program: Program, medium: Medium, config: LogConfig, result: Mi
                 result.intact += bool(path.record)  # Without a choice, the operation was not a write.
             else:
                 steps = ", ".join(operation.value for operation in program)
-                result.findings.append(f"{steps}; operation {at} lands in place {path.record[0].taken}: {path.result}")
+                result.findings.append(
+                    f"{steps}; operation {misdirected_operation} lands in place {path.record[0].taken}: {path.result}"
+                )
         assert paths.complete
     return True
 
@@ -95,11 +97,11 @@ def _before(program: Program, medium: Medium) -> tuple[SimulatedDisk, Writer]:
     return disk, writer
 
 
-def _outcome(program: Program, medium: Medium, config: LogConfig, at: int, choices: Choices) -> str:
-    """Run a program whose operation `at` of the disk is misdirected, and open its log again."""
+def _outcome(program: Program, medium: Medium, config: LogConfig, misdirected_operation: int, choices: Choices) -> str:
+    """Run a program whose operation `misdirected_operation` of the disk is misdirected, and open its log again."""
     disk, writer = _before(program, medium)
     disk.choices = choices
-    disk.misdirect_at = at
+    disk.misdirect_at = misdirected_operation
     try:
         run(writer, program[-1])
     except ValueError:

@@ -70,7 +70,9 @@ def run(writer: Writer, operation: Operation) -> bool:
 def _append(writer: Writer, producer: int = IDEMPOTENT) -> PendingOperation:
     """Append the next batch of a producer."""
     sequence = writer.next_sequence(producer)
-    records = [Record(n, NOW + sequence + n, b"key%d" % producer, b"%d" % (sequence + n)) for n in range(2)]
+    records = [
+        Record(number, NOW + sequence + number, b"key%d" % producer, b"%d" % (sequence + number)) for number in range(2)
+    ]
     is_transactional = producer == TRANSACTIONAL
     batch = Batch(0, records, producer=Producer(producer, 0, sequence), is_transactional=is_transactional)
     return writer.append_as_leader(encode(batch))

@@ -123,7 +123,10 @@ def ends_with(whole: Sequence[T], end: Sequence[T]) -> bool:
 def _offsets(batches: Sequence[bytes]) -> str:
     """Format the offsets and epochs of batches."""
     headers = [peek_header(data) for data in batches]
-    return ", ".join(f"{h.base_offset}-{h.last_offset} (epoch {h.leader_epoch})" for h in headers) or "none"
+    return (
+        ", ".join(f"{header.base_offset}-{header.last_offset} (epoch {header.leader_epoch})" for header in headers)
+        or "none"
+    )
 
 
 def _range(low: int, high: int) -> str:

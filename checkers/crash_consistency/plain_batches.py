@@ -80,17 +80,19 @@ class Reader:
 
     def record(self, base_offset: int, base_timestamp: int) -> Record:
         """A record after its length. Its attributes are not used."""
-        own = Reader(self.take(self.varint()))
-        own.take(1)
-        timestamp = base_timestamp + own.varint(64)
-        offset = base_offset + own.varint()
-        key = own.field()
-        value = own.field()
-        count = own.varint()
+        record_reader = Reader(self.take(self.varint()))
+        record_reader.take(1)
+        timestamp = base_timestamp + record_reader.varint(64)
+        offset = base_offset + record_reader.varint()
+        key = record_reader.field()
+        value = record_reader.field()
+        count = record_reader.varint()
         headers = list[tuple[str, bytes | None]]()
         for _ in range(count):
-            headers.append((own.take(own.varint()).decode(errors="surrogateescape"), own.field()))
-        if count < 0 or own.data or timestamp not in LONGS:
+            headers.append(
+                (record_reader.take(record_reader.varint()).decode(errors="surrogateescape"), record_reader.field())
+            )
+        if count < 0 or record_reader.data or timestamp not in LONGS:
             raise Malformed
         return Record(offset, timestamp, key, value, tuple(headers))
 
@@ -126,10 +128,14 @@ def read_plainly(data: bytes) -> Batch:
 def variants_of(data: bytes) -> Iterator[bytes]:
     """A batch itself, with each byte changed, doubled or left out, and cut at each byte. The CRC is right."""
     changed = [data]
-    for at, byte in enumerate(data):
+    for position, byte in enumerate(data):
         others = {byte ^ 1, byte ^ 128, (byte + 2) % 256, (byte - 2) % 256, 0, 1, 127, 255} - {byte}
-        changed += (data[:at] + bytes([other]) + data[at + 1 :] for other in sorted(others))
-        for resized in (data[:at], data[:at] + data[at + 1 :], data[: at + 1] + data[at:]):
+        changed += (data[:position] + bytes([other]) + data[position + 1 :] for other in sorted(others))
+        for resized in (
+            data[:position],
+            data[:position] + data[position + 1 :],
+            data[: position + 1] + data[position:],
+        ):
             changed += resized, resized[:8] + struct.pack(">i", len(resized) - 12) + resized[12:]
     for variant in changed:
         end = 12 + int.from_bytes(variant[8:12], "big")
@@ -155,9 +161,9 @@ def compare_readers(count: int, read: Callable[[bytes], Batch] = decode) -> Batc
             except CorruptBatch:
                 actual = None
             try:
-                right: Batch | None = read_plainly(data)
+                expected: Batch | None = read_plainly(data)
             except Malformed:
-                right = None
-            if actual != right:
-                return BatchesResult(len(batches), variants, f"{data.hex()} is read as {actual}, and not as {right}")
+                expected = None
+            if actual != expected:
+                return BatchesResult(len(batches), variants, f"{data.hex()} is read as {actual}, and not as {expected}")
     return BatchesResult(len(batches), variants)

@@ -122,27 +122,29 @@ def random_log(choices: Choices) -> OriginalLog:
 def random_damage(choices: Choices, image: Image) -> Damage:
     """A disk with one damaged file."""
     path, content = choices.pick([(path, data) for path, data in image if data is not None], "file")
-    at = choices.between(0, max(len(content) - 1, 0), "byte")
+    position = choices.between(0, max(len(content) - 1, 0), "byte")
     what, change = choices.pick(DAMAGES, "damage")
-    changed = change(choices, content, at)
+    changed = change(choices, content, position)
     left = tuple((name, changed if name == path else data) for name, data in image)
     if changed is None:
         left = tuple(entry for entry in image if entry[0] != path)
-    return Damage(path, f"{what} at byte {at} of {len(content)}", left)
+    return Damage(path, f"{what} at byte {position} of {len(content)}", left)
 
 
-def flip_bit(choices: Choices, content: bytes, at: int) -> bytes:
+def flip_bit(choices: Choices, content: bytes, position: int) -> bytes:
     """Flip a random bit of a byte."""
     flip = 1 << choices.choose(8, "bit")
-    return content[:at] + bytes(byte ^ flip for byte in content[at : at + 1]) + content[at + 1 :]
+    return (
+        content[:position] + bytes(byte ^ flip for byte in content[position : position + 1]) + content[position + 1 :]
+    )
 
 
-def overwrite_range(choices: Choices, content: bytes, at: int) -> bytes:
+def overwrite_range(choices: Choices, content: bytes, position: int) -> bytes:
     """Overwrite a range with zeros, ones or random bytes."""
-    length = min(choices.between(1, STRETCH_BYTES_MAX, "length"), len(content) - at)
+    length = min(choices.between(1, STRETCH_BYTES_MAX, "length"), len(content) - position)
     fill = choices.pick((0, 255, None), "filled with")
     other = bytes(choices.choose(256, "byte") if fill is None else fill for _ in range(length))
-    return content[:at] + other + content[at + length :]
+    return content[:position] + other + content[position + length :]
 
 
 def extend(choices: Choices, content: bytes, _at: int) -> bytes:
@@ -156,7 +158,7 @@ def extend(choices: Choices, content: bytes, _at: int) -> bytes:
 DAMAGES: tuple[tuple[str, Callable[[Choices, bytes, int], bytes | None]], ...] = (
     ("a bit flips", flip_bit),
     ("a stretch is overwritten", overwrite_range),
-    ("it is cut", lambda _choices, content, at: content[:at]),
+    ("it is cut", lambda _choices, content, position: content[:position]),
     ("it is longer", extend),
     ("it is empty", lambda *_: b""),
     ("it is gone", lambda *_: None),

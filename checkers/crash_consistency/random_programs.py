@@ -47,7 +47,7 @@ class Program:
         subject = self.subject
         clients = self.clients
         faults = subject.lose_power, subject.lose_power_soon, subject.fail_soon, subject.fail_in_recovery
-        own: Mapping[Focus, Sequence[Operation]] = {
+        by_focus: Mapping[Focus, Sequence[Operation]] = {
             "faults": (*faults, subject.lose_power, subject.lose_power_soon, subject.fill_disk, subject.fail_read),
             "reads": (self.read,) * 4,
             "compaction": (self.compact, self.compact, self.compact, self.roll, clients.end_transaction),
@@ -60,7 +60,7 @@ class Program:
         chosen = [
             operation for operation in optional if not self.choices.happens("an operation is left out", once_in=3)
         ]
-        return (*(clients.produce,) * 5, *(clients.end_transaction, self.replicate) * 2, *own[focus], *chosen)
+        return (*(clients.produce,) * 5, *(clients.end_transaction, self.replicate) * 2, *by_focus[focus], *chosen)
 
     def compare(self) -> None:
         """What must hold after each operation."""

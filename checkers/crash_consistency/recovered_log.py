@@ -156,7 +156,11 @@ def readable_aborted_transactions(aborted: Iterable[Aborted], recovered: Recover
     ]
     left = list[Aborted]()
     for producer, first, last in aborted:
-        of = [h.base_offset for h in headers if h.producer_id == producer and first <= h.base_offset < last]
+        of = [
+            header.base_offset
+            for header in headers
+            if header.producer_id == producer and first <= header.base_offset < last
+        ]
         if of and last >= recovered.start:
             left.append((producer, of[0], last))
     return tuple(left)

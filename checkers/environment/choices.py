@@ -269,10 +269,10 @@ class EveryPath(Generic[T]):
 
 def _next_prefix(record: Record) -> Record | None:
     """The choices of the next run: the last one that has another alternative is changed. None after the last run."""
-    for at in range(len(record) - 1, -1, -1):
-        last = record[at]
+    for index in range(len(record) - 1, -1, -1):
+        last = record[index]
         if last.taken + 1 < last.alternatives:
-            return (*record[:at], last._replace(taken=last.taken + 1))
+            return (*record[:index], last._replace(taken=last.taken + 1))
     return None
 
 

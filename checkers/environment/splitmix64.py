@@ -40,10 +40,10 @@ class SplitMix64:
         """A number from 0 to count - 1, according to the weights."""
         if weights is None:
             return self.below(count)
-        at = self.below(sum(weights))
+        draw = self.below(sum(weights))
         for number, weight in enumerate(weights):
-            at -= weight
-            if at < 0:
+            draw -= weight
+            if draw < 0:
                 return number
         raise AssertionError("the weights were summed up")
 

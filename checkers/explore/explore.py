@@ -120,7 +120,9 @@ def sharded_search(search: Search) -> ShardedSearch:
 
 def refuse_conflicts(options: SearchOptions) -> None:
     """Raise UserError for options that can't be combined."""
-    elsewhere = "--spill" if options.spill else "--executor" if options.executor else None
+    elsewhere = "--executor" if options.executor else None
+    if options.spill:
+        elsewhere = "--spill"
     if elsewhere and options.hash_bits:
         raise UserError(f"--compact {options.hash_bits}: {elsewhere} needs the states themselves; remove one of them")
     if options.coverage and (other := elsewhere or (options.checkpoint and "--checkpoint")):
@@ -195,7 +197,9 @@ def search_without_checks(search: Search) -> Search:
 
 def firings_by_action(search: Search) -> dict[str, int]:
     """How often each action of the variant was taken."""
-    return {a.name: int(n) for a, n in zip(search.instance.actions, search.counters.fired, strict=True)}
+    return {
+        action.name: int(count) for action, count in zip(search.instance.actions, search.counters.fired, strict=True)
+    }
 
 
 def first_depths(search: Search) -> dict[str, int | None]:
@@ -208,11 +212,11 @@ def first_depths(search: Search) -> dict[str, int | None]:
     met = search.counters.met
     depths = {member.key: met.get(k) for k, member in enumerate(members)}
     renamings = list(search.compiled.generator.pack.symmetry.renamings())
-    found = {}
+    first_by_name = {}
     for member in members:
-        alike = (depths[member.rename(partial(rename_scalar, renaming=r)).key] for r in renamings)
-        found[member.name] = min((depth for depth in alike if depth is not None), default=None)
-    return found
+        alike = (depths[member.rename(partial(rename_scalar, renaming=renaming)).key] for renaming in renamings)
+        first_by_name[member.name] = min((depth for depth in alike if depth is not None), default=None)
+    return first_by_name
 
 
 def vacuity(search: Search) -> str | None:

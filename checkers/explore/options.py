@@ -86,7 +86,10 @@ class Exploration:
             ("transitions", self.transitions),
             ("depth", self.max_depth),
             *((f"action {name}", count) for name, count in self.fired.items()),
-            *((f"reachable {name}", "never" if d is None else f"at depth {d}") for name, d in self.reached.items()),
+            *(
+                (f"reachable {name}", "never" if depth is None else f"at depth {depth}")
+                for name, depth in self.reached.items()
+            ),
             *(("note", note) for note in self.notes),
             *(("never run", line) for line in self.unreached or ()),
         ]

@@ -184,7 +184,9 @@ class Walker:
         if reason == FAULT:
             mask = int(self.control[INVARIANTS])
             return fault_violation(
-                self.instance, trace, tuple(p.__name__ for k, p in enumerate(spec.invariants) if mask >> k & 1)
+                self.instance,
+                trace,
+                tuple(predicate.__name__ for k, predicate in enumerate(spec.invariants) if mask >> k & 1),
             )
         if reason == transitions.BROKEN_INVARIANT:
             return property_violation(self.instance, spec.invariants[which].__name__, trace)
@@ -210,4 +212,4 @@ class Walker:
 
     def firings_by_action(self) -> dict[str, int]:
         """How often each action was taken."""
-        return {a.name: int(count) for a, count in zip(self.instance.actions, self.fired, strict=True)}
+        return {action.name: int(count) for action, count in zip(self.instance.actions, self.fired, strict=True)}

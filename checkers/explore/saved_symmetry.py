@@ -16,6 +16,6 @@ def saved_kinds(properties: Properties, options: SearchOptions) -> list[str] | N
         saved = cache_keys_in(options.spill)
     else:
         return None
-    own = cache_key_without_symmetry(properties, options).parts.items()
-    symmetries = [str(cache_key.parts.get(SYMMETRY, "")) for cache_key in saved if own <= cache_key.parts.items()]
+    key_parts = cache_key_without_symmetry(properties, options).parts.items()
+    symmetries = [str(cache_key.parts.get(SYMMETRY, "")) for cache_key in saved if key_parts <= cache_key.parts.items()]
     return max(symmetries, key=len).split(", ") if symmetries else None

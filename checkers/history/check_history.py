@@ -289,7 +289,11 @@ def check_models(
         others=tuple(results[1:]),
         suggested_initial_values={name: start for name, start in initial_values.items() if start is not None},
         weaker_models={name: other for name, other in weaker.items() if other is not None and not is_cut},
-        cores={r.model: find_cores(history, r, options.cores_max) for r in results if r.verdict == "violated"},
+        cores={
+            result.model: find_cores(history, result, options.cores_max)
+            for result in results
+            if result.verdict == "violated"
+        },
         only_ends_are_stale=any(has_only_stale_ends(history, result) for result in results),
         shortened_logs=max((count_shortened_logs(history, result) for result in results), default=0),
     )

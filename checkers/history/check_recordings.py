@@ -102,10 +102,12 @@ def check_recordings(recordings: Recordings | History, request: Request) -> tupl
     results = []
     for family in families_of(topics, settings):
         foreign = frozenset[str]().union(*topics.values()) - family.names
-        own = replace(request, options=replace(request.options, settings=settings_for(settings, foreign)))
+        family_request = replace(request, options=replace(request.options, settings=settings_for(settings, foreign)))
         members = {number: history for number, history in histories.items() if number in family.files}
         is_mixed = builder is not None and TOOLS in family.files
-        results.append(_check_family(members, builder if builder and is_mixed else LedgerBuilder(names), own))
+        results.append(
+            _check_family(members, builder if builder and is_mixed else LedgerBuilder(names), family_request)
+        )
     return results[0] if len(results) == 1 else (None, join_results([result for _, result in results]))
 
 
@@ -170,9 +172,9 @@ def _check_family(
         return digest(text.rstrip("\r\n") if builder.strips_line_ends else text)
 
     for number, history in histories.items():
-        own = _settings_of_part(history, settings, request)
-        ledger = ledger_of(identify_by_field(history, settings), own)
-        if own.isolation != settings.isolation:
+        part_settings = _settings_of_part(history, settings, request)
+        ledger = ledger_of(identify_by_field(history, settings), part_settings)
+        if part_settings.isolation != settings.isolation:
             ledger.deliveries.status[ledger.deliveries.status == Status.CERTAIN] = Status.UNCERTAIN
         builder.add_ledger(number, ledger, digest_of)
     fates = fates_of(builder.build(lambda log: any(map(log.is_named, settings.compacted))), settings)
@@ -180,11 +182,12 @@ def _check_family(
     order = Order(fates)
 
     def check(each: Settings) -> CheckResult:
-        own = order if each is settings else Order(Fates(fates.ledger, each, fates), order)
+        part_order = order if each is settings else Order(Fates(fates.ledger, each, fates), order)
         parts = [
-            _check_part(history, request, _other_files(own, file, histories)) for file, history in histories.items()
+            _check_part(history, request, _other_files(part_order, file, histories))
+            for file, history in histories.items()
         ]
-        return _check_ledger(own, parts)
+        return _check_ledger(part_order, parts)
 
     return None, _suggest(check, settings, request.rule)
 
@@ -298,7 +301,9 @@ def _check_ledger(order: Order, parts: Sequence[CheckResult]) -> CheckResult:
     )
     anomalies, reasons = join_anomalies([result, *parts])
     result = replace(
-        result, anomalies=anomalies, allowed={n: why for n, why in allowed.items() if n not in anomalies} | reasons
+        result,
+        anomalies=anomalies,
+        allowed={name: why for name, why in allowed.items() if name not in anomalies} | reasons,
     )
     return with_polls_without_result(result, parts)
 
@@ -343,15 +348,15 @@ def _require_comparable_payloads(fates: Fates) -> None:
     ]
     file, message = (np.concatenate(column) for column in zip(*known, strict=True))
     for number in np.unique(known[1][0]).tolist():
-        own = np.unique(message[file == number])
+        file_messages = np.unique(message[file == number])
         if (
-            np.count_nonzero(fates.is_contested[own]) >= CONFLICTS_MIN
-            and not np.isin(own, message[file != number]).any()
+            np.count_nonzero(fates.is_contested[file_messages]) >= CONFLICTS_MIN
+            and not np.isin(file_messages, message[file != number]).any()
         ):
-            mine = int(own[fates.is_contested[own]][0])
+            contested = int(file_messages[fates.is_contested[file_messages]][0])
             one, other = (
                 describe(fates, message)
-                for message in (mine, fates.first_at_offset[mine] + (not messages.is_rival[mine]))
+                for message in (contested, fates.first_at_offset[contested] + (not messages.is_rival[contested]))
             )
             raise UserError(
                 f"{ledger.sources[number].name}: no payload is the same as in the other files: at offset "

@@ -130,13 +130,13 @@ def detect_format(start: bytes, name: str, others: Sequence[bytes] = ()) -> str:
         return "get-offsets"
     if detected is not None or text[0] in "{[(#;":
         return detected or "edn"
-    right = (
+    advice = (
         f"give the format with --format: {', '.join(FORMATS[1:])}. Output of a consumer needs partitions and offsets"
     )
     if text.startswith(JEPSEN_STORE_MAGIC):
-        right = "Jepsen writes the same history as history.edn and history.txt beside it: give one of these"
+        advice = "Jepsen writes the same history as history.edn and history.txt beside it: give one of these"
     first_line = shorten_value(text.partition("\n")[0])
-    raise UserError(f"{name}, line 1: {first_line}: no known history format begins like this; {right}")
+    raise UserError(f"{name}, line 1: {first_line}: no known history format begins like this; {advice}")
 
 
 def _detect_values(text: str, others: Sequence[bytes]) -> str | None:

@@ -44,8 +44,8 @@ def set_initial_value(history: History, models: Sequence[str | OwnModel], initia
         )
     for types in fitting:
         if not isinstance(initial, types) or (types == (int,) and type(initial) is bool):
-            right = "an integer for a counter" if types == (int,) else "a list for a set"
-            raise UserError(f"--initial {shorten_value(initial)}: must be {right}")
+            requirement = "an integer for a counter" if types == (int,) else "a list for a set"
+            raise UserError(f"--initial {shorten_value(initial)}: must be {requirement}")
     return replace(history, initial=initial)
 
 

@@ -40,7 +40,11 @@ def _look_up(value: Any, name: str) -> Json:
     if not isinstance(value, dict):
         return None
     first, _, rest = name.partition(".")
-    inner: Json = value[name] if name in value else _look_up(value.get(first), rest) if rest else None
+    inner: Json = None
+    if name in value:
+        inner = value[name]
+    elif rest:
+        inner = _look_up(value.get(first), rest)
     return inner
 
 

@@ -120,13 +120,13 @@ class Recordings:
                 next((name for name in (*self._names(number), "") if name in values), "")
                 for values in (options.topics, options.partitions, options.groups)
             )
-            own = replace(
+            file_options = replace(
                 common,
                 topic=options.topics.get(topic),
                 partition=options.partitions.get(partition),
                 group=options.groups.get(group),
                 is_sent=self._is_sent[number],
             )
-            tool_file = ToolFile(builder, number, file.format, own)
+            tool_file = ToolFile(builder, number, file.format, file_options)
             TOOL_READERS[file.format](tool_file, file.start, file.chunks)
             tool_file.finish()

@@ -49,7 +49,10 @@ def families_of(names: Mapping[int, Collection[str]], settings: Settings) -> lis
     any_names = next(filter(None, names.values()), ("",))
     pipelines = (Family(frozenset(), frozenset(parse_pipeline(text)[:2])) for text in settings.pipelines)
     families: list[Family] = []
-    for new in (*(Family(frozenset([file]), frozenset(own or any_names)) for file, own in names.items()), *pipelines):
+    for new in (
+        *(Family(frozenset([file]), frozenset(file_names or any_names)) for file, file_names in names.items()),
+        *pipelines,
+    ):
         related = [family for family in families if family.names & new.names]
         joined = Family(
             new.files.union(*(relation.files for relation in related)),

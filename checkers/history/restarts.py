@@ -45,12 +45,12 @@ def separate_restarts(history: History) -> History:
     kind = history.kind.copy()
     deleted = dict[int, int]()
     for code, name in enumerate(history.keys.names):
-        own = sorted(periods.get(topic_of(name)) or periods.get(str(name), []))
-        if own:
-            codes = [code, *(keys.add_namesake(name) for _ in own)]
-            deleted |= {old: begin for old, (begin, _) in zip(codes, own, strict=False)}
+        topic_periods = sorted(periods.get(topic_of(name)) or periods.get(str(name), []))
+        if topic_periods:
+            codes = [code, *(keys.add_namesake(name) for _ in topic_periods)]
+            deleted |= {old: begin for old, (begin, _) in zip(codes, topic_periods, strict=False)}
             rows = np.flatnonzero((history.key == code) & np.isin(history.kind, MOVED_KINDS)).tolist()
-            for row, lifetime in _lifetimes(history, [_mention(history, row, own) for row in rows]):
+            for row, lifetime in _lifetimes(history, [_mention(history, row, topic_periods) for row in rows]):
                 if lifetime is None:
                     kind[row] = Kind.OBSERVE
                     key[row] = NONE

@@ -66,7 +66,10 @@ def topic_operations(history: History) -> list[TopicOperation]:
         else:
             values = [history.decode_value(int(history.value[row])) for row in rows]
             topics = [
-                t for value in values for t in (value if isinstance(value, list) else [value]) if isinstance(t, str)
+                topic
+                for value in values
+                for topic in (value if isinstance(value, list) else [value])
+                if isinstance(topic, str)
             ]
             offsets = {}
         if topics or offsets:

@@ -59,11 +59,11 @@ def resolve_subject(file: str, subject: str) -> str:
     if not path:
         return subject
     places = list(dict.fromkeys((Path(file).resolve().parent / path, Path.cwd() / path)))
-    found = next((place for place in places if place.is_file()), None)
-    if found is None:
+    existing = next((place for place in places if place.is_file()), None)
+    if existing is None:
         looked = " and ".join(os.path.normpath(place) for place in places)
         raise UserError(f"the spec's file {path} is not there: looked for {looked}; --spec says where it is now")
-    return f"{os.path.normpath(found)}:{name}"
+    return f"{os.path.normpath(existing)}:{name}"
 
 
 def run_subject_file(subject: str, what: str, example: str) -> tuple[Path, ModuleType, str]:
@@ -82,10 +82,10 @@ def spec_in(module: ModuleType, path: str, name: str) -> Spec:
     hint = f"the specs in it are {', '.join(specs)}" if specs else "it holds no Spec"
     if not hasattr(module, name):
         raise UserError(f"{path}: has no {name}; {hint}")
-    found = getattr(module, name)
-    if not isinstance(found, Spec):
-        raise UserError(f"{path}: {name} is of type {type(found).__name__}, not a Spec; {hint}")
-    return found
+    candidate = getattr(module, name)
+    if not isinstance(candidate, Spec):
+        raise UserError(f"{path}: {name} is of type {type(candidate).__name__}, not a Spec; {hint}")
+    return candidate
 
 
 def instantiate(spec: Spec, bounds: Mapping[str, int], variant: str = FIXED, ablations: Iterable[str] = ()) -> Instance:
@@ -93,7 +93,7 @@ def instantiate(spec: Spec, bounds: Mapping[str, int], variant: str = FIXED, abl
 
     Raises UserError, which shows the possible values, for an unknown bound, variant or ablation.
     """
-    flags = {a.name: a for a in spec.ablations}
+    flags = {ablation.name: ablation for ablation in spec.ablations}
     further = sorted(set(ablations))
     for name in further:
         if name not in flags:
@@ -111,13 +111,13 @@ def instantiate(spec: Spec, bounds: Mapping[str, int], variant: str = FIXED, abl
 def further_ablations(instance: Instance) -> tuple[str, ...]:
     """The active ablations that are not part of the instance's variant, sorted."""
     named = variants(instance.spec).get(instance.variant.name)
-    own = {a.name for a in cast("tuple[Ablation, ...]", named.ablations)} if named else set()
-    return tuple(sorted(instance.active_ablations - own))
+    of_variant = {ablation.name for ablation in cast("tuple[Ablation, ...]", named.ablations)} if named else set()
+    return tuple(sorted(instance.active_ablations - of_variant))
 
 
 def describe_ablations(instance: Instance) -> list[str]:
     """A line for each ablation that is not part of the variant: its name, and what goes wrong with it."""
-    docs = {a.name: a.doc for a in instance.spec.ablations}
+    docs = {ablation.name: ablation.doc for ablation in instance.spec.ablations}
     return [f"injected bug: {name} ({_clause(docs[name])})" for name in further_ablations(instance)]
 
 

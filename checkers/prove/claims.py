@@ -70,17 +70,17 @@ def negation(value: object) -> SymbolicBool:
 
 def all_of(values: Iterable[object]) -> SymbolicBool:
     """Whether all values are true, as one term, so that the code does not branch."""
-    return SymbolicBool(z3.And(*(claim_term(v) for v in values)))
+    return SymbolicBool(z3.And(*(claim_term(value) for value in values)))
 
 
 def any_of(values: Iterable[object]) -> SymbolicBool:
     """Whether any value is true, as one term, so that the code does not branch."""
-    return SymbolicBool(z3.Or(*(claim_term(v) for v in values)))
+    return SymbolicBool(z3.Or(*(claim_term(value) for value in values)))
 
 
 def between(low: int, values: Sequence[SymbolicInt], high: object) -> tuple[z3.BoolRef, ...]:
     """The condition that all values are from `low` to `high`, inclusive."""
-    return tuple(bool_term(v >= low) for v in values) + tuple(bool_term(v <= high) for v in values)
+    return tuple(bool_term(value >= low) for value in values) + tuple(bool_term(value <= high) for value in values)
 
 
 def check_claim(claim: Claim) -> ClaimResult:
@@ -93,7 +93,7 @@ def check_claim(claim: Claim) -> ClaimResult:
         return ClaimResult(claim.name, "unknown", 0, 0, "no numbers meet the assumptions")
     paths = Paths((), claim.assumptions)
     try:
-        goals = [(o.condition, claim_term(o.returned)) for o in paths.outcomes(claim.check)]
+        goals = [(outcome.condition, claim_term(outcome.returned)) for outcome in paths.outcomes(claim.check)]
     except TooManyPaths as error:
         return ClaimResult(claim.name, "unknown", 0, paths.paths_run, str(error))
     goals += [((), fault.denial) for fault in paths.faults]

@@ -43,7 +43,7 @@ class ProofResult:
     def is_sound(self) -> bool:
         """Whether something was proved, and all negative controls failed."""
         holds = self.verdict == "holds" and self.obligations > 0
-        return holds and bool(self.controls) and all(c.failed for c in self.controls)
+        return holds and bool(self.controls) and all(control.failed for control in self.controls)
 
 
 class RunProof(Protocol):

@@ -27,7 +27,7 @@ EVENTS: Mapping[str, Callable[..., Event]] = {
     "follower_fetch": lambda _, follower: e.Fetch(0, follower),
     "follower_take_response": lambda _, follower: e.TakeResponse(0, follower),
     "fetch_is_lost": lambda _, follower: e.LoseFetch(0, follower),
-    "broker_read_metadata": lambda cluster, at, epoch: e.ReadMetadata(at, batches_until(cluster, at, epoch)),
+    "broker_read_metadata": lambda cluster, node, epoch: e.ReadMetadata(node, batches_until(cluster, node, epoch)),
     "broker_restart": lambda _, number: e.Restart(number),
     "broker_restart_uncleanly": lambda cluster, number, kept: e.Restart(
         number, cluster.partitions[0].replicas[number].log.end_offset - kept

@@ -214,10 +214,10 @@ class PartitionStates(PartitionObserver, Journal):
         self.room = self.oracle.instance.bounds["log_size"]
         self.numbers = oracle.numbers
         place = oracle.places
-        self.logs = {b: place["replicas", r, "entries", 0, "id"] for b, r in self.index.items()}
-        self.heads = {b: place["replicas", r, "log_end_offset"] for b, r in self.index.items()}
-        self.fetches = {b: place["fetches", r, "stage"] for b, r in self.index.items()}
-        self.requests = {b: place["requests", r, "stage"] for b, r in self.index.items()}
+        self.logs = {broker: place["replicas", replica, "entries", 0, "id"] for broker, replica in self.index.items()}
+        self.heads = {broker: place["replicas", replica, "log_end_offset"] for broker, replica in self.index.items()}
+        self.fetches = {broker: place["fetches", replica, "stage"] for broker, replica in self.index.items()}
+        self.requests = {broker: place["requests", replica, "stage"] for broker, replica in self.index.items()}
         self.metadata = place["metadata", 0, "leader"]
         self.controller = place["controller", "partition_epoch"]
         self.next_record, self.fetch_entries = place["next_record_id",], 2 * oracle.instance.bounds["fetch_size"]
@@ -466,18 +466,18 @@ class PartitionStates(PartitionObserver, Journal):
         response = self.partition.fetches[follower]
         ends = self.batch_ends[leader]
         assert isinstance(response, ParkedFetch | AnyFetchResponse)
-        requested = self.flights[follower][1:4]
+        request = self.flights[follower][1:4]
         gap_end = self.whole[leader].gap_end
         entries = list[int]()
         reached = response.end_offset if isinstance(response, DivergingResponse) else response.request.offset
         arguments: tuple[int, ...] = ()
         if follower in self.crossings or (gap_end and reached <= gap_end):  # in the follower's gap or the leader's
             action, arguments, news = self.respond_across_gap(leader, follower, response)
-            fields = news[0], *requested, *news[1:], 0
+            fields = news[0], *request, *news[1:], 0
         elif isinstance(response, FetchResponse):
             fields = (
                 state.RESPONSE,
-                *requested,
+                *request,
                 NONE,
                 self.whole[leader].passed(response.high_watermark),
                 len(response.batches),
@@ -486,21 +486,21 @@ class PartitionStates(PartitionObserver, Journal):
         elif isinstance(response, DivergingResponse):
             fields = (
                 state.DIVERGING,
-                *requested,
+                *request,
                 self.leader_epochs[response.epoch],
                 bisect_right(ends, response.end_offset),
                 0,
             )
         else:
-            fields = state.PARKED if isinstance(response, ParkedFetch) else state.NOTHING, *requested, NONE, 0, 0
+            fields = state.PARKED if isinstance(response, ParkedFetch) else state.NOTHING, *request, NONE, 0, 0
         self.flights[follower] = fields
         known = self.replicas[leader].followers[follower]
-        at = self.fetches[follower]
+        column = self.fetches[follower]
         end = NONE if known.log_end_offset is None else bisect_right(ends, known.log_end_offset)
         self.add((
-            self.numbers[action], self.index[leader], self.index[follower], *arguments, 3, at, 7, *fields,
+            self.numbers[action], self.index[leader], self.index[follower], *arguments, 3, column, 7, *fields,
             self.heads[leader] + 5 + 2 * self.index[follower], 2, end, self.session(follower, known.broker_epoch),
-            at + 7, len(entries), *entries,
+            column + 7, len(entries), *entries,
         ))  # fmt: skip
 
     def respond_across_gap(
@@ -537,7 +537,7 @@ class PartitionStates(PartitionObserver, Journal):
 
     def take_response(self, follower: int, response: AnyFetchResponse) -> None:
         whole = self.whole[follower]
-        at = self.fetches[follower]
+        column = self.fetches[follower]
         action = "follower_take_response"
         log = whole.log
         ends = whole.ends
@@ -567,7 +567,7 @@ class PartitionStates(PartitionObserver, Journal):
             passed = reported if crossing is not None else self.high_watermarks[follower]
             whole.unpassed_offset = 0 if passed else min(high_watermark, *ends[:1], log.end_offset)
         step = [
-            self.numbers[action], self.index[follower], *arguments, 3 + len(parts), at, 7, *NO_FETCH, at + 7,
+            self.numbers[action], self.index[follower], *arguments, 3 + len(parts), column, 7, *NO_FETCH, column + 7,
             -self.fetch_entries, self.heads[follower], 2, end, whole.passed(high_watermark),
         ]  # fmt: skip
         for part in parts:
@@ -593,8 +593,8 @@ class PartitionStates(PartitionObserver, Journal):
         entries = whole.entries.copy()
         intact = 2 * bisect_right(whole.ends, whole.gap_end)
         for batch in whole.log.read(whole.known_offset, self.room, whole.gap_end):
-            at = 2 * bisect_right(whole.ends, batch.header.last_offset)
-            entries[at : at + 2] = self.entries((batch,))
+            index = 2 * bisect_right(whole.ends, batch.header.last_offset)
+            entries[index : index + 2] = self.entries((batch,))
         entries[intact:] = self.entries(whole.log.read(whole.gap_end, self.room))
         return entries
 

@@ -89,26 +89,28 @@ def walk(subject: Implementation, choices: Choices, steps: int) -> Walk:
         if isinstance(chosen, InternalAction):
             done.append(chosen.name)
             chosen.perform()
-            right = tuple(allowed.values()) or (before,)
+            expected = tuple(allowed.values()) or (before,)
         elif allowed:
             step = choices.pick(tuple(allowed), chosen)
             done.append(str(step))
             subject.take(step)
-            right = (allowed[step],)
+            expected = (allowed[step],)
         else:
             continue
         after = subject.state()
-        problem = subject.problem(after) if after in right else describe_difference(subject.instance, after, right)
+        problem = (
+            subject.problem(after) if after in expected else describe_difference(subject.instance, after, expected)
+        )
         if problem is not None:
             return Walk(tuple(done), Difference(tuple(done), before, after, problem))
         before = after
     return Walk(tuple(done))
 
 
-def describe_difference(instance: Instance, after: Record, right: Sequence[Record]) -> str:
+def describe_difference(instance: Instance, after: Record, allowed: Sequence[Record]) -> str:
     """The fields in which a state differs from the most similar one of the expected states."""
     fields = fields_of(instance, after)
-    fewest = min((changes(fields, fields_of(instance, state)) for state in right), key=len)
+    fewest = min((changes(fields, fields_of(instance, state)) for state in allowed), key=len)
     return "; ".join(
         f"{path} is {actual}, where {expected} would be right" for path, (actual, expected) in fewest.items()
     )

@@ -67,7 +67,9 @@ class Oracle:
         A variant or an ablation is for implementations that follow its rule, not the right one.
         `history` names the fields at the end of the state that an implementation lacks. They are the spec's own.
         """
-        self.instance = Instance(spec, {b.name: b.default for b in spec.bounds} | bounds, variants(spec)[variant])
+        self.instance = Instance(
+            spec, {bound.name: bound.default for bound in spec.bounds} | bounds, variants(spec)[variant]
+        )
         bits = self.instance.storage_bits
         self.dtype = dtype_of(self.instance.struct, bits)
         self.number_dtype = np.dtype(f"i{bits // 8}")
@@ -150,10 +152,10 @@ class Oracle:
             action = self.instance.actions[journal[at]]
             at += 1 + len(action.parameters)
             binding = tuple(journal[position + 1 : at])
-            reported = journal[at]
+            part_count = journal[at]
             writes = list[tuple[int, Sequence[int]]]()
             at += 1
-            for _ in range(reported):
+            for _ in range(part_count):
                 column, length = journal[at : at + 2]
                 at += 2 + max(length, 0)
                 writes.append((column, journal[at - length : at] if length > 0 else [0] * -length))

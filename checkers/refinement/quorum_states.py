@@ -73,11 +73,11 @@ class QuorumStates(Observer, Journal):
         numbers = range(NODES)
         place = self.oracle.places
         self.room = self.oracle.instance.bounds["log_size"]
-        self.roles = [place["voters", v, "role"] for v in numbers]
-        self.logs = [place["voters", v, "entries", 0, "epoch"] for v in numbers]
-        self.ends = [place["voters", v, "log_end_offset"] for v in numbers]
-        self.requests = [place["vote_requests", v, "stage"] for v in numbers]
-        self.fetches = [place["fetches", v, "stage"] for v in numbers]
+        self.roles = [place["voters", voter, "role"] for voter in numbers]
+        self.logs = [place["voters", voter, "entries", 0, "epoch"] for voter in numbers]
+        self.ends = [place["voters", voter, "log_end_offset"] for voter in numbers]
+        self.requests = [place["vote_requests", voter, "stage"] for voter in numbers]
+        self.fetches = [place["fetches", voter, "stage"] for voter in numbers]
         self.leaders = place["leaders", 0]
         self.lost_disks = place["lost_disks",]
         self.committed_log = place["committed", "entries", 0, "epoch"]
@@ -127,8 +127,8 @@ class QuorumStates(Observer, Journal):
         """Entries as the spec has them: only the first value with an epoch and an offset is right."""
         first = self.first
         fields = list[int]()
-        for at, (epoch, value, voters) in enumerate(entries, offset):
-            known = first.setdefault((epoch, at), value)
+        for entry_offset, (epoch, value, voters) in enumerate(entries, offset):
+            known = first.setdefault((epoch, entry_offset), value)
             fields += (epoch, known != value, 0 if voters is None else voter_set(voters))
         return fields
 

@@ -36,7 +36,7 @@ class ReplicatedLogs:
         keys = choices.between(1, 2, "keys")
         log_size = choices.between(3, 6, "offsets of the log")
         self.instance = at(compaction.SPEC, keys=keys, log_size=log_size, **FIXED_BOUNDS)
-        self.scheduled = (*OFTEN, *(a.name for a in self.instance.actions if a.name != "clean"))
+        self.scheduled = (*OFTEN, *(action.name for action in self.instance.actions if action.name != "clean"))
         self.choices = choices
         self.now = 0
         keys_max = choices.between(1, keys, "keys of the offset map")
@@ -60,11 +60,11 @@ class ReplicatedLogs:
 
     def internal_actions(self) -> list[InternalAction]:
         """Cleanings, whose end depends on the log, and rolls of the last segment."""
-        current = [r for r in range(len(self.replicas)) if self._is_current(r)]
-        return [self._cleaning(r) for r in current] + [
-            InternalAction(f"roll(replica={r})", partial(self.replicas[r].log.roll, self.now))
-            for r in current
-            if self.replicas[r].log.segments[-1].size_bytes
+        current = [number for number in range(len(self.replicas)) if self._is_current(number)]
+        return [self._cleaning(number) for number in current] + [
+            InternalAction(f"roll(replica={number})", partial(self.replicas[number].log.roll, self.now))
+            for number in current
+            if self.replicas[number].log.segments[-1].size_bytes
         ]
 
     def _cleaning(self, replica: int) -> InternalAction:
@@ -144,8 +144,8 @@ class ReplicatedLogs:
         """
         leader = self.roles.leader
         if leader != NONE:
-            members = [r for r in range(len(self.replicas)) if self.roles.isr >> r & 1]
-            ends = [self.replicas[r].log.log_end_offset if self._is_current(r) else 0 for r in members]
+            members = [number for number in range(len(self.replicas)) if self.roles.isr >> number & 1]
+            ends = [self.replicas[number].log.log_end_offset if self._is_current(number) else 0 for number in members]
             held = self.replicas[leader].batches_by_offset()
             for offset in range(self.roles.high_watermark, min(ends)):
                 record = held[offset].record
@@ -153,12 +153,14 @@ class ReplicatedLogs:
                 self.roles.committed[offset].key = key_of(record)
                 self.roles.committed[offset].tombstone = record.value is None
             self.roles.high_watermark = max(self.roles.high_watermark, min(ends))
-        for r, replica in enumerate(self.replicas):
-            if self._is_current(r):
+        for index, replica in enumerate(self.replicas):
+            if self._is_current(index):
                 replica.log.advance_high_watermark(self.roles.high_watermark)
 
     def _clean(self, replica: int) -> None:
-        elsewhere = min(other.cleaner.first_dirty_offset for r, other in enumerate(self.replicas) if r != replica)
+        elsewhere = min(
+            other.cleaner.first_dirty_offset for number, other in enumerate(self.replicas) if number != replica
+        )
         self.replicas[replica].clean(self.now, elsewhere)
 
     # ------------------------------------------------------------------------------------------------------- the reader
@@ -195,15 +197,15 @@ class ReplicatedLogs:
         """The state of the spec with the contents of the real logs."""
         state = self.instance.struct.stored_copy(self.roles, "state")
         assert isinstance(state, State)
-        for r, replica in enumerate(self.replicas):
-            log = state.replicas[r]
+        for number, replica in enumerate(self.replicas):
+            log = state.replicas[number]
             cleaned_to = replica.cleaner.first_dirty_offset
             held = replica.batches_by_offset()
             log.log_end_offset = replica.log.log_end_offset
             log.cleaned_to = cleaned_to
             for offset in range(replica.log.log_end_offset):
                 entry = log.entries[offset]
-                entry.epoch = self.epochs[r][offset]
+                entry.epoch = self.epochs[number][offset]
                 entry.batch = offset in held
                 record = held[offset].record if offset in held else None
                 if record is not None:
@@ -217,13 +219,13 @@ class ReplicatedLogs:
     def problem(self, state: Record) -> str | None:
         """Describe a batch that has another leader epoch or record than was written at its offset."""
         assert isinstance(state, State)
-        for r, replica in enumerate(self.replicas):
+        for number, replica in enumerate(self.replicas):
             for offset, batch in replica.batches_by_offset().items():
-                epoch = self.epochs[r][offset]
+                epoch = self.epochs[number][offset]
                 if batch.header.leader_epoch != epoch:
-                    return f"replica {r} has epoch {batch.header.leader_epoch} at {offset}, not {epoch}"
+                    return f"replica {number} has epoch {batch.header.leader_epoch} at {offset}, not {epoch}"
                 if batch.record not in {None, self.written[epoch, offset]}:
-                    return f"replica {r} has {batch.record}, not {self.written[epoch, offset]}"
+                    return f"replica {number} has {batch.record}, not {self.written[epoch, offset]}"
         return None
 
 
@@ -239,8 +241,10 @@ def truncate(follower: Replica, leader: Replica, now: int) -> None:
     while log.epochs.latest is not None:
         response = leader.log.end_offset_for_epoch(log.epochs.latest)
         assert response is not None, "a leader's epoch is later than all others"
-        own = log.end_offset_for_epoch(response.epoch)
-        if own is None or own.epoch == response.epoch:
-            log.truncate_to(response.end_offset if own is None else min(own.end_offset, response.end_offset), now)
+        follower_end = log.end_offset_for_epoch(response.epoch)
+        if follower_end is None or follower_end.epoch == response.epoch:
+            log.truncate_to(
+                response.end_offset if follower_end is None else min(follower_end.end_offset, response.end_offset), now
+            )
             return
-        log.truncate_to(own.end_offset, now)
+        log.truncate_to(follower_end.end_offset, now)

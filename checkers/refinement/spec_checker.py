@@ -60,10 +60,10 @@ class Journal(ABC):
         columns = self.oracle.columns_in(wider)
         journal = self.journal
         for start in (0, *self.step_ends[:-1]):
-            at = start + 2 + len(wider.instance.actions[journal[start]].parameters)
-            for _ in range(journal[at - 1]):
-                journal[at] = columns[journal[at]]
-                at += 2 + max(journal[at + 1], 0)
+            position = start + 2 + len(wider.instance.actions[journal[start]].parameters)
+            for _ in range(journal[position - 1]):
+                journal[position] = columns[journal[position]]
+                position += 2 + max(journal[position + 1], 0)
         self.initial = self.oracle.row_in(wider, self.initial, wider.initial)
         self.oracle = wider
 
@@ -175,10 +175,10 @@ class SpecChecker:
             return replace(violation, guard=find_guard(oracle.instance, oracle.state(row), step.action, step.binding))
         if found.reason == FAULT:
             return violation
-        right = oracle.instance.fire(oracle.state(row), step.action, step.binding)
-        assert right is not None
+        expected = oracle.instance.fire(oracle.state(row), step.action, step.binding)
+        assert expected is not None
         step.apply(row)
-        differences = self.list_differences(row[: oracle.compared], oracle.row_of(right))
+        differences = self.list_differences(row[: oracle.compared], oracle.row_of(expected))
         return replace(violation, found=f"the result differs: {differences}")
 
     def step_at(self, position: int) -> tuple[JournalStep, Array]:
@@ -198,17 +198,17 @@ class SpecChecker:
             steps.append(TraceStep(oracle.instance.step(step.action, step.binding), oracle.state(row)))
         return Trace(oracle.state(self.states.initial), tuple(steps))
 
-    def differences(self, row: Array, right: Array) -> Iterator[str]:
+    def differences(self, row: Array, expected: Array) -> Iterator[str]:
         """The fields of a row that are not as they should be."""
         leaves = self.oracle.instance.struct.leaves()
-        for (path, shape), actual, wanted in zip(leaves, row.tolist(), right.tolist(), strict=False):
+        for (path, shape), actual, wanted in zip(leaves, row.tolist(), expected.tolist(), strict=False):
             if actual != wanted:  # one of the rows may lack the history
                 values = self.show(shape, actual), self.show(shape, wanted)
                 yield "{} is {}, where {} would be right".format(self.show_path(path), *values)
 
-    def list_differences(self, row: Array, right: Array) -> str:
+    def list_differences(self, row: Array, expected: Array) -> str:
         """The first few of them."""
-        return "; ".join(islice(self.differences(row, right), DIFFERENCES_MAX))
+        return "; ".join(islice(self.differences(row, expected), DIFFERENCES_MAX))
 
     def show(self, shape: Scalar, value: int) -> str:
         """A value, with the system's names for ids."""

@@ -96,7 +96,7 @@ def objection_to(change: Change, version: int, max_epoch: int) -> str:
     state = next(instance.initial_states())
     assert isinstance(state, coordinator.State)
     c = state.coordinator
-    requested = "by itself" if change.request is None else f"for {type(change.request).__name__}"
+    cause = "by itself" if change.request is None else f"for {type(change.request).__name__}"
     try:
         c.version = min(
             version,
@@ -107,14 +107,14 @@ def objection_to(change: Change, version: int, max_epoch: int) -> str:
         for name in FIELDS:
             setattr(c.current, name, int(getattr(change.old, name)))
         c.pending = c.current
-        right = apply_rule(instance, c, change)
+        expected = apply_rule(instance, c, change)
     except OutOfRange:
-        return f"the transaction coordinator has used up the epochs of a producer id {requested}"
-    if right is Error.INVALID_PRODUCER_ID_MAPPING and not change.checks_id_mapping:
-        right = Error.PRODUCER_FENCED
-    if error is not right:
-        return f"the transaction coordinator returns {error.name} {requested} where the spec returns {right.name}"
+        return f"the transaction coordinator has used up the epochs of a producer id {cause}"
+    if expected is Error.INVALID_PRODUCER_ID_MAPPING and not change.checks_id_mapping:
+        expected = Error.PRODUCER_FENCED
+    if error is not expected:
+        return f"the transaction coordinator returns {error.name} {cause} where the spec returns {expected.name}"
     written = [getattr(c.pending, name) for name in FIELDS] if c.is_pending else None
     if written != (record and [getattr(record, name) for name in FIELDS]):
-        return f"the transaction coordinator writes another record than the spec {requested}"
+        return f"the transaction coordinator writes another record than the spec {cause}"
     return ""

@@ -41,7 +41,7 @@ class TransactionalLogs:
 
     def __init__(self, choices: Choices) -> None:
         self.instance = at(compaction_transactions.SPEC, **BOUNDS)
-        self.scheduled = (*OFTEN, *(a.name for a in self.instance.actions if a.name != "clean"))
+        self.scheduled = (*OFTEN, *(action.name for action in self.instance.actions if action.name != "clean"))
         self.choices = choices
         keys_max = choices.between(1, BOUNDS["keys"], "keys of the offset map")
         self.replicas = [Replica(config(delete_retention_ms=0), keys_max) for _ in range(BOUNDS["replicas"])]
@@ -72,16 +72,18 @@ class TransactionalLogs:
     def internal_actions(self) -> list[InternalAction]:
         """Cleanings, whose end depends on the log; rolls of the last segment; restarts."""
         actions = list[InternalAction]()
-        for r, replica in enumerate(self.replicas):
+        for number, replica in enumerate(self.replicas):
             action = "clean" if replica.has_cleanable else None
-            actions.append(InternalAction(f"clean(replica={r})", partial(self._clean, r), action, (("replica", r),)))
-            actions.append(InternalAction(f"restart(replica={r})", partial(self._restart, r)))
+            actions.append(
+                InternalAction(f"clean(replica={number})", partial(self._clean, number), action, (("replica", number),))
+            )
+            actions.append(InternalAction(f"restart(replica={number})", partial(self._restart, number)))
             if replica.log.segments[-1].size_bytes:
-                actions.append(InternalAction(f"roll(replica={r})", partial(replica.log.roll, 0)))
+                actions.append(InternalAction(f"roll(replica={number})", partial(replica.log.roll, 0)))
         return actions
 
     def _in_sync(self) -> list[Replica]:
-        return [replica for r, replica in enumerate(self.replicas) if self.roles.replicas[r].in_sync]
+        return [replica for number, replica in enumerate(self.replicas) if self.roles.replicas[number].in_sync]
 
     def _append(self, batch: Batch) -> None:
         """Append to the first in-sync replica. The others fetch immediately."""
@@ -128,7 +130,9 @@ class TransactionalLogs:
         log.advance_high_watermark(log.log_end_offset)
 
     def _clean(self, replica: int) -> None:
-        elsewhere = min(other.cleaner.first_dirty_offset for r, other in enumerate(self.replicas) if r != replica)
+        elsewhere = min(
+            other.cleaner.first_dirty_offset for number, other in enumerate(self.replicas) if number != replica
+        )
         self.replicas[replica].clean(0, elsewhere)
 
     def _restart(self, replica: int) -> None:
@@ -142,8 +146,8 @@ class TransactionalLogs:
         """The state of the spec with the contents of the real logs."""
         state = self.instance.struct.stored_copy(self.roles, "state")
         assert isinstance(state, State)
-        for r, replica in enumerate(self.replicas):
-            log = state.replicas[r]
+        for number, replica in enumerate(self.replicas):
+            log = state.replicas[number]
             log.log_end_offset = replica.log.log_end_offset
             log.cleaned_to = replica.cleaner.first_dirty_offset
             for offset, held in replica.batches_by_offset().items():
@@ -157,18 +161,17 @@ class TransactionalLogs:
     def problem(self, state: Record) -> str | None:
         """Describe a replica with a wrong record or last stable offset, or one that shows readers wrong records."""
         assert isinstance(state, State)
-        for r, replica in enumerate(self.replicas):
+        for number, replica in enumerate(self.replicas):
             for offset, held in replica.batches_by_offset().items():
                 if held.record not in {None, self.written[offset]}:
-                    return f"replica {r} has {held.record}, not {self.written[offset]}"
-            end = self.instance.rebind(last_stable_offset_at)(state, r)
+                    return f"replica {number} has {held.record}, not {self.written[offset]}"
+            end = self.instance.rebind(last_stable_offset_at)(state, number)
             if replica.log.last_stable_offset != end:
-                return f"replica {r} has the last stable offset {replica.log.last_stable_offset}, not {end}"
-            offsets = {o for o in range(end) if self._is_committed(state, r, o)}
+                return f"replica {number} has the last stable offset {replica.log.last_stable_offset}, not {end}"
+            offsets = {offset for offset in range(end) if self._is_committed(state, number, offset)}
             if replica.committed_offsets() != offsets:
-                return (
-                    f"readers get offsets {sorted(replica.committed_offsets())} of replica {r}, not {sorted(offsets)}"
-                )
+                visible = sorted(replica.committed_offsets())
+                return f"readers get offsets {visible} of replica {number}, not {sorted(offsets)}"
         return None
 
     def _is_committed(self, state: State, replica: int, offset: int) -> bool:

@@ -83,7 +83,10 @@ VERSIONS: Final = {
 
 def version_for(bugs: Bugs) -> int | None:
     """The version of transactions that some bugs need, if they need one."""
-    return next((n for n, names in VERSIONS.items() if any(getattr(bugs.transactions, name) for name in names)), None)
+    return next(
+        (version for version, names in VERSIONS.items() if any(getattr(bugs.transactions, name) for name in names)),
+        None,
+    )
 
 
 def bug_names(*profiles: str) -> tuple[str, ...]:

@@ -72,12 +72,12 @@ def cluster_with(  # noqa: PLR0913 - each is one feature
     bugs = bugs_of(bug)
     replicas = tuple(range(min(brokers, 3)))
     usual = Topic("", 1, len(replicas), (len(replicas) + 1) // 2, replicas=replicas)
-    own = tuple(replace(usual, name=topic) if isinstance(topic, str) else topic for topic in topics or ("orders",))
-    names = tuple(topic.name for topic in own)
+    configs = tuple(replace(usual, name=topic) if isinstance(topic, str) else topic for topic in topics or ("orders",))
+    names = tuple(topic.name for topic in configs)
     group = replace(group_with("eager" if protocol == "classic" else protocol, names), switches=bugs.group)
     groups = (group,) if members else ()
     cluster = Settings(
-        brokers, own, groups, offsets_topic=replace(usual, name=OFFSETS_TOPIC, is_compacted=True),
+        brokers, configs, groups, offsets_topic=replace(usual, name=OFFSETS_TOPIC, is_compacted=True),
         quorum=replace(QUORUM, switches=bugs.quorum) if controllers == 3 else None, replica_fetch_wait_max_ms=50,
         fetch_size=8, log_cleanup_interval_ms=200, switches=bugs.cluster, producer_switches=bugs.state,
         disk=DiskSettings() if disks else None,

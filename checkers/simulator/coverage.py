@@ -59,7 +59,7 @@ def coverage_of_run(
             coverage.steps.update(checker.trace_check.steps_by_action())
     for counter, names in (
         (coverage.events, kinds),
-        (coverage.changes, [kinds[n] for n in changing if n < len(kinds)]),
+        (coverage.changes, [kinds[number] for number in changing if number < len(kinds)]),
     ):
         counter.update({str(kind.__struct_config__.tag): count for kind, count in Counter(names).items()})
     return coverage

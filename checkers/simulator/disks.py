@@ -50,7 +50,10 @@ class SimulatedStorage(DiskStorage):
         self.disk.capacity = self.disk.error_at = None
         is_killed = (loss or 0) <= KILLED
         has_failed = any(log.failure for log in logs.values())
-        durable = {p: log.end_offset if is_killed and not has_failed else log.flushed_offset for p, log in logs.items()}
+        durable = {
+            partition: log.end_offset if is_killed and not has_failed else log.flushed_offset
+            for partition, log in logs.items()
+        }
         if loss is not None and not is_killed:
             self.disk = SimulatedDisk() if loss == WIPED else self.disk.crash(choices_from_seed(loss))
         super().restart(logs, loss)

@@ -44,8 +44,13 @@ class ClusterHealing:
 
     def draw_missing(self, protected: Collection[int]) -> tuple[int, ...]:
         """As many nodes as may be missing: less than half of the brokers, and less than half of the controllers."""
-        kinds = ([n for n in self.run.roles[role] if n not in protected] for role in (Role.BROKERS, Role.CONTROLLERS))
-        return tuple(sorted(n for nodes in kinds for n in draw_order(self.run.choices, nodes)[: (len(nodes) - 1) // 2]))
+        kinds = (
+            [node for node in self.run.roles[role] if node not in protected]
+            for role in (Role.BROKERS, Role.CONTROLLERS)
+        )
+        return tuple(
+            sorted(node for nodes in kinds for node in draw_order(self.run.choices, nodes)[: (len(nodes) - 1) // 2])
+        )
 
     def is_hopeless(self) -> bool:
         """Whether further faults would show little, since a partition is offline for good."""
@@ -162,7 +167,7 @@ class QuorumHealing:
         if choices.flag("leaders come last"):
             order.sort(key=lambda number: nodes[number].leads)
         voter_sets = [node.log.voters for node in nodes.values()]
-        firsts = (set(order[: n + 1]) for n in range(len(order)))
+        firsts = (set(order[: number + 1]) for number in range(len(order)))
         connected = next(
             (chosen for chosen in firsts if all(2 * len(voters & chosen) > len(voters) for voters in voter_sets)), set()
         )

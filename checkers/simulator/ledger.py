@@ -29,9 +29,9 @@ OF_COORDINATORS_AND_PROCESSORS = OFFSETS_TOPIC, TRANSACTIONS_TOPIC, SHARE_STATE_
 
 def records_of(batches: Iterable[EncodedBatch]) -> list[ConsumedRecord]:
     return [
-        ConsumedRecord(r.offset, r.value, r.key, batch.header.leader_epoch)
+        ConsumedRecord(record.offset, record.value, record.key, batch.header.leader_epoch)
         for batch in batches
-        for r in records(batch.data)
+        for record in records(batch.data)
     ]
 
 

@@ -26,9 +26,9 @@ def both_ways(links: Iterable[tuple[int, int]]) -> Links:
 def draw_order(choices: Choices, nodes: Sequence[int]) -> list[int]:
     """The nodes in a random order."""
     order = list(nodes)
-    for at in range(len(order) - 1, 0, -1):
-        other = choices.choose(at + 1, "next node")
-        order[at], order[other] = order[other], order[at]
+    for index in range(len(order) - 1, 0, -1):
+        other = choices.choose(index + 1, "next node")
+        order[index], order[other] = order[other], order[index]
     return order
 
 
@@ -40,17 +40,17 @@ def cut_in_halves(order: Sequence[int]) -> Links:
 
 def cut_off_one(order: Sequence[int]) -> Links:
     """One node hears nobody, and nobody hears it."""
-    return both_ways((order[0], b) for b in order[1:])
+    return both_ways((order[0], node) for node in order[1:])
 
 
 def silence_one(order: Sequence[int]) -> Links:
     """Nobody hears one node, but it hears the others."""
-    return frozenset((order[0], b) for b in order[1:])
+    return frozenset((order[0], node) for node in order[1:])
 
 
 def deafen_one(order: Sequence[int]) -> Links:
     """One node hears nobody, but the others hear it."""
-    return frozenset((a, order[0]) for a in order[1:])
+    return frozenset((node, order[0]) for node in order[1:])
 
 
 def leave_a_bridge(order: Sequence[int]) -> Links:

@@ -66,7 +66,7 @@ def inputs_of_outputs(run: Run) -> list[ConsumedRecord]:
         inputs.update(zip((output for _, output in attempt.transaction.records), polled, strict=True))
     return [
         inputs[record.value]
-        for reported in supervisor.reported
-        if isinstance(reported.item, Polled)
-        for record in reported.item.records
+        for report in supervisor.reported
+        if isinstance(report.item, Polled)
+        for record in report.item.records
     ]

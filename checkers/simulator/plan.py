@@ -113,7 +113,9 @@ class Replay:
         if (exchange := exchanges.get(event.correlation_id)) is not None:
             return step if step.api else step._replace(api=api_of(exchange.request))
         others = [
-            n for n, exchange in exchanges.items() if api_of(exchange.request) == step.api and is_due(event, exchange)
+            number
+            for number, exchange in exchanges.items()
+            if api_of(exchange.request) == step.api and is_due(event, exchange)
         ]
         if not others:
             return step

@@ -244,8 +244,8 @@ class RareStates(Observer):
         else:
             return
         if states and (leader := partition.leader_in(header.leader_epoch)) is not None:
-            for one in states:
-                self.reach(one, leader.number, partition.id)
+            for rare_state in states:
+                self.reach(rare_state, leader.number, partition.id)
 
     def states_of_record(self, partition: Partition, batch: EncodedBatch) -> Iterator[RareState]:
         """The states in a batch of `__transaction_state`. The first one of a coordinator has no transactional id."""

@@ -58,9 +58,9 @@ class Search:
         simulation = Simulation(Scenario(plan.system, checks=self.checks))
         simulation.wanted = self.name
         replay = Replay(simulation.state)
-        reported = simulation.state.violations
+        violations = simulation.state.violations
         for step in plan.steps:
-            if replay.take(step) and self.name in reported:
+            if replay.take(step) and self.name in violations:
                 break
         for stage in self.stages:
             result = self.look(simulation, replay, stage)

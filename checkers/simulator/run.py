@@ -121,7 +121,9 @@ class Run:
         return {
             Role.BROKERS: tuple(range(len(self.cluster.brokers))),
             Role.CONTROLLERS: tuple(range(CONTROLLER, CONTROLLER + (quorum.nodes if quorum else 1))),
-            Role.CLIENTS: tuple(n for n in clients.clients if n >= CLIENT and n != clients.operator),
+            Role.CLIENTS: tuple(
+                number for number in clients.clients if number >= CLIENT and number != clients.operator
+            ),
             Role.MEMBERS: tuple(member.number for member in (*members, *clients.share_members)),
         }
 

@@ -153,8 +153,8 @@ class Scheduler:
                     latency = self.choices.between(1, LATENCY_MS_MAX, "latency of a repetition")
                     heappush(heap, (now + latency, number, receiver, ANY_LIFE, effect.delivery, noticed))
             else:
-                at = now + latency if self.transit is None else self.transit(effect)
-                heappush(heap, (at, number, receiver, ANY_LIFE, effect.delivery, loss))
+                arrival = now + latency if self.transit is None else self.transit(effect)
+                heappush(heap, (arrival, number, receiver, ANY_LIFE, effect.delivery, loss))
         self._number = number
         self.shell.effects.clear()
 

@@ -116,7 +116,7 @@ def call_object(names: Sequence[str], result: Result, arguments: Sequence[Any]) 
     """The first argument is the key, unless there is only one object and the key is left out."""
     fields = {"key": arguments[0]} if len(arguments) > len(names) else {}
     values = list(arguments[len(fields) :])
-    value: Json = values if len(values) > 1 else values[0] if values else None
+    value: Json = values if len(values) > 1 else next(iter(values), None)
     return Invocation(value, repeat(value) if result == "none" else return_result, fields, result)
 
 
@@ -137,12 +137,12 @@ def invocation_of(function: str, arguments: Sequence[Any]) -> Invocation:
     if function in OBJECTS:
         names, result = OBJECTS[function]
         if len(arguments) not in (len(names), len(names) + 1):
-            right = f"{function}({', '.join(('key', *names))}), or without the key if there is only one object"
-            raise wrong_arguments(function, arguments, right)
+            usage = f"{function}({', '.join(('key', *names))}), or without the key if there is only one object"
+            raise wrong_arguments(function, arguments, usage)
         return call_object(names, result, arguments)
     if len(arguments) > 1:
-        right = f"one value at most; name the others, as in history.call({function!r}, amount=3)"
-        raise wrong_arguments(function, arguments, right)
+        usage = f"one value at most; name the others, as in history.call({function!r}, amount=3)"
+        raise wrong_arguments(function, arguments, usage)
     value = arguments[0] if arguments else None
     return Invocation(value, lambda result: value if result is None else result, result="optional")
 
@@ -167,6 +167,6 @@ def encode_if_possible(result: Any) -> Json:
     return {"$unknown": type(result).__name__}
 
 
-def wrong_arguments(function: str, arguments: Sequence[Any], right: str) -> UserError:
+def wrong_arguments(function: str, arguments: Sequence[Any], usage: str) -> UserError:
     """The error for a call with the wrong number of arguments."""
-    return UserError(f"history.call{(function, *arguments)}: the arguments must be those of {right}")
+    return UserError(f"history.call{(function, *arguments)}: the arguments must be those of {usage}")

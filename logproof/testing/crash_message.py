@@ -22,15 +22,15 @@ def draw_crash(program: RecordedProgram, crash: Crash, broken: int | None = None
     where = f"during change {crash.change}" if crash.change <= len(program.changes) else "after the program"
     yield f"\nif power fails {where}:"
     skipped = max(min(crash.change, len(program.changes)) - CHANGES_SHOWN, 0)
-    reported = [(changes, value) for changes, value in program.acknowledged if skipped <= changes < crash.change]
+    acknowledged = [(changes, value) for changes, value in program.acknowledged if skipped <= changes < crash.change]
     if skipped:
         earlier = len(program.acknowledged_before(skipped))
         yield f"        ... {quantity(skipped, 'change')} and {quantity(earlier, 'acknowledgement')}"
     for number, change in enumerate(program.changes[skipped : crash.change], skipped + 1):
-        while reported and reported[0][0] < number:
-            yield f"        acknowledged: {reported.pop(0)[1]!r}"
+        while acknowledged and acknowledged[0][0] < number:
+            yield f"        acknowledged: {acknowledged.pop(0)[1]!r}"
         yield f"  {'→' if number == crash.change else ' '} {number:>3} {format_change(change)}"
-    yield from (f"        acknowledged: {value!r}" for _, value in reported)
+    yield from (f"        acknowledged: {value!r}" for _, value in acknowledged)
     yield "left on the disk:"
     written = program.files_after(crash.change)
     if broken is not None and program.acknowledged[broken][0] == 0:
@@ -92,7 +92,7 @@ def format_image(left: Image, written: Image) -> Iterator[str]:
 
 def format_difference(left: bytes, written: bytes) -> str:
     """The bytes from the first to the last one that differs."""
-    differing = [at for at, (one, other) in enumerate(zip(left, written, strict=False)) if one != other]
+    differing = [position for position, (one, other) in enumerate(zip(left, written, strict=False)) if one != other]
     start = differing[0] if differing else min(len(left), len(written))
     end = differing[-1] + 1 if len(left) == len(written) else None
     actual, right = (format_bytes(data[start:end]) if data[start:end] else "the end" for data in (left, written))

@@ -138,16 +138,16 @@ class CrashingDisk:
         check_new(simple_crashes(program, media[0]))
         refusal = None
         try:
-            found = find_crashes(program, media)
+            candidates = find_crashes(program, media)
         except UserError as error:
             refusal = error
         else:
-            check_new(found.crashes)
-        if refusal is not None or found.medium != media[0]:
+            check_new(candidates.crashes)
+        if refusal is not None or candidates.medium != media[0]:
             check_new(random_crashes(program, media[0]))
         if refusal is not None:
             raise UserError(f"no verdict: the check accepts some simple and random crashes, but {refusal}")
-        return found
+        return candidates
 
     def _check_watched(
         self, watched: WatchedFolder, check: RecoveryCheck, program: RecordedProgram, crash: Crash

@@ -98,7 +98,9 @@ class KafkaCluster:
         async def write() -> int:
             ids = self._control.partitions(topic)
             known = as_bytes(key)
-            index = partition if partition is not None else 0 if known is None else partition_of(known, len(ids))
+            index = partition
+            if index is None:
+                index = 0 if known is None else partition_of(known, len(ids))
             batch = self._control.batch_of(entries)
             sends = self._recording.send(self._recording.key_of(topic, ids[0], index), batch)
             offset = await self._control.write(topic, index, batch)

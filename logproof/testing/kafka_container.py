@@ -36,8 +36,8 @@ class KafkaContainer:
         **_docker: object,
     ) -> None:
         if security_protocol != "PLAINTEXT":
-            right = "for TLS and logins, use KafkaCluster(tls=True, users=...)"
-            raise UserError(f"KafkaContainer has only PLAINTEXT, not {security_protocol!r}; {right}")
+            advice = "for TLS and logins, use KafkaCluster(tls=True, users=...)"
+            raise UserError(f"KafkaContainer has only PLAINTEXT, not {security_protocol!r}; {advice}")
         self.image = image
         self.port = port
         self.env = dict(env or {})

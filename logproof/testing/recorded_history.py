@@ -126,8 +126,8 @@ class Call:
             self.ok()
         else:
             self.unknown("the test recorded no result")
-            right = "end it with call.ok(RESULT), call.fail() or call.unknown()"
-            raise UserError(f"history.call({self._function!r}): the block ended without a result; {right}")
+            advice = "end it with call.ok(RESULT), call.fail() or call.unknown()"
+            raise UserError(f"history.call({self._function!r}): the block ended without a result; {advice}")
 
 
 class Processes:
@@ -212,8 +212,8 @@ class RecordedHistory:
         try:
             self._recorder.record(event)
         except (TypeError, ValueError) as error:
-            right = "use numbers, text, lists and dicts that stand for the values"
-            raise UserError(f"history.call({event.function!r}) with {event.value!r}: {error}; {right}") from error
+            advice = "use numbers, text, lists and dicts that stand for the values"
+            raise UserError(f"history.call({event.function!r}) with {event.value!r}: {error}; {advice}") from error
         self.on_event(event)
 
     def check(
@@ -225,8 +225,8 @@ class RecordedHistory:
         **options: Unpack[LogOptions],
     ) -> CheckResult:
         """Check what was recorded so far. The arguments are those of `logproof.check_history`."""
-        requested = resolve_model(model)
-        return self._check(self._read(requested), requested, level, initial, options)
+        resolved = resolve_model(model)
+        return self._check(self._read(resolved), resolved, level, initial, options)
 
     def assert_linearizable(
         self, model: str | Spec | type | None = None, *, initial: Json = None, **options: Unpack[LogOptions]
@@ -237,9 +237,9 @@ class RecordedHistory:
         it follows from the functions. Raises AssertionError also if there is no verdict.
         """
         __tracebackhide__ = True
-        requested = resolve_model(model)
-        history = self._read(requested)
-        result = self._check(history, requested, None, initial, options)
+        resolved = resolve_model(model)
+        history = self._read(resolved)
+        result = self._check(history, resolved, None, initial, options)
         self._fail_if(linearizability_failure(history, result), model, initial, options)
 
     def assert_no(self, *anomalies: str, **options: Unpack[LogOptions]) -> None:
@@ -279,8 +279,8 @@ class RecordedHistory:
         """Raise AssertionError if something was recorded, but neither checked nor saved."""
         __tracebackhide__ = True
         if len(self._recorder) and not self._is_used:
-            right = "end the test with history.assert_linearizable(), history.assert_no() or history.save(PATH)"
-            self._fail_if(f"no verdict: the history was recorded, but never checked; {right}")
+            advice = "end the test with history.assert_linearizable(), history.assert_no() or history.save(PATH)"
+            self._fail_if(f"no verdict: the history was recorded, but never checked; {advice}")
 
     def describe(self) -> str:
         """Where the history of a failed test is, unless the message of an assertion has said so."""

@@ -65,8 +65,8 @@ def assert_holds(
         what = (
             "the spec has no property" if options is None or options.properties is None else "no property is selected"
         )
-        right = "name one in Spec(..., invariants=(...)), or assert in an action what must never happen"
-        raise AssertionError(f"{instance.spec.name}: no verdict: {what}, and no action has an assert; {right}")
+        advice = "name one in Spec(..., invariants=(...)), or assert in an action what must never happen"
+        raise AssertionError(f"{instance.spec.name}: no verdict: {what}, and no action has an assert; {advice}")
     return result
 
 
@@ -103,7 +103,9 @@ def explore_everything(instance: Instance, options: SearchOptions) -> Exploratio
     if options.properties is not None:
         return explore(instance, options)
     spec = instance.spec
-    names = [p.__name__ for p in (*spec.invariants, *spec.step_properties)] + [r.name for r in spec.refines]
+    names = [predicate.__name__ for predicate in (*spec.invariants, *spec.step_properties)] + [
+        refinement.name for refinement in spec.refines
+    ]
     options = replace(options, properties=tuple(names))
     if not spec.liveness:
         return explore(instance, options)

@@ -244,7 +244,9 @@ class Consumer(NetworkClient):
                     if partition not in positions:
                         self.fetcher.add(partition)
         if self.member is None:
-            for partition in positions.keys() - {p for ids in self.metadata.newest.values() for p in ids}:
+            for partition in positions.keys() - {
+                partition for ids in self.metadata.newest.values() for partition in ids
+            }:
                 del positions[partition]
         for partition, leader in leaders:
             if partition in positions:
@@ -303,7 +305,9 @@ class Consumer(NetworkClient):
         self.is_looking, self.look_ms = False, now + self.member.settings.retry_backoff_ms
         if isinstance(response, FindCoordinatorResponse) and not response.error:
             if response.node_id != self.coordinator:
-                self.effects += (Timer(self.number, 0, events.GiveUp(self.number, n)) for n in self.member.awaited)
+                self.effects += (
+                    Timer(self.number, 0, events.GiveUp(self.number, number)) for number in self.member.awaited
+                )
             self.coordinator = response.node_id
             self.member.needs_coordinator = False
 

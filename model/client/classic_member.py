@@ -289,7 +289,8 @@ class ClassicMember(GroupMember):
         topics = self.assigned[1]
         if assignor == "sticky":
             members = tuple(
-                m._replace(generation=m.user_data.generation, owned=m.user_data.partitions) for m in members
+                member._replace(generation=member.user_data.generation, owned=member.user_data.partitions)
+                for member in members
             )
             if switches.generation_of_user_data_ignored:
                 return run_assignor(assign_sticky_by_belief, members, topics)

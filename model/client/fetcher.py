@@ -285,7 +285,11 @@ class Position:
             size = LENGTH_END + header[1]
             epoch = header.leader_epoch
             visible = () if header.is_transactional and is_hidden(header, aborted) else records(data[:size])
-            self.buffer += [ConsumedRecord(r.offset, r.value, r.key, epoch) for r in visible if r.offset >= self.offset]
+            self.buffer += [
+                ConsumedRecord(record.offset, record.value, record.key, epoch)
+                for record in visible
+                if record.offset >= self.offset
+            ]
             if header.next_offset > self.offset:
                 self.fetched = PartitionOffset(self.partition, header.next_offset, epoch)
             data = data[size:]
@@ -345,7 +349,9 @@ class Fetcher:
     def take_records(self, count: int, paused: PartitionSet = 0) -> list[Records]:
         """Hand up to so many records of each partition to the application."""
         ready = [
-            position for p, position in self.positions.items() if position.fetched is not None and not paused >> p & 1
+            position
+            for partition, position in self.positions.items()
+            if position.fetched is not None and not paused >> partition & 1
         ]
         return [Records(position.partition, taken) for position in ready if (taken := position.take(count))]
 

@@ -143,11 +143,15 @@ class GroupMember(ABC):
     def poll(self, now: int) -> list[Records]:
         """Return new records. The application has processed those of the last poll."""
         self.now = self.polled_ms = now
-        self.processed.update((p, position.reached) for p, position in self.positions.items() if position.is_known)
+        self.processed.update(
+            (partition, position.reached) for partition, position in self.positions.items() if position.is_known
+        )
         self.reconcile()
         if now >= self.commit_ms and not self.revoking and not self.is_awaiting(OffsetCommitRequest):
             self.commit_ms = now + self.settings.auto_commit_interval_ms
-            old = set_of(p for p, offset, _ in self.processed.values() if offset == self.committed.get(p))
+            old = set_of(
+                partition for partition, offset, _ in self.processed.values() if offset == self.committed.get(partition)
+            )
             self.commit(self.owned if self.settings.commits_old_positions else self.owned & ~old)
         self.fetch_offsets()
         paused = 0 if self.settings.switches.processing_while_revoking else self.revoking
@@ -202,7 +206,9 @@ class GroupMember(ABC):
         """Commit what is processed of some partitions. Returns whether there was anything."""
         if not self.settings.enable_auto_commit:
             return False
-        offsets = tuple(self.processed[p] for p in partitions_of(partitions) if p in self.processed)
+        offsets = tuple(
+            self.processed[partition] for partition in partitions_of(partitions) if partition in self.processed
+        )
         if self.settings.switches.commit_of_prefetched_records:
             offsets = tuple(self.positions[commit.partition].fetched or commit for commit in offsets)
         if offsets:

@@ -101,9 +101,9 @@ class NetworkClient:
             return [(number, last)]
         line = last.broker, last.connection
         return [
-            (n, exchange)
-            for n, exchange in self.exchanges.items()
-            if n <= number and (exchange.broker, exchange.connection) == line
+            (index, exchange)
+            for index, exchange in self.exchanges.items()
+            if index <= number and (exchange.broker, exchange.connection) == line
         ]
 
     def abandon(self, number: int) -> None:

@@ -103,7 +103,7 @@ def load_table(queued: Sequence[int], eligible: Sequence[int], partitions: int) 
     if len(eligible) == partitions and min(queued) == max(queued):
         return None
     longest = max(queued)
-    return LoadTable(tuple(accumulate(longest + 1 - n for n in queued)), tuple(eligible))
+    return LoadTable(tuple(accumulate(longest + 1 - size for size in queued)), tuple(eligible))
 
 
 @dataclass(frozen=True, slots=True)

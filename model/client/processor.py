@@ -92,8 +92,10 @@ class Reader(Consumer):
     """A consumer of the outputs. What it gets is not among what the other applications have seen."""
 
     def __init__(self, number: int, supervisor: Supervisor) -> None:
-        own = Applications(supervisor.shared.brokers, supervisor.shared.effects, lambda _: None)
-        super().__init__(number, supervisor.consumer_settings((supervisor.settings.output_topic.name,)), own, None)
+        applications = Applications(supervisor.shared.brokers, supervisor.shared.effects, lambda _: None)
+        super().__init__(
+            number, supervisor.consumer_settings((supervisor.settings.output_topic.name,)), applications, None
+        )
         self.supervisor = supervisor
 
     def take_records(
@@ -142,12 +144,12 @@ class Processor(Consumer):
         if self.producer.phase is Phase.READY and outputs and now >= self.stall_end and (inputs := member.poll(now)):
             number = len(self.supervisor.attempts)
             records = tuple(
-                (outputs[(p + record.offset) % len(outputs)], b"%d:%d:%d" % (number, p, record.offset))
-                for p, polled in inputs
+                (outputs[(partition + record.offset) % len(outputs)], b"%d:%d:%d" % (number, partition, record.offset))
+                for partition, polled in inputs
                 for record in polled
             )
             keys = tuple(record.key or b"" for _, polled in inputs for record in polled) if topic.is_compacted else ()
-            reached = tuple(member.positions[p].reached for p, _ in inputs)
+            reached = tuple(member.positions[partition].reached for partition, _ in inputs)
             group_id = member.settings.group_id
             offsets = OffsetCommitRequest(member.member_id, None, member.generation, reached, group_id=group_id)
             self.attempt = Attempt(number, self.transactional_id, inputs, Transaction(records, offsets, keys=keys))

@@ -165,7 +165,7 @@ class Producer:
             deadline = record.timestamp + self.settings.max_block_ms
             self.waiting = WaitingRecord(partition, ticket, record, deadline)
         elif sticky is not None:
-            available = [p for p in topic if self.leaders.get(p, NO_HINT).broker != NO_LEADER]
+            available = [partition for partition in topic if self.leaders.get(partition, NO_HINT).broker != NO_LEADER]
             may_switch = self.accumulator.queues[partition][-1].is_closed
             self.sticky[topic[0]] = sticky.after_append(
                 size_of(None, record.value), available or topic, lambda: draw, may_switch=may_switch

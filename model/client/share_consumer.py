@@ -59,7 +59,7 @@ class ShareConsumer(NetworkClient):
 
     def work(self, now: int) -> int:
         """Acknowledge the records that are processed, or fetch those of the next partition."""
-        partitions = [p for name in self.settings.topics for p in self.metadata.topics.get(name, ())]
+        partitions = [partition for name in self.settings.topics for partition in self.metadata.topics.get(name, ())]
         if self.is_waiting or not partitions:
             return NEVER
         if now < self.busy_end:
@@ -81,9 +81,9 @@ class ShareConsumer(NetworkClient):
         """Accept all records, or only every second one if the application has given up."""
         accepted = acquired.records[1::2] if self.gives_up else acquired.records
         offsets = tuple(record.offset for record in accepted)
-        found = [record.offset for record in acquired.records]
-        released = tuple(offset for offset in found if offset not in offsets)
-        gaps = tuple(offset for offset in acquired.response.acquired if offset not in found)
+        acquired_offsets = [record.offset for record in acquired.records]
+        released = tuple(offset for offset in acquired_offsets if offset not in offsets)
+        gaps = tuple(offset for offset in acquired.response.acquired if offset not in acquired_offsets)
         partition = acquired.request.partition
         request = ShareAcknowledgeRequest(self.group_id, self.number, partition, offsets, released, gaps)
         self.acquired = None

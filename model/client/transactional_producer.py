@@ -143,7 +143,9 @@ class TransactionalProducer:
         self.additions = []
         if self.settings.version == 1:
             partitions = sorted({partition for partition, _ in transaction.records})
-            self.additions += (AddPartitionsToTxnRequest(name, self.producer, p, version=1) for p in partitions)
+            self.additions += (
+                AddPartitionsToTxnRequest(name, self.producer, partition, version=1) for partition in partitions
+            )
             if transaction.offsets is not None:
                 self.additions.append(
                     AddOffsetsToTxnRequest(name, self.producer, transaction.offsets.group_id, version=1)

@@ -118,7 +118,12 @@ class Broker:
             states = self.metadata.partitions
             topics = list[TopicMetadata]()
             for name, ids in self.metadata.topics.items():
-                parts = (PartitionMetadata(p, states[p].current_leader, states[p].replicas, states[p].isr) for p in ids)
+                parts = (
+                    PartitionMetadata(
+                        partition, states[partition].current_leader, states[partition].replicas, states[partition].isr
+                    )
+                    for partition in ids
+                )
                 topics.append(TopicMetadata(name, ids[0], tuple(parts)))
             brokers = tuple(number for number in range(self.settings.brokers) if number not in self.metadata.fenced)
             self.described = MetadataResponse(Error.NONE, brokers, tuple(topics))

@@ -120,7 +120,15 @@ class Cluster:
         partition = self.offsets_partition(group_id)
         coordinators = (broker.groups.coordinator_of(group_id) for broker in self.brokers)
         return next(
-            (c for c in coordinators if c and c.is_active and partition and c.epoch == partition.committed_epoch), None
+            (
+                coordinator
+                for coordinator in coordinators
+                if coordinator
+                and coordinator.is_active
+                and partition
+                and coordinator.epoch == partition.committed_epoch
+            ),
+            None,
         )
 
     # -- the metadata log
@@ -288,7 +296,9 @@ class Cluster:
         """Remove a follower from a partition, and add it again without data."""
         cause = events.Readd(partition, broker)
         newest = self.controllers.newest
-        return not self.brokers[broker].has_stopped and self.decide(newest, cause, lambda c: c.readd(partition, broker))
+        return not self.brokers[broker].has_stopped and self.decide(
+            newest, cause, lambda controller: controller.readd(partition, broker)
+        )
 
     def alter_partition(self, partition: PartitionId, leader: int, controller: int = CONTROLLER, _now: int = 0) -> bool:
         """Deliver a request to change the ISR to a controller. Without a response, the leader repeats it."""
@@ -364,7 +374,9 @@ class Cluster:
         self.effects.append(Timer(controller, timeout // 2, events.CheckSessions(controller, epoch)))
         self.observer.hear_broker(controller, epoch, None, now)
         active.heartbeats = active.heartbeats or [now] * self.settings.brokers
-        fences = ((n, active.fence(n)) for n, last in enumerate(active.heartbeats) if now - last > timeout)
+        fences = (
+            (number, active.fence(number)) for number, last in enumerate(active.heartbeats) if now - last > timeout
+        )
         for number, records in list(fences) if self.settings.switches.expired_sessions_forget_each_other else fences:
             if records is not None:
                 self.observer.expire_session(controller, epoch, number, now)

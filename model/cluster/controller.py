@@ -135,8 +135,14 @@ class Controller:
 
     def elect_first_leaders(self) -> Records | None:
         """Elect the leaders of the partitions that the cluster has begun with."""
-        new = ((p, state) for p, state in self.metadata.partitions.items() if state.leader_epoch == NO_EPOCH)
-        return tuple(change(p, state, state.isr, first_of(state, state.isr)) for p, state in new) or None
+        new = (
+            (partition, state)
+            for partition, state in self.metadata.partitions.items()
+            if state.leader_epoch == NO_EPOCH
+        )
+        return (
+            tuple(change(partition, state, state.isr, first_of(state, state.isr)) for partition, state in new) or None
+        )
 
     def elect_uncleanly(self, partition: PartitionId, leader: int) -> Records | None:
         """Elect a replica that may lack acknowledged records, if there is neither a leader nor a better one."""
@@ -254,7 +260,9 @@ class Controller:
         if not is_leader or not (is_latest or switches.alter_partition_without_partition_epoch):
             return Error.INVALID_UPDATE_VERSION
         has_fenced = bool(request.isr & metadata.fenced) and not switches.fenced_replica_rejoins_isr
-        has_stale = any(metadata.broker_epochs[r] != request.new_member_epoch for r in request.isr - state.isr)
+        has_stale = any(
+            metadata.broker_epochs[replica] != request.new_member_epoch for replica in request.isr - state.isr
+        )
         if has_fenced or (has_stale and not switches.stale_broker_epoch_joins_isr):
             return Error.INELIGIBLE_REPLICA
         return (change(partition, state, request.isr),)

@@ -264,7 +264,11 @@ class Log:
         """Have these batches in memory, and no others."""
         self.batches, self.ends = batches, [batch.header.next_offset for batch in batches]
         before = (self.start_offset, *self.ends)
-        gaps = (b.header.base_offset for b, end in zip(batches, before, strict=False) if b.header.base_offset > end)
+        gaps = (
+            batch.header.base_offset
+            for batch, end in zip(batches, before, strict=False)
+            if batch.header.base_offset > end
+        )
         self.intact_offset = max(gaps, default=self.start_offset)
         self.end_offset = before[-1]
 
@@ -286,7 +290,13 @@ class Log:
         self.failure = None
         stored_batches = (stored for segment in log.segments for stored in segment.batches())
         self.start_offset = start = log.log_start_offset
-        self.keep([EncodedBatch(s.header, bytes(s.data)) for s in stored_batches if s.header.next_offset > start])
+        self.keep(
+            [
+                EncodedBatch(stored.header, bytes(stored.data))
+                for stored in stored_batches
+                if stored.header.next_offset > start
+            ]
+        )
         self.set_epochs((entry.epoch, entry.start_offset) for entry in log.epochs.entries)
         self.end_offset = log.log_end_offset
         self.flushed_offset = min(self.flushed_offset, self.end_offset)

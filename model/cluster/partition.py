@@ -106,7 +106,9 @@ class Partition:
         self.states = [state]
         """The committed states of the partition. The position of each is its partition epoch."""
         self.is_deleted = False
-        self.replicas = {n: Replica(number, n, state, self.settings, context.observer) for n in sorted(state.replicas)}
+        self.replicas = {
+            index: Replica(number, index, state, self.settings, context.observer) for index in sorted(state.replicas)
+        }
         """A replica that is moved away stays here. It is empty, and does nothing but learn of later states."""
         self.fetches: dict[int, FetchRequest | ParkedFetch | AnyFetchResponse | None] = dict.fromkeys(self.replicas)
         """For each follower, its pending fetch request, or the response to it."""
@@ -175,7 +177,9 @@ class Partition:
     def clean(self, number: int, now: int) -> bool:
         """Let a replica apply retention and compaction. It knows at once how far the others have cleaned."""
         others = (
-            replica for n, replica in self.replicas.items() if n in self.state.replicas or n in replica.state.replicas
+            replica
+            for number, replica in self.replicas.items()
+            if number in self.state.replicas or number in replica.state.replicas
         )
         return self.replicas[number].clean(now, min(replica.log.cleaned_offset for replica in others))
 

@@ -116,10 +116,13 @@ class RecordService:
         """Respond when the results at some places have their outcomes. `times_ms` are now and the timeout."""
 
         def respond() -> Response:
-            reported = tuple(
-                [type(result)(Error.REQUEST_TIMED_OUT) if n in waiting else result for n, result in enumerate(results)]
+            final_results = tuple(
+                [
+                    type(result)(Error.REQUEST_TIMED_OUT) if number in waiting else result
+                    for number, result in enumerate(results)
+                ]
             )
-            return kind(Error.NONE, reported)
+            return kind(Error.NONE, final_results)
 
         def look() -> None:
             for place, replica in tuple(waiting.items()):

@@ -136,7 +136,9 @@ class Replica:
 
     def low_watermark(self, fenced: frozenset[int]) -> int:
         """As a leader: the lowest offset at which the log of a live replica starts, as far as it has heard."""
-        others = (self.followers[n] for n in self.state.replicas if n != self.number and n not in fenced)
+        others = (
+            self.followers[number] for number in self.state.replicas if number != self.number and number not in fenced
+        )
         return min((self.log.start_offset, *(follower.log_start_offset for follower in others)))
 
     def clean(self, now: int, cleaned_elsewhere: int = 0) -> bool:

@@ -139,7 +139,11 @@ class Metadata:
             elif isinstance(record, ConfigChange):
                 touched += self.change_config(record)
             elif isinstance(record, RemoveTopic):
-                touched += (p for p in self.topics.pop(record.name, ()) if self.partitions.pop(p) is not None)
+                touched += (
+                    partition
+                    for partition in self.topics.pop(record.name, ())
+                    if self.partitions.pop(partition) is not None
+                )
             elif isinstance(record, PartitionRecord):
                 if record.partition == self.next_partition:
                     self.add_partition(record)

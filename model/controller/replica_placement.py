@@ -156,8 +156,8 @@ class StripedPlacer:
 
 def make_rack(members: Sequence[UsableBroker], draw: DrawBelow) -> Rack:
     """A rack whose brokers start at random ones. The starting point of the fenced brokers is drawn first."""
-    fenced = make_ring(sorted(b.id for b in members if b.fenced), draw)
-    return Rack(make_ring(sorted(b.id for b in members if not b.fenced), draw), fenced)
+    fenced = make_ring(sorted(broker.id for broker in members if broker.fenced), draw)
+    return Rack(make_ring(sorted(broker.id for broker in members if not broker.fenced), draw), fenced)
 
 
 def make_ring(brokers: list[int], draw: DrawBelow) -> BrokerRing:
@@ -269,7 +269,10 @@ def place_one_over_racks(
 
 def alternate_racks(racks: dict[int, str]) -> list[int]:
     """The brokers, taken from each rack in turn. Racks are ordered by name, and brokers by number."""
-    left = {name: sorted((b for b, rack in racks.items() if rack == name), reverse=True) for name in racks.values()}
+    left = {
+        name: sorted((broker for broker, rack in racks.items() if rack == name), reverse=True)
+        for name in racks.values()
+    }
     result: list[int] = []
     while len(result) < len(racks):
         result += [left[name].pop() for name in sorted(left) if left[name]]

@@ -157,8 +157,8 @@ class LocalLog:
         A crash leaves either the old segments or the new one: all files of the new one are named `.swap` before the
         first old one is removed, and when a log is opened, the swap is completed unless there are `.cleaned` files.
         """
-        at = self.segments.index(old[0])
-        assert list(old) == self.segments[at : at + len(old)], "adjoining segments are replaced"
+        index = self.segments.index(old[0])
+        assert list(old) == self.segments[index : index + len(old)], "adjoining segments are replaced"
         assert self.active not in old, "the last segment is never replaced"
         assert new.base_offset == old[0].base_offset, (new.base_offset, old[0].base_offset)
         new.complete()
@@ -167,7 +167,7 @@ class LocalLog:
         new.move_to_stage(SWAP)
         self.disk.flush_directory(self.directory)
         # From here on, readers must use the new segment, since a failing disk may have lost the old ones.
-        self.segments[at : at + len(old)] = [new]
+        self.segments[index : index + len(old)] = [new]
         for segment in old:
             segment.remove()
         self.disk.flush_directory(self.directory)

@@ -155,7 +155,9 @@ class PartitionLog:
         is_inside = first.base_offset < self.log_end_offset <= first.last_offset
         starts_inside = is_inside and self._log_start_offset == self.log_end_offset
         end = first.base_offset if starts_inside else self.log_end_offset
-        check_leader_batches((h for h, _, _ in batches), self.config, end, self.epochs.last_before(self.log_end_offset))
+        check_leader_batches(
+            (header for header, _, _ in batches), self.config, end, self.epochs.last_before(self.log_end_offset)
+        )
         with self._fail_stop.changing():
             if starts_inside:
                 self._start_at(end, self._log_start_offset, now)

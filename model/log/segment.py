@@ -169,8 +169,8 @@ class Segment:
             if len(chunk) - (position - start) < header.size_bytes:
                 chunk = memoryview(self.read(position, max(chunk_bytes, header.size_bytes)))
                 start = position
-            at = position - start
-            yield StoredBatch(position, header, chunk[at : at + header.size_bytes], path)
+            in_chunk = position - start
+            yield StoredBatch(position, header, chunk[in_chunk : in_chunk + header.size_bytes], path)
             position = position + header.size_bytes
             offset = header.next_offset
 

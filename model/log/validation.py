@@ -122,11 +122,11 @@ def split_batches(data: bytes) -> Iterator[tuple[BatchHeader, bytes]]:
 
     A leader sends part of its file, of the requested length, so the last batch may be incomplete.
     """
-    at = 0
-    while at < len(data):
+    position = 0
+    while position < len(data):
         try:
-            header = check_batch(data, at)
+            header = check_batch(data, position)
         except TruncatedBatch:
             return
-        yield header, data[at : at + header.size_bytes]
-        at += header.size_bytes
+        yield header, data[position : position + header.size_bytes]
+        position += header.size_bytes

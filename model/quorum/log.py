@@ -66,7 +66,7 @@ class QuorumLog:
 
     def voters_at(self, offset: int) -> frozenset[int]:
         """The set of voters that the log before an offset leads to."""
-        return next(voters for at, voters in reversed(self.voter_sets) if at < offset)
+        return next(voters for start, voters in reversed(self.voter_sets) if start < offset)
 
     def read(self, offset: int, count: int) -> tuple[Entry, ...]:
         """Up to `count` entries from an offset on."""

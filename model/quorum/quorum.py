@@ -143,9 +143,9 @@ class Quorum:
             elif voter not in node.progress or node.progress[voter].fetched_ms <= now - interval:
                 self.send(node.number, voter, events.LearnLeader(voter, node.epoch))
 
-    def find_leader(self, requested: int, number: int, _now: int = 0) -> bool:
+    def find_leader(self, receiver: int, number: int, _now: int = 0) -> bool:
         """Let a node tell another one which leader it knows."""
-        self.inform(requested, number)
+        self.inform(receiver, number)
         return True
 
     def end_role(self, node: Node, now: int) -> None:

@@ -65,13 +65,20 @@ class SharePartition:
         """Lock the first records that are neither acknowledged nor locked. Returns their offsets."""
         self.locks = {offset: held for offset, held in self.locks.items() if now < held.end_ms}
         offsets = range(self.start_offset, end_offset)
-        acquired = tuple(islice((n for n in offsets if n not in self.acknowledged and n not in self.locks), count))
+        acquired = tuple(
+            islice(
+                (offset for offset in offsets if offset not in self.acknowledged and offset not in self.locks), count
+            )
+        )
         self.locks.update(dict.fromkeys(acquired, lock))
         return acquired
 
     def is_held_by(self, member: int, offsets: Iterable[int]) -> bool:
         """Whether some records are a member's to accept or release."""
-        return all(n in self.locks and self.locks[n].member == member and self.locks[n].end_ms < NEVER for n in offsets)
+        return all(
+            offset in self.locks and self.locks[offset].member == member and self.locks[offset].end_ms < NEVER
+            for offset in offsets
+        )
 
     def hold(self, offsets: Iterable[int]) -> None:
         """Give records to nobody while their acknowledgement is written."""

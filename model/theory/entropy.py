@@ -93,8 +93,8 @@ def empirical_entropy(data: bytes, block: int = 1) -> float:
         return 0.0
     symbols = np.frombuffer(data, np.uint8).astype(np.uint64)
     blocks = np.zeros(count, np.uint64)
-    for at in range(block):
-        blocks = blocks << np.uint64(8) | symbols[at : at + count]
+    for start in range(block):
+        blocks = blocks << np.uint64(8) | symbols[start : start + count]
     counts = np.unique(blocks, return_counts=True)[1]
     return entropy((counts / count).tolist()) / block
 

@@ -195,8 +195,8 @@ class TransactionCoordinator:
                 producer = (old.producer_id, old.epoch)
                 version = self.rules.version_of(old)
                 markers += (
-                    (name, WriteTxnMarkerRequest(p, producer, commits, self.epoch, version=version))
-                    for p in partitions_of(missing)
+                    (name, WriteTxnMarkerRequest(partition, producer, commits, self.epoch, version=version))
+                    for partition in partitions_of(missing)
                 )
                 continue
             record = complete(old) if old.is_ending else DEAD

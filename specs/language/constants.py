@@ -42,7 +42,9 @@ class Expression:
 
     def _combine(self, other: Operand, symbol: str, apply: Callable[[int, int], int]) -> Expression:
         bounds = (*self.bounds, *(other.bounds if isinstance(other, Expression) else ()))
-        return Expression(f"({self} {symbol} {other})", lambda b: apply(self.value(b), evaluate(other, b)), bounds)
+        return Expression(
+            f"({self} {symbol} {other})", lambda bounds: apply(self.value(bounds), evaluate(other, bounds)), bounds
+        )
 
     def __add__(self, other: Operand) -> Expression:
         return self._combine(other, "+", lambda a, b: a + b)

@@ -23,8 +23,8 @@ def name_apart(functions: Iterable[Callable[..., Any]]) -> None:
             by_origin.setdefault((function.__code__, function.__name__), []).append(function)
     for alike in by_origin.values():
         values = [tuple(values_of(function)) for function in alike]
-        differ = [k for k in range(len(values[0])) if len({v[k] for v in values}) > 1]
-        endings = ["".join(f"_{v[k]}" for k in differ) for v in values]
+        differ = [k for k in range(len(values[0])) if len({value[k] for value in values}) > 1]
+        endings = ["".join(f"_{value[k]}" for k in differ) for value in values]
         if len(alike) > 1 and len(set(endings)) == len(endings):
             for function, ending in zip(alike, endings, strict=True):
                 function.__name__ += ending
@@ -36,4 +36,4 @@ def values_of(function: FunctionType) -> Iterator[str]:
     outer = (getattr(cell, "cell_contents", "") for cell in function.__closure__ or ())
     for value in (*(function.__defaults__ or ()), *named, *outer):
         text = getattr(value, "__name__", None) or repr(value)
-        yield "".join(c if c.isalnum() else "_" for c in text.replace("-", "minus_")).strip("_")
+        yield "".join(character if character.isalnum() else "_" for character in text.replace("-", "minus_")).strip("_")

@@ -193,8 +193,8 @@ def wrong_declarations(record: type) -> Iterator[str]:
         if name in RESERVED and isinstance(value, FieldType):
             yield f"{name}: a field can't have this name; it means something in every record"
         elif isinstance(value, type) and issubclass(value, FieldType):
-            right = "Bool()" if value is Bool else f"{value.__name__}(...)"
-            yield f"{name} = {value.__name__}: a field is declared with parentheses, as in {right}"
+            correction = "Bool()" if value is Bool else f"{value.__name__}(...)"
+            yield f"{name} = {value.__name__}: a field is declared with parentheses, as in {correction}"
         elif isinstance(value, type) and issubclass(value, Record):
             yield f"{name} = {value.__name__}: a record in a record is declared as Nested({value.__name__})"
     for name, kind in annotations_of(record).items():
@@ -243,11 +243,11 @@ class Record:
         cls.fields = dict(cls.fields)
         for name, value in list(vars(cls).items()):
             if isinstance(value, FieldType):
-                own = object.__new__(type(value))
-                own.__dict__.update(value.__dict__)
-                own.name = name
-                setattr(cls, name, own)
-                cls.fields[name] = own
+                copy = object.__new__(type(value))
+                copy.__dict__.update(value.__dict__)
+                copy.name = name
+                setattr(cls, name, copy)
+                cls.fields[name] = copy
 
     def __init__(self, struct: RecordShape | None = None, **fields: Any) -> None:
         """The instance of a spec supplies `struct`, since the defaults of fields depend on the bounds."""

@@ -165,7 +165,7 @@ class Instance:
         self.spec = spec
         self.variant = variant
         self.bounds = dict(bounds)
-        self.active_ablations = frozenset(cast("Ablation", a).name for a in variant.ablations)
+        self.active_ablations = frozenset(cast("Ablation", ablation).name for ablation in variant.ablations)
         self._rebound: dict[FunctionType, FunctionType] = {}
         self._shapes: dict[type[Record], Struct] = {}
 
@@ -174,8 +174,12 @@ class Instance:
         """The width in bits of the integers in which the compiled code stores fields."""
         struct = resolve_record(self.spec.state, self.bounds, self.spec.name)
         others = (resolve_record(record, self.bounds, record.__name__) for record in self.spec.records)
-        extremes = [n for shape in (struct, *others) for s in scalars_in(shape) for n in (s.low, s.high)]
-        return next(bits for bits in STORAGE_BITS if all(-(1 << bits - 1) <= n < 1 << bits - 1 for n in extremes))
+        extremes = [
+            limit for shape in (struct, *others) for scalar in scalars_in(shape) for limit in (scalar.low, scalar.high)
+        ]
+        return next(
+            bits for bits in STORAGE_BITS if all(-(1 << bits - 1) <= limit < 1 << bits - 1 for limit in extremes)
+        )
 
     @cached_property
     def struct(self) -> Struct:
@@ -258,7 +262,7 @@ class Instance:
     @cached_property
     def reachable(self) -> tuple[Member, ...]:
         """The predicates that must each hold in some state."""
-        members = tuple(member for p in self.spec.reachable for member in self.predicate(p).members)
+        members = tuple(member for predicate in self.spec.reachable for member in self.predicate(predicate).members)
         if len(members) > REACHABLE_MAX:
             raise SpecError(
                 f"{self.spec.name}: {len(members)} predicates are to be reachable at these bounds, and a search looks "
@@ -328,7 +332,7 @@ class Instance:
         """
         wanted = self.encode(state)
         held = {value_at(state, path) for path, _ in self.struct.leaves()}
-        likely = [sorted(v for v in held if s.allows(v)) for _, s in self.initial.parameters]
+        likely = [sorted(value for value in held if scalar.allows(value)) for _, scalar in self.initial.parameters]
         guesses = itertools.islice(itertools.product(*likely), GUESSES_MAX)
         if any(initial is not None and self.encode(initial) == wanted for initial in map(self.initial_state, guesses)):
             return True
@@ -393,7 +397,7 @@ class Instance:
 
     def take(self, state: Record, step: Step) -> Record | None:
         """The state after a step, or None if the step is not enabled. Raises SpecError if there is no such step."""
-        action = next((a for a in self.actions if a.name == step.action), None)
+        action = next((action for action in self.actions if action.name == step.action), None)
         if action is None or [name for name, _ in action.parameters] != [name for name, _ in step.parameters]:
             raise SpecError(f"{self.spec.name} ({self.variant.name}) has no action {step}")
         for (name, value), (_, scalar) in zip(step.parameters, action.parameters, strict=True):
@@ -432,7 +436,7 @@ def declared_domains(function: Callable[..., Any], spec: str) -> Mapping[str, An
     where = f"{spec}.{function.__name__}"
     domains: Mapping[str, Domain] = getattr(function, "domains", {})
     taken = list(inspect.signature(function).parameters.values())[1:]
-    names = [p.name for p in taken if p.default is p.empty or p.name in domains]
+    names = [parameter.name for parameter in taken if parameter.default is parameter.empty or parameter.name in domains]
     if names != list(domains):
         message = f"{where} takes {', '.join(names) or 'no parameters'} but declares {', '.join(domains) or 'none'}"
         raise SpecError(f"{message}: name each parameter after the state, in order, in @action(...)")
@@ -443,7 +447,7 @@ def parameters_of(function: Callable[..., Any], bounds: Mapping[str, int], where
     """The declared parameters of an action or a predicate, with their ranges. `where` is its name for errors."""
     domains: Mapping[str, Domain] = getattr(function, "domains", {})
     where = where or getattr(function, "__qualname__", repr(function))
-    return tuple((name, resolve_scalar(d, bounds, f"{where}({name})")) for name, d in domains.items())
+    return tuple((name, resolve_scalar(domain, bounds, f"{where}({name})")) for name, domain in domains.items())
 
 
 def with_limit(shape: Shape, limit: int) -> Shape:
@@ -467,13 +471,17 @@ def variants(spec: Spec) -> dict[str, Variant]:
     SpecError for a variant that names an ablation or a bound that no code of the spec reads.
     """
     named = {FIXED: Variant(FIXED, spec.doc)}
-    named |= {v.name: v for v in spec.variants}
+    named |= {variant.name: variant for variant in spec.variants}
     for flag in spec.ablations:
         named.setdefault(flag.name, Variant(flag.name, flag.doc, (cast("bool", flag),), expects=flag.expects))
     known = {bound.name for bound in spec.bounds} | {flag.name for flag in spec.ablations}
     for variant in named.values():
         ablations = [flag.name for flag in cast("tuple[Ablation, ...]", variant.ablations)]
-        unread = [name for name in (*ablations, *(b for e in variant.expects for b in e.bounds)) if name not in known]
+        unread = [
+            name
+            for name in (*ablations, *(bound for expected in variant.expects for bound in expected.bounds))
+            if name not in known
+        ]
         if unread:
             raise SpecError(f"{spec.name}, variant {variant.name}: no code of the spec reads {', '.join(unread)}")
     return named
@@ -486,7 +494,7 @@ def at(spec: Spec, variant: str = FIXED, /, **bounds: int) -> Instance:
     """
     if not __debug__:
         raise SpecError("Python leaves out assertions, which specs are made of: run it without -O and PYTHONOPTIMIZE")
-    declared = {b.name: b for b in spec.bounds}
+    declared = {bound.name: bound for bound in spec.bounds}
     for name, value in bounds.items():
         if name not in declared:
             raise SpecError(f"{spec.name} has no bound {name!r}; it has {', '.join(declared) or 'none'}")
@@ -494,7 +502,7 @@ def at(spec: Spec, variant: str = FIXED, /, **bounds: int) -> Instance:
     known = variants(spec)
     if variant not in known:
         raise SpecError(f"{spec.name} has no variant {variant!r}; it has {', '.join(known)}")
-    values = {name: bounds.get(name, b.default) for name, b in declared.items()}
+    values = {name: bounds.get(name, bound.default) for name, bound in declared.items()}
     return Instance(spec, values, known[variant])
 
 

@@ -31,7 +31,7 @@ class Member:
 
     def rename(self, rename: Callable[[Scalar, int], int]) -> Member:
         """A copy of the predicate after ids were renamed."""
-        binding = tuple(rename(s, value) for (_, s), value in zip(self.parameters, self.binding, strict=True))
+        binding = tuple(rename(scalar, value) for (_, scalar), value in zip(self.parameters, self.binding, strict=True))
         return replace(self, binding=binding)
 
     def __call__(self, *states: object) -> bool:
@@ -80,4 +80,4 @@ def bindings(parameters: Parameters) -> Iterator[tuple[int, ...]]:
 
 def binding_text(parameters: Parameters, binding: tuple[int, ...]) -> str:
     """Format the values of parameters. Sets are printed as sets, and named values by their names."""
-    return ", ".join(f"{name}={scalar.show(v)}" for (name, scalar), v in zip(parameters, binding, strict=True))
+    return ", ".join(f"{name}={scalar.show(value)}" for (name, scalar), value in zip(parameters, binding, strict=True))

@@ -28,4 +28,4 @@ class Drawn:
 def drawings_of(record: type[Record]) -> tuple[Drawn, ...]:
     """The drawings that a Record class declares. There are none if `drawn` is an ordinary field."""
     drawn = vars(record).get("drawn", ())
-    return tuple(d for d in drawn if isinstance(d, Drawn)) if isinstance(drawn, tuple) else ()
+    return tuple(drawing for drawing in drawn if isinstance(drawing, Drawn)) if isinstance(drawn, tuple) else ()

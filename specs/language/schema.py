@@ -140,7 +140,7 @@ class Scalar:
         if self.kind == "bool":
             return "true" if value else "false"
         if self.element is not None:
-            members = [self.element.show(m) for m in range(value.bit_length()) if value >> m & 1]
+            members = [self.element.show(member) for member in range(value.bit_length()) if value >> member & 1]
             return "{" + ",".join(members) + "}"
         return dict(self.names).get(value, str(value))
 
@@ -168,7 +168,7 @@ class Vector:
         if not isinstance(value, Items) or len(value) != self.length:
             message = f"{where} = {value!r}: takes an array of {self.length}"
             raise SpecError(message)
-        return Items([self.element.stored_copy(v, where) for v in value.values], self.element.stored_copy)
+        return Items([self.element.stored_copy(item, where) for item in value.values], self.element.stored_copy)
 
     def leaves(self, path: Path = ()) -> Iterator[tuple[Path, Scalar]]:
         """The leaves of the elements, in order."""
@@ -177,7 +177,7 @@ class Vector:
 
     def show(self, value: Items[Any]) -> str:
         """Format an array."""
-        return "[" + " ".join(self.element.show(v) for v in value.values) + "]"
+        return "[" + " ".join(self.element.show(item) for item in value.values) + "]"
 
 
 @dataclass(frozen=True)
@@ -298,7 +298,9 @@ class Struct:
     def enclose(self, elements: Iterable[str]) -> str:
         """Format a sequence, a bag or a `Maybe`, given the texts of its elements."""
         shown = ", ".join(elements)
-        return (shown or "none") if self.is_optional else f"{{{shown}}}" if self.is_bag else f"[{shown}]"
+        if self.is_optional:
+            return shown or "none"
+        return f"{{{shown}}}" if self.is_bag else f"[{shown}]"
 
 
 Shape = Scalar | Vector | Struct
@@ -353,7 +355,9 @@ def resolve_int(field: Int, bounds: Mapping[str, int], where: str) -> Scalar:
     if low < -MAX_INT or high > MAX_INT:
         raise SpecError(f"{shown}; the limit is 2**61")
     if isinstance(field, OneOf):
-        return Scalar(low, high, "int", names=tuple((int(m), m.name) for m in sorted(field.members)), is_enum=True)
+        return Scalar(
+            low, high, "int", names=tuple((int(member), member.name) for member in sorted(field.members)), is_enum=True
+        )
     if field.names and len(field.names) != high - low + 1:
         raise SpecError(f"{shown}, which are {high - low + 1} values, but names has {len(field.names)}")
     return Scalar(low, high, "int", names=tuple(enumerate(field.names, low)))

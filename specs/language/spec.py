@@ -192,8 +192,16 @@ class Spec:
             ),
         }
         check_arguments(self, single, functions | parts)
-        taken = {*self.actions, *(a for v in self.variants for a in (*v.adds, *(new for _, new in v.replaces)))}
-        fair = [(e.name, action) for e in self.liveness for f in e.fairness for action in f.actions]
+        taken = {
+            *self.actions,
+            *(action for variant in self.variants for action in (*variant.adds, *(new for _, new in variant.replaces))),
+        }
+        fair = [
+            (eventually.name, action)
+            for eventually in self.liveness
+            for fairness in eventually.fairness
+            for action in fairness.actions
+        ]
         for promise, action in fair:
             if action not in taken:
                 text = f"{promise} asks for fairness of {show(action)}, which is no action of the spec"
@@ -205,16 +213,16 @@ class Spec:
     @cached_property
     def _constants(self) -> UsedConstants:
         """The constants that the functions read, including those of all variants."""
-        added = [(v.adds, tuple(new for _, new in v.replaces)) for v in self.variants]
+        added = [(variant.adds, tuple(new for _, new in variant.replaces)) for variant in self.variants]
         properties = (self.invariants, self.step_properties, self.reachable, self.constraints)
-        promises = [(e.goal, e.trigger) for e in self.liveness]
-        mappings = [(r.mapping, r.bounds) for r in self.refines]
-        own = self.state, self.initial, self.actions, *added, *properties, *promises
+        promises = [(eventually.goal, eventually.trigger) for eventually in self.liveness]
+        mappings = [(refinement.mapping, refinement.bounds) for refinement in self.refines]
+        parts = self.state, self.initial, self.actions, *added, *properties, *promises
         try:
             foreign = {record for refinement in self.refines for record in refinement.upper.records}
             if foreign:
-                foreign -= set(UsedConstants(own).records)
-            return UsedConstants((*own, *mappings, self.vacuous_if_zero), foreign)
+                foreign -= set(UsedConstants(parts).records)
+            return UsedConstants((*parts, *mappings, self.vacuous_if_zero), foreign)
         except SpecError:  # two constants have one name, which is clear only if the spec lists its bounds
             if not any(isinstance(constant, Bound) for constant in self.declared):
                 raise
@@ -229,10 +237,12 @@ class Spec:
     def bounds(self) -> tuple[Bound, ...]:
         """The bounds that the functions and the state read, in the order of their declaration."""
         bounds = self._with_declared(self._constants.bounds, Bound)
-        unread = self.defaults.keys() - {b.name for b in bounds}
+        unread = self.defaults.keys() - {bound.name for bound in bounds}
         if unread:
             raise SpecError(f"{self.name}: defaults for {', '.join(sorted(unread))}, which no code of the spec reads")
-        return tuple(b.with_default(self.defaults[b.name]) if b.name in self.defaults else b for b in bounds)
+        return tuple(
+            bound.with_default(self.defaults[bound.name]) if bound.name in self.defaults else bound for bound in bounds
+        )
 
     @property
     def ablations(self) -> tuple[Ablation, ...]:

@@ -48,14 +48,14 @@ def is_table(value: object) -> bool:
     """Whether a value of a module is a constant table: a tuple of numbers or of such tuples."""
     if not isinstance(value, tuple) or not value:
         return False
-    return all(isinstance(v, int | Expression) for v in value) or all(is_table(v) for v in value)
+    return all(isinstance(item, int | Expression) for item in value) or all(is_table(item) for item in value)
 
 
 def table_of(value: tuple[Any, ...], bounds: Mapping[str, int]) -> ConstantTable:
     """The table with the values of its bounds. Raises SpecError if its rows have different lengths."""
-    if any(isinstance(v, tuple) for v in value):
-        rows = [table_of(v, bounds) for v in value]
+    if any(isinstance(item, tuple) for item in value):
+        rows = [table_of(item, bounds) for item in value]
         if len({row.shape for row in rows}) > 1:
             raise SpecError(f"the rows of a constant table must have one length; here are {value!r}")
         return ConstantTable(rows)
-    return ConstantTable(v if isinstance(v, bool) else int(evaluate(v, bounds)) for v in value)
+    return ConstantTable(item if isinstance(item, bool) else int(evaluate(item, bounds)) for item in value)

@@ -88,7 +88,7 @@ def sort_by_declaration(constants: Iterable[Constant]) -> tuple[Constant, ...]:
     for constant in ordered:
         other = named.setdefault(constant.name, constant)
         if other is not constant:
-            places = " and at ".join(":".join(map(str, c.place)) for c in (other, constant))
+            places = " and at ".join(":".join(map(str, candidate.place)) for candidate in (other, constant))
             raise SpecError(f"{constant.name} is declared at {places}: give one of them another name")
     files = list(dict.fromkeys(constant.place[0] for constant in ordered))
     return tuple(sorted(ordered, key=lambda constant: (files.index(constant.place[0]), constant.place[1])))

@@ -102,7 +102,7 @@ class Task:
         if not self.is_numbered:
             return self.messages
         numbered = enumerate(self.messages, number * len(self.messages) + 1)
-        return tuple(message._replace(value=default_payload(n)) for n, message in numbered)
+        return tuple(message._replace(value=default_payload(number)) for number, message in numbered)
 
 
 @dataclass(frozen=True, slots=True)
@@ -159,7 +159,8 @@ def identity_of(payload: object, id_field: str | None) -> str:
 
 def number_of(text: str) -> float:
     """A number of JSON. Languages differ in whether they write 12 or 12.0."""
-    return int(number) if (number := float(text)).is_integer() else number
+    number = float(text)
+    return int(number) if number.is_integer() else number
 
 
 def field_of(value: object, path: str) -> object:

@@ -100,7 +100,7 @@ async def run_baseline(trial: Trial, rounds: int | None = None) -> Baseline:
         [
             trial.fed_at,
             *trial.output_times,
-            *(at for at, point in traffic.requests if point.api in ("Fetch", "Produce")),
+            *(time for time, point in traffic.requests if point.api in ("Fetch", "Produce")),
         ]
     )
     idle = IDLE_SECONDS + 2 * max((later - earlier for earlier, later in pairwise(times)), default=0.0)
@@ -131,7 +131,9 @@ async def wait_for_outputs(trial: Trial, watch: SetupWatch) -> None:
         return
 
     def is_done() -> bool:
-        committed_at = max((at for at, point in trial.traffic.requests if point.api in COMMITS), default=trial.fed_at)
+        committed_at = max(
+            (time for time, point in trial.traffic.requests if point.api in COMMITS), default=trial.fed_at
+        )
         quiet = 2 * IDLE_SECONDS
         if trial.traffic.has_stages:
             quiet += 1.2 * (committed_at - trial.fed_at)
@@ -147,10 +149,11 @@ async def wait_for_commit(trial: Trial) -> float:
     """Wait until all is committed, or no more will be. Returns how long the last commit took."""
 
     def commits() -> list[float]:
-        return [at - trial.fed_at for at, point in trial.traffic.requests if point.api in COMMITS]
+        return [time - trial.fed_at for time, point in trial.traffic.requests if point.api in COMMITS]
 
     def has_ended() -> bool:
-        return bool(times := commits()) and trial.is_quiet(max(LAST_COMMIT_SECONDS, 1.2 * times[0]))
+        times = commits()
+        return bool(times) and trial.is_quiet(max(LAST_COMMIT_SECONDS, 1.2 * times[0]))
 
     await trial.wait(lambda: trial.input.is_committed or not trial.traffic.has_offsets or has_ended())
     return max((later - earlier for earlier, later in pairwise([0.0, *commits()])), default=0.0)
@@ -158,8 +161,8 @@ async def wait_for_commit(trial: Trial) -> float:
 
 def work_seconds(trial: Trial) -> float:
     """From the first fetch of a round to its first output."""
-    fetches = [at for at, point in trial.traffic.requests if point.api == "Fetch"]
-    outputs = [*(at for at, point in trial.traffic.requests if point.api == "Produce"), *trial.output_times]
+    fetches = [time for time, point in trial.traffic.requests if point.api == "Fetch"]
+    outputs = [*(time for time, point in trial.traffic.requests if point.api == "Produce"), *trial.output_times]
     return max(min(outputs) - fetches[0], 0.0) if fetches and outputs else 0.0
 
 
@@ -227,10 +230,10 @@ def agreed(one: Baseline, other: Baseline) -> Baseline:
     if one.doubt or other.doubt or not pairs:
         return one if one.doubt or not other.doubt else other
     if names := difference(pairs[0]):
-        right = "name a field that stays the same with --output-id, or use --expect last-per-key for counts and sums"
+        advice = "name a field that stays the same with --output-id, or use --expect last-per-key for counts and sums"
         if one.has_binary_outputs:
-            right = f"that is binary: {DECODE_ADVICE}. Then {right}"
-        return replace(one, doubt=f"two runs without faults have different outputs, such as {names[0][:80]}; {right}")
+            advice = f"that is binary: {DECODE_ADVICE}. Then {advice}"
+        return replace(one, doubt=f"two runs without faults have different outputs, such as {names[0][:80]}; {advice}")
     due = [due for due, _ in takewhile(lambda pair: not difference(pair), pairs)]
     return replace(one, habits=replace(one.habits, rounds=len(due), due=due))
 

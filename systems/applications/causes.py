@@ -60,8 +60,8 @@ def cause_of(task: Task, outcome: TrialResult) -> Cause:
         fix = "commit the offset of a partition's last processed record plus one, and leave idle partitions alone"
         return Cause("it commits offsets beyond the records that it has read", fix)
     if not outcome.happened:
-        right = "if that is meant, use --expect baseline, or --expect last-per-key for counts and sums"
-        return Cause("even without a fault, its outputs don't match its inputs one to one", right)
+        advice = "if that is meant, use --expect baseline, or --expect last-per-key for counts and sums"
+        return Cause("even without a fault, its outputs don't match its inputs one to one", advice)
     if kind == "reordered":
         fix = "enable idempotence, and after a failed send, send nothing later of its key before it"
         return Cause("a write is sent again after a later one", fix)

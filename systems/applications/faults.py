@@ -149,7 +149,9 @@ def kind_of(scenario: Scenario) -> str:
     for action in ("slow leader", "large batch", "late input"):
         if action in actions:
             return action
-    return actions[0] if len(actions) == 1 else "two faults" if actions else "no fault"
+    if not actions:
+        return "no fault"
+    return actions[0] if len(actions) == 1 else "two faults"
 
 
 def simpler(script: Script) -> Iterator[Script]:
@@ -247,7 +249,9 @@ class Planner:
     def _numbers(self, api: str, last: int) -> tuple[int, ...]:
         if api == "Produce elsewhere" or (api in COMMITS and self._commits_rarely):
             return (1,)
-        return (1, 2) if api == "Fetch" else (1, last) if api in ("TxnOffsetCommit", "EndTxn") else (1, 2, last)
+        if api == "Fetch":
+            return 1, 2
+        return (1, last) if api in ("TxnOffsetCommit", "EndTxn") else (1, 2, last)
 
     def _faults_at(self, point: Point) -> Iterator[Fault]:
         """All single faults at the first request of a kind. At the others, those whose effect depends on the place."""

@@ -184,7 +184,9 @@ class FaultInjector:
     def _has_input(self, response: Fields | None) -> bool:
         """Whether a fetch has returned records of an input. Those of other topics are work, too."""
         topics = {
-            topic["name"] for topic in (response or {})["responses"] if any(p["records"] for p in topic["partitions"])
+            topic["name"]
+            for topic in (response or {})["responses"]
+            if any(partition["records"] for partition in topic["partitions"])
         }
         if topics and self.traffic.has_stages:
             self.traffic.active_at = self.traffic.clock()
@@ -199,10 +201,10 @@ class FaultInjector:
             if fault.action == "stall" or call.broker == self.lasting.broker:
                 await self._hold(lambda: self.lasting is None, inf)
             return
-        for requested in batches_in(call):
-            names = self.traffic.names_in(requested)
-            if poison is None or (requested.topic["name"] == poison[0] and poison[1] in names):
-                call.refused_partitions[requested.topic["name"], requested.number] = error_code(fault.error)
+        for batch in batches_in(call):
+            names = self.traffic.names_in(batch)
+            if poison is None or (batch.topic["name"] == poison[0] and poison[1] in names):
+                call.refused_partitions[batch.topic["name"], batch.number] = error_code(fault.error)
                 self.refused.update(names)
         if call.refused_partitions and (seconds := self.instances[0].runtime.refusal_seconds):
             await asyncio.sleep(seconds * max(self.refused.values(), default=0))
@@ -214,9 +216,7 @@ class FaultInjector:
         if fault.action == "kill before" and fault.until:
             await self._hold(lambda: fault.until in self._done, self.hold_seconds)
         self.happen(fault, instance)
-        names = [
-            (requested.topic["name"], name) for requested in batches_in(call) for name in traffic.names_in(requested)
-        ]
+        names = [(batch.topic["name"], name) for batch in batches_in(call) for name in traffic.names_in(batch)]
         if fault.action == "kill before":
             instance.kill()
             raise Disconnect
@@ -236,7 +236,9 @@ class FaultInjector:
             await self._hold(lambda: False, SHUTDOWN_SECONDS)
         elif fault.action == "move leader":
             for partition in [
-                p for p, state in cluster.model.metadata.partitions.items() if state.leader == call.broker
+                partition
+                for partition, state in cluster.model.metadata.partitions.items()
+                if state.leader == call.broker
             ]:
                 cluster.move_leader(partition)
         elif fault.action == "cut off leader":

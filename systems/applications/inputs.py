@@ -81,12 +81,12 @@ class TopicInput:
         partitions = list(self._topics.places_of(messages).values())
         early = list[Message]()
         late = list[Message]()
-        for own in partitions:
-            count = early_count(len(own))
+        for partition in partitions:
+            count = early_count(len(partition))
             if action == "idle partition":
-                count = 1 if own is partitions[-1] else len(own)
-            early += own[:count]
-            late += own[count:]
+                count = 1 if partition is partitions[-1] else len(partition)
+            early += partition[:count]
+            late += partition[count:]
         return early, late
 
     async def give(self, messages: Sequence[Message], actions: Collection[Action]) -> None:

@@ -120,11 +120,11 @@ class Instance:
         places = {"{bootstrap}": self.listeners.bootstrap_servers, "{directory}": str(self.directory / "files")}
         command = [filled(argument, places) for argument in self.application.command]
         environment = {name: filled(value, places) for name, value in self.application.environment.items()}
-        own = {"KAFKA_BOOTSTRAP_SERVERS": places["{bootstrap}"], **self.variables}
+        variables = {"KAFKA_BOOTSTRAP_SERVERS": places["{bootstrap}"], **self.variables}
         self.listeners.drop_connections()
         self.starts = self.starts + 1
         self.started_at = now
-        self.process = self.runtime.start(command, own | environment, self.output, self.listeners)
+        self.process = self.runtime.start(command, variables | environment, self.output, self.listeners)
         self.note(f"{self.name} starts")
 
     def terminate(self, now: float) -> None:

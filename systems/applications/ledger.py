@@ -162,8 +162,8 @@ class Ledger:
         names = tuple(due.name for due in missing)
         if self.task.expect != "last-per-key":
             return BrokenPromise("lost", names)
-        right = {due.name for due in self.due}
-        return BrokenPromise("wrong", names, tuple(name for name, _ in self.current if name not in right))
+        due_names = {due.name for due in self.due}
+        return BrokenPromise("wrong", names, tuple(name for name, _ in self.current if name not in due_names))
 
     def violation(self) -> BrokenPromise | None:
         """What no later output can make up for."""

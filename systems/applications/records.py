@@ -46,7 +46,9 @@ def with_input(
     is_numbered = lines is None
     if lines is None:
         numbers = range(1, MESSAGES * max(len(task.inputs), 1) + 1)
-        lines = ((f"without --records, record {n} of the default input", default_payload(n)) for n in numbers)
+        lines = (
+            (f"without --records, record {number} of the default input", default_payload(number)) for number in numbers
+        )
     codec = Codec(task, decode)
     messages = list[Message]()
     places = dict[str, str]()
@@ -62,8 +64,8 @@ def with_input(
                 require_field(place, content, task.id_field)
             identity = identity_of(content, task.id_field)
             if (first := places.setdefault(identity, place)) != place:
-                right = "each record must be unique, unless --expect is baseline or last-per-key"
-                raise UserError(f"{place}: {identity[:60]} is also in {first}; {right}")
+                advice = "each record must be unique, unless --expect is baseline or last-per-key"
+                raise UserError(f"{place}: {identity[:60]} is also in {first}; {advice}")
     return replace(task, messages=tuple(messages), is_numbered=is_numbered)
 
 
@@ -189,8 +191,8 @@ def read_lines(path: Path) -> Iterator[Line]:
             if not not_json and (error := json_error(line)):
                 not_json = f"{place}: {text_of(line)[:60]!r} is not JSON ({error})"
         if has_json and not_json:
-            right = 'write a payload that is malformed on purpose as {"value_base64": "..."}'
-            raise UserError(f"{not_json}; a file has either JSON or plain text on each line, so {right}")
+            advice = 'write a payload that is malformed on purpose as {"value_base64": "..."}'
+            raise UserError(f"{not_json}; a file has either JSON or plain text on each line, so {advice}")
         yield place, line
 
 
@@ -202,8 +204,8 @@ def filled_lines(path: Path) -> Iterator[Line]:
             line.decode()
         except UnicodeDecodeError as error:
             if whole_record(line) is None:
-                right = 'save it as UTF-8, and write a binary record as {"value_base64": "..."}'
-                raise UserError(f"{path}, line {number}: byte {error.start + 1} is not UTF-8; {right}") from error
+                advice = 'save it as UTF-8, and write a binary record as {"value_base64": "..."}'
+                raise UserError(f"{path}, line {number}: byte {error.start + 1} is not UTF-8; {advice}") from error
         if line.strip():
             is_empty = False
             yield f"{path}, line {number}", line.rstrip(b"\r\n")

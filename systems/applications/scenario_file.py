@@ -91,7 +91,9 @@ def saved_data(data: bytes | None) -> Data:
 
 def bytes_of(data: Data) -> bytes | None:
     """The bytes that were saved."""
-    return data.encode() if isinstance(data, str) else data.base64 if data else None
+    if isinstance(data, str):
+        return data.encode()
+    return data.base64 if data else None
 
 
 def save_scenario(path: Path, task: Task, script: Script) -> None:
@@ -136,14 +138,19 @@ def encode_scenario(task: Task, script: Script) -> bytes:
         for message in task.messages
     )
     saved = Saved(
-        *("logproof-scenario", version, task.inputs, task.outputs, task.promises, task.id_field, faults, records),
-        *(
-            tuple(earlier),
-            task.is_numbered,
-            task.expect,
-            dict(task.topics),
-            2 if script.transaction_version == 2 else 1,
-        ),
+        "logproof-scenario",
+        version,
+        task.inputs,
+        task.outputs,
+        task.promises,
+        task.id_field,
+        faults,
+        records,
+        tuple(earlier),
+        task.is_numbered,
+        task.expect,
+        dict(task.topics),
+        2 if script.transaction_version == 2 else 1,
         output_id=task.output_id_field or msgspec.UNSET,
         schemas=dict(task.schemas) or msgspec.UNSET,
     )

@@ -91,8 +91,8 @@ def doubt_before_input(trial: Trial) -> str:
     """Why the outputs can't be told from what was there before."""
     names = {due.name for due in trial.due_for(trial.task.messages, 0)}
     old = [name for name, output in trial.ledger.outputs if not output.topic and name in names]
-    right = "keep them in LOGPROOF_DIRECTORY, or remove them when that is new and use --jobs 1"
-    return f"--effects prints {old[0][:60]} before there is any input; {right}" if old else ""
+    advice = "keep them in LOGPROOF_DIRECTORY, or remove them when that is new and use --jobs 1"
+    return f"--effects prints {old[0][:60]} before there is any input; {advice}" if old else ""
 
 
 def doubt_after_input(trial: Trial) -> str:
@@ -112,8 +112,8 @@ def doubt_about_reading(trial: Trial) -> str:
         return f"without a fault, the command of --feed fails: {trial.input.error}"
     if not traffic.has_connected:
         ending = ", and ends at each start" if trial.patience.fails_to_start else ""
-        right = "it must read KAFKA_BOOTSTRAP_SERVERS, or get {bootstrap} as an argument, or be served with --port"
-        return f"the application never connected{ending}; {right}"
+        advice = "it must read KAFKA_BOOTSTRAP_SERVERS, or get {bootstrap} as an argument, or be served with --port"
+        return f"the application never connected{ending}; {advice}"
     if task.is_fed or any(point.api == "Fetch" for _, point in traffic.requests):
         return ""
     doubt = f"the application fetched no record of {', '.join(task.inputs)}"
@@ -138,12 +138,12 @@ def doubt_about_outputs(trial: Trial) -> str:
         return f"no output has the field {task.id_of_outputs}: the first is {first}; name its path with --output-id"
     if not ledger.due or len(ledger.missing) < len(ledger.due):
         return ""
-    right = "use --expect baseline, or last-per-key for counts and sums"
+    advice = "use --expect baseline, or last-per-key for counts and sums"
     if has_binary_outputs(trial):
-        right = f"that is binary: {DECODE_ADVICE}"
+        advice = f"that is binary: {DECODE_ADVICE}"
     elif task.id_field is None:
-        right = f"name a field that both have with --id, or {right}"
-    return f"no output matches an input: the first is {first}; {right}"
+        advice = f"name a field that both have with --id, or {advice}"
+    return f"no output matches an input: the first is {first}; {advice}"
 
 
 def why_no_output(trial: Trial) -> str:

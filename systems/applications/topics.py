@@ -79,15 +79,17 @@ class Topics:
         self, messages: Sequence[Message], transactions: Sequence[bool] = (), batch_records: int = BATCH_RECORDS
     ) -> None:
         """Append messages to the inputs. With `transactions`, each batch is written in some that commit or abort."""
-        for place, own in self.places_of(messages).items():
-            for first in range(0, len(own), batch_records):
-                batch = own[first : first + batch_records]
+        for place, placed in self.places_of(messages).items():
+            for first in range(0, len(placed), batch_records):
+                batch = placed[first : first + batch_records]
                 now = self.control.cluster.now
                 encoded = enumerate(map(self.codec.encoder.encode, batch))
-                records = [Record(n, now, message.key, message.value, message.headers) for n, message in encoded]
+                records = [
+                    Record(number, now, message.key, message.value, message.headers) for number, message in encoded
+                ]
                 for commits in transactions or (None,):
                     offset = await self._write(place, records, commits=commits)
-                self.offsets |= {message: (place, offset + n) for n, message in enumerate(batch)}
+                self.offsets |= {message: (place, offset + number) for number, message in enumerate(batch)}
                 self._appended[place].update(enumerate(batch, offset))
                 self.ends[place] = offset + len(batch)
 
@@ -104,7 +106,7 @@ class Topics:
 
     def read(self, topics: Iterable[str]) -> list[Output]:
         """All that a consumer with read_committed can read of some topics, decoded. Raises UserError."""
-        found = list[Output]()
+        new_outputs = list[Output]()
         for topic in topics:
             for index in range(len(self.control.cluster.model.metadata.topics.get(topic, ()))):
                 known = self._read[topic, index]
@@ -114,8 +116,8 @@ class Topics:
                 for record in known[len(outputs) :]:
                     value = record.value if topic in self.task.inputs else self.codec.decode(topic, record.value)
                     outputs.append(Output(topic, index, record.key, value))
-                found += outputs
-        return found
+                new_outputs += outputs
+        return new_outputs
 
     def read_commits(self, groups: Iterable[str]) -> bool:
         """Look at the committed offsets of some groups. Returns whether one has risen."""

@@ -125,10 +125,10 @@ class Traffic:
             self._note_positions(instance, call)
         elif call.api == "Metadata":
             self.looked_up.update(topic["name"] for topic in body["topics"] or () if topic["name"])
-        self.written |= {requested.topic["name"] for requested in batches_in(call)}
-        own = set(traits_of(call))
-        self.traits |= own if self.kind_of(call) != "Produce elsewhere" or not self.task.outputs else set()
-        return own | (self.traits & {"group", "classic group"})
+        self.written |= {batch.topic["name"] for batch in batches_in(call)}
+        traits = set(traits_of(call))
+        self.traits |= traits if self.kind_of(call) != "Produce elsewhere" or not self.task.outputs else set()
+        return traits | (self.traits & {"group", "classic group"})
 
     def _note_positions(self, instance: Instance, fetch: Call) -> None:
         for partition in fetch.partitions(fetch.body["topics"], "partitions", "partition"):
@@ -148,16 +148,14 @@ class Traffic:
 
     def kind_of(self, call: Call) -> str:
         """What a request is counted as."""
-        if call.api == "Produce" and not any(
-            requested.topic["name"] in self.task.outputs for requested in batches_in(call)
-        ):
+        if call.api == "Produce" and not any(batch.topic["name"] in self.task.outputs for batch in batches_in(call)):
             return "Produce elsewhere"
         return call.api
 
     def count(self, call: Call) -> Point:
         """Note a request that may get a fault."""
         api = self.kind_of(call)
-        names = tuple(name for requested in batches_in(call) for name in self.names_in(requested))
+        names = tuple(name for batch in batches_in(call) for name in self.names_in(batch))
         self._counts[api] += 1
         point = Point(api, self._counts[api])
         subject = subject_of(call, names)
@@ -167,31 +165,32 @@ class Traffic:
         self._retries[api, subject] += 1
         if self._retries[api, subject] <= RETRIES_SHOWN and len(self.events) < EVENTS_MAX:
             self._event_of[point] = len(self.events)
-            self.note(
-                f"{point}: {subject}", "write" if api in WRITES else "commit" if api in COMMITS else "fetch", names
-            )
+            if api in WRITES:
+                self.note(f"{point}: {subject}", "write", names)
+            else:
+                self.note(f"{point}: {subject}", "commit" if api in COMMITS else "fetch", names)
         return point
 
-    def names_in(self, requested: RequestedPartition) -> list[str]:
+    def names_in(self, batch: RequestedPartition) -> list[str]:
         """The names of the outputs in a batch."""
-        topic = requested.topic["name"]
+        topic = batch.topic["name"]
         names = []
         with suppress(CorruptBatch):
-            for record in records(bytes(requested.fields["records"] or b"")):
+            for record in records(bytes(batch.fields["records"] or b"")):
                 value = self._codec.decode(topic, record.value)
-                names.append(name_of(self.task, Output(topic, requested.number, record.key, value)))
+                names.append(name_of(self.task, Output(topic, batch.number, record.key, value)))
         return names
 
     def note_sequences(self, call: Call) -> None:
         """Note a batch with new records and the sequence number of an earlier one, which a broker takes for a retry."""
         if not call.is_carried_out or call.refused_partitions:
             return
-        for requested in batches_in(call):
+        for batch in batches_in(call):
             with suppress(CorruptBatch):
-                header, names = read_header(bytes(requested.fields["records"] or b"")), self.names_in(requested)
+                header, names = read_header(bytes(batch.fields["records"] or b"")), self.names_in(batch)
                 key = (
-                    requested.topic["name"],
-                    requested.number,
+                    batch.topic["name"],
+                    batch.number,
                     header.producer_id,
                     header.producer_epoch,
                     header.base_sequence,
@@ -239,9 +238,7 @@ def traits_of(call: Call) -> Iterator[Trait]:
         yield ACKS.get(body["acks"], "acks=all")
         yield "write outside a transaction" if body["transactional_id"] is None else "transactions"
         with suppress(CorruptBatch):
-            if any(
-                read_header(bytes(requested.fields["records"] or b"")).producer_id < 0 for requested in batches_in(call)
-            ):
+            if any(read_header(bytes(batch.fields["records"] or b"")).producer_id < 0 for batch in batches_in(call)):
                 yield "no idempotence"
     elif call.api == "EndTxn":
         yield "transactions"

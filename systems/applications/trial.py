@@ -210,8 +210,14 @@ class Trial:
             printed = symptom.printed
         return TrialResult(
             Script(tuple(self.rounds[: last + 1]), self.transaction_version),
-            *(happened, violation, len(self.ledger.due), [point for _, point in self.traffic.requests]),
-            *(self.traffic.events[first_event:], printed, frozenset(self.traffic.traits), self.injector.refused),
+            happened,
+            violation,
+            len(self.ledger.due),
+            [point for _, point in self.traffic.requests],
+            self.traffic.events[first_event:],
+            printed,
+            frozenset(self.traffic.traits),
+            self.injector.refused,
             is_committed=self.input.is_skipping,
             is_dropped=any(self._is_dropped(due) for due in self.ledger.missing),
             directory=self.directory if self.is_kept else None,

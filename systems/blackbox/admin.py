@@ -129,7 +129,8 @@ class Admin:
         self.now()
         producer = Producer(stage, "plain")
         producer.deliver(None, producer.build(None, 0, ({"key": b"last"},)))
-        for _ in stage.cluster.attempts(seconds := CLEANUP_PATIENCES * stage.settle):
+        seconds = CLEANUP_PATIENCES * stage.settle
+        for _ in stage.cluster.attempts(seconds):
             fetched = stage.eventually(partial(self.reader.look, 0))
             if gone := old - set(map(name_of, fetched.records)):
                 stage.oracle.log_starts[0] = fetched.start

@@ -131,8 +131,8 @@ class Cluster:
     def common_versions(self, api: str) -> range:
         """The versions that both sides have."""
         offered = self.versions.get(api, range(0))
-        own = versions_of(api)
-        return range(max(offered.start, own.start), min(offered.stop, own.stop))
+        supported = versions_of(api)
+        return range(max(offered.start, supported.start), min(offered.stop, supported.stop))
 
     def for_cleanup(self) -> Cluster:
         """A copy with little patience, and beyond the deadline."""

@@ -101,8 +101,8 @@ def read_entry(line: str, place: str) -> Entry:
     detail = " ".join(words)
     details = [rule.name for rule in PROPERTIES.values() if rule.guarantee == name]
     if detail not in ("", NOT_CHECKED, *details):
-        right = ", ".join((*details, NOT_CHECKED))
-        raise UserError(f"{place}: {printable(detail[:60])!r}: after {name} comes one of {right}, and then `in STEPS`")
+        valid = ", ".join((*details, NOT_CHECKED))
+        raise UserError(f"{place}: {printable(detail[:60])!r}: after {name} comes one of {valid}, and then `in STEPS`")
     script = []
     for step in filter(None, map(str.strip, steps.split(";"))):
         try:

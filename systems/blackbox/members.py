@@ -60,7 +60,8 @@ class Group:
         errors = []
         for member in self.members.values():
             member.client.close()
-            errors.append(error := self.stage.eventually(partial(self._beat, member), 2 * self.stage.settle))
+            error = self.stage.eventually(partial(self._beat, member), 2 * self.stage.settle)
+            errors.append(error)
             if error in GONE and now() - member.heard < SILENCE_SECONDS and oracle.is_disturbed(member.faults):
                 raise Violated("member_forgotten", f"{member.name} is told {error_name(error)}", GROUP)
             member.heard = now()
@@ -195,7 +196,7 @@ class Group:
         protocol = self._protocol_of(name)
         other = self._member(next(iter(self.members)))
         assert isinstance(protocol, ClassicProtocol)
-        with closing(client := self.stage.client.sibling()):
+        with closing(self.stage.client.sibling()) as client:
             protocol.abandon_join(Member(name, client), other)
             protocol.restarted = name
             protocol.is_restart_late = is_late
@@ -211,9 +212,9 @@ class Group:
         member = self._member(name)
         if (error := protocol.leave(member)) not in (0, *GONE):
             raise Stuck(f"leaving is refused with {error_name(error)}", error)
-        reported = self._change(name, None)
+        summary = self._change(name, None)
         self._expect_fenced(member)
-        return reported
+        return summary
 
     def restart(self, name: str) -> str:
         """A static member starts again, and its old process sends a heartbeat."""
@@ -221,16 +222,17 @@ class Group:
         old = self._member(name)
         may_rebalance = isinstance(protocol, ClassicProtocol) and protocol.leader == old.id
         try:
-            reported = self._change(name, new := Member(name, self.stage.client.sibling()))
+            new = Member(name, self.stage.client.sibling())
+            summary = self._change(name, new)
         except Stuck as stuck:
             if stuck.code == ErrorCode.group_max_size_reached:
                 raise Violated("static_member_rebalanced", f"in its own place, {stuck}", GROUP) from None
             raise
         if not may_rebalance and (new.generation, new.owned) != (old.generation, old.owned):
-            problem = f"it had {sorted(old.owned)} in generation {old.generation}; in {new.generation}, {reported}"
+            problem = f"it had {sorted(old.owned)} in generation {old.generation}; in {new.generation}, {summary}"
             raise Violated("static_member_rebalanced", problem, GROUP)
         self._expect_fenced(old)
-        return reported
+        return summary
 
     def _expect_fenced(self, member: Member) -> None:
         error = self._protocol_of(member.name).beat(member)

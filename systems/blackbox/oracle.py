@@ -229,11 +229,11 @@ class Oracle:
                 raise Violated("nonmonotonic_poll", f"offset {after.offset} comes after {before.offset}", place)
         for record in records:
             write = self.writes.get(name_of(record))
-            at = f"{name_of(record)} is at offset {record.offset}"
+            location = f"{name_of(record)} is at offset {record.offset}"
             if write is None or write.partition != partition:
-                raise Violated("phantom_read", f"{at}, and nobody has sent it there", place)
+                raise Violated("phantom_read", f"{location}, and nobody has sent it there", place)
             if write.forbidden:
-                raise Violated(write.forbidden, f"{at}, although it was refused", place)
+                raise Violated(write.forbidden, f"{location}, although it was refused", place)
             if counts[write.name] > (1 if write.is_idempotent else write.copies):
                 offsets = " and ".join(str(copy.offset) for copy in records if name_of(copy) == write.name)
                 rule = "duplicate" if write.is_idempotent else "phantom_read"
@@ -241,7 +241,9 @@ class Oracle:
             parts = ("key", "value", "headers") if self.has_append_times else ("key", "value", "headers", "timestamp")
             for part in parts:
                 if (read := getattr(record, part)) != (sent := getattr(write.record, part)):
-                    raise Violated("record_changed", f"{at} with the {part} {read!r:.40}, not {sent!r:.40}", place)
+                    raise Violated(
+                        "record_changed", f"{location} with the {part} {read!r:.40}, not {sent!r:.40}", place
+                    )
 
     def check_log(self, partition: int, fetched: Fetched, *, is_whole: bool) -> None:
         """Check what read_uncommitted returns, from the start of the log if it `is_whole`."""
@@ -255,12 +257,14 @@ class Oracle:
             offsets = [offset for offset, name in stored.items() if name == write.name]
             is_passed = not is_whole and (write.offset is None or write.offset < fetched.start)
             if not (is_passed or write.offset in offsets or (write.offset is None and offsets)):
-                reported = f"{write.name} was {'acknowledged' if write.is_acknowledged else 'read'} at {write.offset}"
+                description = (
+                    f"{write.name} was {'acknowledged' if write.is_acknowledged else 'read'} at {write.offset}"
+                )
                 if offsets and write.is_idempotent and write.copies > 1:
-                    raise Violated("retry_not_recognized", f"{reported}, and is at {offsets[0]}", place)
+                    raise Violated("retry_not_recognized", f"{description}, and is at {offsets[0]}", place)
                 problem = f"is at {offsets[0]}" if offsets else f"is not in the log, which ends at {fetched.end}"
                 may_pass = write.offset is None or write.offset >= fetched.end
-                raise Violated(self.loss_of(write), f"{reported}, and {problem}", place, may_pass=may_pass)
+                raise Violated(self.loss_of(write), f"{description}, and {problem}", place, may_pass=may_pass)
         if is_whole and fetched.start < self.log_starts[partition]:
             problem = f"the log starts at {fetched.start}, and it started at {self.log_starts[partition]} before"
             raise Violated("log_start_regression", problem, place, may_pass=True)
@@ -279,19 +283,21 @@ class Oracle:
             if write.offset is None or write.offset < fetched.start:
                 continue
             is_passed = write.offset < fetched.end
-            at = f"{write.name} at offset {write.offset}"
+            location = f"{write.name} at offset {write.offset}"
             if write.transaction is not None and write.state == "unknown" and (is_passed or write.name in given):
                 write.transaction.state = "committed" if write.name in given else "aborted"
             if write.name in given and write.state != "committed":
                 rule = "aborted_read" if write.state == "aborted" else "precommitted_read"
-                raise Violated(rule, f"read_committed returns {at}, whose transaction is {write.state}", place)
+                raise Violated(rule, f"read_committed returns {location}, whose transaction is {write.state}", place)
             if write.transaction is not None and write.state == "open" and is_passed:
-                write.transaction.passed_over = at
+                write.transaction.passed_over = location
             is_blocked = is_blocked or self.is_blocked(write)
             if write.name not in given and self.must_stay(write) and is_passed:
-                raise Violated("committed_unseen", f"read_committed goes past {at}, which is committed", place)
+                raise Violated("committed_unseen", f"read_committed goes past {location}, which is committed", place)
             if write.name not in given and self.must_stay(write) and not is_blocked:
-                problem = f"read_committed stops at {fetched.end}, before {at}, and no transaction before that is open"
+                problem = (
+                    f"read_committed stops at {fetched.end}, before {location}, and no transaction before that is open"
+                )
                 raise Violated("hanging_transaction", problem, place, may_pass=True)
 
     def is_blocked(self, write: Write) -> bool:
@@ -346,9 +352,9 @@ class Oracle:
             raise Violated("uncommitted_offset_told", f"{actual}, whose transaction is {staged[reported].state}", place)
         if reported not in register.allowed:
             is_lost = register.rule == "wrong_offset" and self.is_disturbed(register.faults)
-            right = " or ".join(str(offset) for offset in sorted(register.allowed) if offset != NO_OFFSET) or "none"
+            expected = " or ".join(str(offset) for offset in sorted(register.allowed) if offset != NO_OFFSET) or "none"
             may_pass = register.rule == "offset_outlives_topic" or (bool(staged) and not is_stable)
-            problem = f"{actual}, and {right} is committed"
+            problem = f"{actual}, and {expected} is committed"
             raise Violated("offset_lost" if is_lost else register.rule, problem, place, may_pass=may_pass)
         if is_stable and any(not self.is_disturbed(transaction.faults) for transaction in pending):
             raise Violated("unstable_offset_told", f"{actual}, while an open transaction has another one", place)

@@ -123,9 +123,9 @@ class BusyClient:
         return "each topic has its own records"
 
     def _fetch_together(self, *readers: Reader) -> None:
-        one, two = (reader.fetch_fields({0: reader.log_start(0)}) for reader in readers)
+        one, other = (reader.fetch_fields({0: reader.log_start(0)}) for reader in readers)
         response = self.stage.client.require(
-            self.stage.leader(0), "Fetch", one | {"topics": one["topics"] + two["topics"]}
+            self.stage.leader(0), "Fetch", one | {"topics": one["topics"] + other["topics"]}
         )
         parts = {topic.get("topic") or topic.get("topic_id"): topic for topic in response["responses"] or ()}
         for reader in readers:

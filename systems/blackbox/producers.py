@@ -143,7 +143,7 @@ class Producer:
 
     def deliver(self, session: Session | None, *batches: Sent) -> str:
         """Send new batches of different partitions in one request. Raises Skipped if one is refused."""
-        reported = []
+        summaries = []
         for sent, (error, offset) in zip(batches, self._produce(batches), strict=True):
             if error:
                 self.session = None
@@ -152,8 +152,8 @@ class Producer:
             if session is not None:
                 session.sequences[sent.writes[0].partition] += len(sent.writes)
                 session.sent.append(sent)
-            reported.append(f"{sent} at offset {offset} of t-{sent.writes[0].partition}")
-        return "; ".join(reported)
+            summaries.append(f"{sent} at offset {offset} of t-{sent.writes[0].partition}")
+        return "; ".join(summaries)
 
     def expect_refusal(self, sent: Sent, rule: str) -> str:
         """Send a batch that must not get into the log."""
@@ -179,18 +179,19 @@ class Producer:
     def init(self) -> str:
         """A new process starts. With the id of another one, its first batches would be dropped as duplicates."""
         session = self.session = self._new_session()
-        reported = f"producer id {session.id} in epoch {session.epoch}"
+        summary = f"producer id {session.id} in epoch {session.epoch}"
         if (session.id, session.epoch) in self.stage.cluster.producers:
-            raise Violated("producer_id_reused", f"it gets {reported}, which another producer has")
+            raise Violated("producer_id_reused", f"it gets {summary}, which another producer has")
         self.stage.cluster.producers.add((session.id, session.epoch))
-        return reported
+        return summary
 
     def bump(self) -> str:
         """Raise the epoch without asking, and write to t-0 from sequence 0, as after a timeout (KIP-360)."""
         if self.session is None:
             raise Skipped("the producer has no id yet")
         session = self.session = Session(self.session.id, self.session.epoch + 1)
-        error, offset = self.produce(sent := self.build(session, 0))
+        sent = self.build(session, 0)
+        error, offset = self.produce(sent)
         if error in (ErrorCode.out_of_order_sequence_number, ErrorCode.duplicate_sequence_number):
             raise Violated("sequence_refused", f"the first batch of a new epoch is refused with {error_name(error)}")
         if error:
@@ -202,16 +203,18 @@ class Producer:
 
     def send(self, partition: int) -> str:
         """Write a batch with acks=all."""
-        return self.deliver(session := self.started(), self.build(session, partition))
+        session = self.started()
+        return self.deliver(session, self.build(session, partition))
 
     def both(self) -> str:
         """Write to both partitions, in one request if they have one leader."""
         if not self.stage.has_one_leader():
-            reported = self.send(0)
+            summary = self.send(0)
             return (
-                f"{reported}; {self.deliver(self.session, self.build(self.session, self.stage.partition(1), ({}, {})))}"
+                f"{summary}; {self.deliver(self.session, self.build(self.session, self.stage.partition(1), ({}, {})))}"
             )
-        return self.deliver(session := self.started(), self.build(session, 0), self.build(session, 1))
+        session = self.started()
+        return self.deliver(session, self.build(session, 0), self.build(session, 1))
 
     def batch(self) -> str:
         """Write three records to t-0, of which the second has the highest timestamp. It is too young to expire."""
@@ -220,7 +223,8 @@ class Producer:
 
     def bulk(self) -> str:
         """Write hundreds of records to t-0 in one batch."""
-        return self.deliver(session := self.started(), self.build(session, 0, [{}] * BULK_RECORDS))
+        session = self.started()
+        return self.deliver(session, self.build(session, 0, [{}] * BULK_RECORDS))
 
     def tombstone(self) -> str:
         """Write a record without a value to t-0."""
@@ -242,7 +246,9 @@ class Producer:
 
     def attempt(self) -> str:
         """Send a batch to t-0 without retries. A leader that is cut off then has a record that no other one gets."""
-        error, offset = self.produce(sent := self.build(session := self.started(), 0), final=RETRIABLE)
+        session = self.started()
+        sent = self.build(session, 0)
+        error, offset = self.produce(sent, final=RETRIABLE)
         if session is not None:
             session.sequences[0] += 1
             session.sent.append(sent)
@@ -252,7 +258,8 @@ class Producer:
 
     def acks(self, count: int) -> str:
         """Send a batch to t-0 with acks=1. It may be lost until somebody has read it."""
-        error, offset = self.produce(sent := self.build(None, 0), acks=count)
+        sent = self.build(None, 0)
+        error, offset = self.produce(sent, acks=count)
         if error:
             raise Skipped(f"Produce is refused with {error_name(error)}")
         return f"{sent} at offset {offset} of the leader's log"
@@ -328,8 +335,8 @@ class Producer:
         """Send a batch that has overtaken the one before it. Apache Kafka takes any batch as a producer's first."""
         if self.session is None or not self.session.sequences[partition]:
             raise Skipped("the partition does not know the producer")
-        own = [sent.writes[0] for sent in self.session.sent if sent.writes[0].partition == partition]
-        if all(write.may_be_removed for write in own):
+        writes = [sent.writes[0] for sent in self.session.sent if sent.writes[0].partition == partition]
+        if all(write.may_be_removed for write in writes):
             raise Skipped("a partition may forget a producer whose records are removed")
         return self.expect_refusal(self.build(self.session, partition, gap=1), "sequence_gap_accepted")
 

@@ -60,7 +60,7 @@ TRANSIENT: Final[frozenset[int]] = frozenset(
         ErrorCode.concurrent_transactions,
     }
 )
-UNVERIFIED: Final = frozenset((48, 120))
+UNVERIFIED: Final[frozenset[int]] = frozenset({ErrorCode.invalid_txn_state, ErrorCode.transaction_abortable})
 """Apache Kafka verifies the writes of several producers together, and picks one of these errors for all of them."""
 LATE_PATIENCE: Final = 0.03
 """A read that differs is repeated for this part of the patience, since a change may not have arrived yet."""
@@ -252,7 +252,8 @@ def compare_protocol(runner: Runner, *, is_strict: bool = False) -> Comparison:
 
     def play(sequence: list[tuple[str, int, Fields]], responses: list[Fields]) -> tuple[str, Compared]:
         for _ in range(1 + is_strict):
-            run = (replay := Replay(runner)).play(sequence, responses)
+            replay = Replay(runner)
+            run = replay.play(sequence, responses)
             if not any(lines for _, lines in run):
                 break
         return replay.problem, run

@@ -73,7 +73,7 @@ class Reader:
         for version in (version for version in versions if has_id or version < FETCH_BY_ID or version == versions[0]):
             for size, how in ((FETCH_BYTES, ""), (1, ", a batch at a time")):
                 try:
-                    reported = Reader(stage, version, size).read()
+                    summary = Reader(stage, version, size).read()
                 except Violated as violated:
                     violation = violated.violation
                     raise Violated(
@@ -82,7 +82,7 @@ class Reader:
         if stage.has_one_leader():
             for isolation in (UNCOMMITTED, COMMITTED):
                 stage.eventually(partial(self._read_both, isolation))
-        return reported
+        return summary
 
     def _read_both(self, isolation: int) -> None:
         alone = [self.fetch(partition, self.log_start(partition), isolation) for partition in (0, 1)]
@@ -90,9 +90,9 @@ class Reader:
         for data in first(self.stage.client.require(self.stage.leader(0), "Fetch", fields), "responses")["partitions"]:
             if (index := data["partition_index"]) not in (0, 1):
                 raise Violated("phantom_read", f"a fetch of t-0 and t-1 returns t-{index}")
-            start, _, right = alone[index]
-            if (given := self.records_in(data, start, isolation)[0]) != right[: len(given)]:
-                names = (" ".join(map(name_of, records)) or "nothing" for records in (given, right))
+            start, _, expected = alone[index]
+            if (given := self.records_in(data, start, isolation)[0]) != expected[: len(given)]:
+                names = (" ".join(map(name_of, records)) or "nothing" for records in (given, expected))
                 problem = "a fetch of both partitions returns {}, and a fetch of this one {}".format(*names)
                 raise Violated("phantom_read", problem, Place("t", index), may_pass=True)
 
@@ -111,7 +111,8 @@ class Reader:
         fetched = self.fetch(partition, offset, UNCOMMITTED)
         oracle.check_log(partition, fetched, is_whole=start is None)
         if oracle.transactions:
-            oracle.check_committed(partition, fetched := self.fetch(partition, offset, COMMITTED))
+            fetched = self.fetch(partition, offset, COMMITTED)
+            oracle.check_committed(partition, fetched)
         return fetched
 
     def log_start(self, partition: int) -> int:
@@ -158,8 +159,8 @@ class Reader:
     def fetch_fields(self, offsets: Mapping[int, int], size: int = FETCH_BYTES, **more: int) -> Fields:
         """The fields of a request for some partitions that does not wait."""
         requested = [
-            {"partition": n, "fetch_offset": offset, "partition_max_bytes": size, **more}
-            for n, offset in offsets.items()
+            {"partition": partition, "fetch_offset": offset, "partition_max_bytes": size, **more}
+            for partition, offset in offsets.items()
         ]
         topic = self.stage.topic_fields() | {"partitions": requested}
         return {"max_wait": 50, "min_bytes": 1, "max_bytes": size, "topics": [topic]}
@@ -259,11 +260,11 @@ class Reader:
 
     def _look_up_times(self, records: Sequence[Record]) -> None:
         for time in sorted({record.timestamp - early for record in records for early in (0, 1)}):
-            right = next(record for record in records if record.timestamp >= time)
-            if (reported := self.list_offset(0, time)) != right.offset:
-                when = f"{'' if time == right.timestamp else '1 ms before '}the time of {name_of(right)}"
+            expected = next(record for record in records if record.timestamp >= time)
+            if (reported := self.list_offset(0, time)) != expected.offset:
+                when = f"{'' if time == expected.timestamp else '1 ms before '}the time of {name_of(expected)}"
                 raise Violated(
-                    "wrong_lookup", f"offset {reported} is told for {when}, at {right.offset}", Place("t", 0)
+                    "wrong_lookup", f"offset {reported} is told for {when}, at {expected.offset}", Place("t", 0)
                 )
         if records and self.stage.client.version("ListOffsets") >= 7:
             newest = [
@@ -277,8 +278,8 @@ class Reader:
         """Ask for the stable offsets of the group."""
         reported = (self.stage.eventually(partial(self._offset, partition)) for partition in self.stage.partitions)
         return "; ".join(
-            f"t-{n}: {'unstable' if offset is None else offset}"
-            for n, offset in enumerate(reported)
+            f"t-{number}: {'unstable' if offset is None else offset}"
+            for number, offset in enumerate(reported)
             if offset != NO_OFFSET
         )
 
@@ -350,7 +351,9 @@ class Reader:
             stage.leader(0), "Fetch", self.fetch_fields({0: 0}, current_leader_epoch=new["leader_epoch"])
         )
         fields = self.fetch_fields({0: 0}, current_leader_epoch=old["leader_epoch"])
-        if error := error_of(stage.client.send_request(stage.leader(0), "Fetch", fields, final=[74])):
+        if error := error_of(
+            stage.client.send_request(stage.leader(0), "Fetch", fields, final=[ErrorCode.fenced_leader_epoch])
+        ):
             return f"refused with {error_name(error)}"
         problem = f"a fetch of epoch {old['leader_epoch']} is served in epoch {new['leader_epoch']}"
         raise Violated("stale_epoch_served", problem, Place("t", 0))

@@ -118,11 +118,13 @@ class RealClient:
         producer = self._transactional
         oracle = self.stage.oracle
         producer.begin_transaction()
-        aborted = self._write(producer, transaction := oracle.begin())
+        transaction = oracle.begin()
+        aborted = self._write(producer, transaction)
         producer.abort_transaction(self._seconds)
         oracle.end(transaction, "aborted")
         producer.begin_transaction()
-        committed = self._write(producer, transaction := oracle.begin())
+        transaction = oracle.begin()
+        committed = self._write(producer, transaction)
         producer.commit_transaction(self._seconds)
         oracle.end(transaction, "committed")
         return f"{aborted} are aborted, and {committed} committed"
@@ -194,11 +196,11 @@ class RealClient:
         ends = {number: records[-1].offset + 1 for number, records in due.items() if records}
         with closing(self._consumer(stage.coordinator()[1])) as consumer:
             consumer.subscribe([stage.topic])
-            reported = self._read(consumer, due)
+            summary = self._read(consumer, due)
             for number, end in ends.items():
                 consumer.commit(offsets=[library().TopicPartition(stage.topic, number, end)], asynchronous=False)
                 stage.oracle.commit(number, end, is_certain=True)
-        return reported
+        return summary
 
     def _read(self, consumer: Foreign, due: Mapping[int, Sequence[Record]]) -> str:
         left = {number: list(records) for number, records in due.items()}

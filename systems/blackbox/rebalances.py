@@ -177,7 +177,8 @@ class ClassicProtocol:
         elif not self.is_restart_late and self.restarted not in ("", member.name):
             Event().wait(RESTART_SECONDS)
         try:
-            for _ in cluster.attempts(seconds := REBALANCE_MS / 1000 + 2 * cluster.patience):
+            seconds = REBALANCE_MS / 1000 + 2 * cluster.patience
+            for _ in cluster.attempts(seconds):
                 if self._has_failed or self._is_stable():
                     return
                 if member.generation is not None and self.beat(member):
@@ -219,7 +220,8 @@ class ClassicProtocol:
         return fields | {"protocols": protocols}
 
     def _join(self, member: Member, began: float) -> None:
-        joined = self.group.send_request(member, "JoinGroup", fields := self._join_fields(member))
+        fields = self._join_fields(member)
+        joined = self.group.send_request(member, "JoinGroup", fields)
         if (error := error_of(joined)) in (0, ErrorCode.member_id_required, ErrorCode.unknown_member_id):
             member.id = "" if error == ErrorCode.unknown_member_id else joined["member_id"]
         elif error == ErrorCode.invalid_session_timeout and fields["session_timeout"] != SHORT_SESSIONS_MS[-1]:
@@ -315,10 +317,12 @@ class ConsumerProtocol:
 
     def beat(self, member: Member) -> int:
         """The error of a heartbeat. The member takes what it is assigned at once."""
-        error = error_of(response := self._send(member, member.generation or 0))
+        response = self._send(member, member.generation or 0)
+        error = error_of(response)
         if not error and self.is_lossy and member.generation not in (None, response["member_epoch"]):
             copies = member.client.copies
-            error = error_of(response := self._send(member, member.generation or 0))
+            response = self._send(member, member.generation or 0)
+            error = error_of(response)
             has_missed_one = copies + member.client.copies == 2 and not self.group.stage.oracle.faults
             if error == ErrorCode.fenced_member_epoch and has_missed_one:
                 problem = f"{member.name} is fenced because it has missed the response with its next epoch"
@@ -350,7 +354,8 @@ class ConsumerProtocol:
         stage = self.group.stage
         members = list(self.group.members.values())
         self.is_lossy = stage.fault == "lose-response"
-        for _ in stage.cluster.attempts(seconds := REBALANCE_MS / 1000 + stage.settle):
+        seconds = REBALANCE_MS / 1000 + stage.settle
+        for _ in stage.cluster.attempts(seconds):
             due = {member.name: member.owned - member.assigned for member in members}
             for member in (*members, *members):
                 if error := self.beat(member):

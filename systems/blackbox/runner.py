@@ -305,23 +305,23 @@ class Performance:
 
     def _take(self, step: Step) -> str:
         stage = self.stage
-        reported = REPORTED.get(step.fault, "")
+        summary = REPORTED.get(step.fault, "")
         stage.client.dialogue.refused.clear()
         stage.fault = partial(self._suffer, step.fault) if step.fault in BROKER_FAULTS else step.fault
         try:
             if stage.is_cut and step.client and step.action not in WITHOUT_FOLLOWERS:
                 raise Skipped("it would wait for a replica that is cut off")
-            reported = self._action(step)(*self._arguments(step)) if step.client else reported
+            summary = self._action(step)(*self._arguments(step)) if step.client else summary
         except Skipped as skipped:
             self._note_cause(skipped)
-            self.played.skipped, reported = self.played.skipped or f"`{step}`: {skipped}", f"skipped: {skipped}"
+            self.played.skipped, summary = self.played.skipped or f"`{step}`: {skipped}", f"skipped: {skipped}"
         except Stuck as stuck:
             if stuck.code in UNKNOWN_TOPIC:
                 Reader(stage).check_topic_exists()
             raise
         if callable(fault := stage.take_fault()):
             fault(lambda: None)
-        return reported
+        return summary
 
     def _arguments(self, step: Step) -> list[int]:
         if step.number is None:
@@ -484,14 +484,16 @@ class Runner:
         """Play scripts, as many together as can be. Those whose faults begin another's go with that one."""
         sequences = sorted({faults_of(script) for script in scripts}, key=lambda sequence: (-len(sequence), sequence))
         batches: dict[tuple[str, ...], list[int]] = {}
-        for index, own in enumerate(map(faults_of, scripts)):
+        for index, script_faults in enumerate(map(faults_of, scripts)):
             batches.setdefault(
-                own and next(sequence for sequence in sequences if sequence[: len(own)] == own), []
+                script_faults
+                and next(sequence for sequence in sequences if sequence[: len(script_faults)] == script_faults),
+                [],
             ).append(index)
         results: dict[int, Played] = {}
         for faults, indexes in sorted(batches.items()):
-            for at in range(0, len(indexes), SCRIPTS_AT_ONCE):
-                batch = indexes[at : at + SCRIPTS_AT_ONCE]
+            for start in range(0, len(indexes), SCRIPTS_AT_ONCE):
+                batch = indexes[start : start + SCRIPTS_AT_ONCE]
                 results |= zip(
                     batch, self._play_together([scripts[index] for index in batch], faults, settle), strict=True
                 )
@@ -557,7 +559,7 @@ class Runner:
         requests += [(("coordinator", group, GROUP), "DeleteGroups", {"groups_names": [group]}) for group in groups]
         for route, api, fields in requests:
             try:
-                response = client.send_request(route, api, fields, final=[3])
+                response = client.send_request(route, api, fields, final=[ErrorCode.unknown_topic_or_partition])
                 errors = {error_of(result) for result in response.get("responses") or response.get("results") or ()}
                 self.left += [f"{api} is refused with {error_name(code)}" for code in sorted(errors - {0, 3, 69})]
             except Stuck as stuck:
@@ -572,12 +574,16 @@ class Runner:
         best = list(failures)
         active = set(range(len(failures)))
         while active and now() < end:
-            singles = [(n, [at]) for n in sorted(active) for at in edits_of(best[n].cut_short)]
-            base = {n: best[n].cut_short for n in active}
+            singles = [(number, [edit]) for number in sorted(active) for edit in edits_of(best[number].cut_short)]
+            base = {number: best[number].cut_short for number in active}
             needless = self._attempt(best, base, singles, settle)
-            active = {n for n, _ in needless}
-            edits = {n: [edit for m, (edit,) in needless if m == n] for n in active}
-            joined = [(n, edits[n][: size + 1]) for n in sorted(active) for size in range(1, len(edits[n]))]
+            active = {number for number, _ in needless}
+            edits = {number: [edit for other, (edit,) in needless if other == number] for number in active}
+            joined = [
+                (number, edits[number][: size + 1])
+                for number in sorted(active)
+                for size in range(1, len(edits[number]))
+            ]
             if now() < end:
                 self._attempt(best, base, joined, settle)
         return best
@@ -586,13 +592,13 @@ class Runner:
         self, best: list[Played], base: dict[int, Script], candidates: list[tuple[int, list[Edit]]], settle: float
     ) -> list[tuple[int, list[Edit]]]:
         """Keep the shortest candidates that fail in the same way. Returns all that do."""
-        found = []
-        results = self.play([edited(base[n], edits) for n, edits in candidates], settle)
-        for (n, edits), played in zip(candidates, results, strict=True):
-            if played.violation and played.violation.property == getattr(best[n].violation, "property", None):
-                found.append((n, edits))
-                best[n] = min(best[n], played, key=size_of)
-        return found
+        failing = []
+        results = self.play([edited(base[number], edits) for number, edits in candidates], settle)
+        for (index, edits), played in zip(candidates, results, strict=True):
+            if played.violation and played.violation.property == getattr(best[index].violation, "property", None):
+                failing.append((index, edits))
+                best[index] = min(best[index], played, key=size_of)
+        return failing
 
 
 class Edit(NamedTuple):
@@ -613,8 +619,8 @@ def edits_of(script: Script) -> Iterator[Edit]:
 
 def edited(script: Script, edits: Sequence[Edit]) -> Script:
     """A script after some edits."""
-    kept = ((n, step) for n, step in enumerate(script) if Edit(n, keeps_action=False) not in edits)
-    return tuple(step._replace(fault="") if Edit(n, keeps_action=True) in edits else step for n, step in kept)
+    kept = ((number, step) for number, step in enumerate(script) if Edit(number, keeps_action=False) not in edits)
+    return tuple(step._replace(fault="") if Edit(number, keeps_action=True) in edits else step for number, step in kept)
 
 
 def size_of(played: Played) -> tuple[int, ...]:

@@ -25,7 +25,7 @@ VARIANTS: Final = {
 """A written script stands for one with each of these in the place of the letter."""
 SEND_5: Final = "; ".join(["idempotent send 0"] * 5)
 TWO_ABORTS: Final = "T-a send 0; T-a abort; T-a send 0; T-a commit; T-a send 0; T-a abort"
-EACH: Final = "plain send 0; reader read; " + "; ".join(f"admin elect {n}; reader read" for n in (0, 1, 2))
+EACH: Final = "plain send 0; reader read; " + "; ".join(f"admin elect {number}; reader read" for number in (0, 1, 2))
 """Each replica leads in turn, and is read."""
 # fmt: off
 WRITTEN: Final[Sequence[tuple[str, str]]] = (
@@ -45,7 +45,7 @@ WRITTEN: Final[Sequence[tuple[str, str]]] = (
     ("REP-1 REP-2", f"plain send 0; isolate; plain acks 1; plain send 0; heal; {EACH}"),
     ("REP-1 REP-2", "plain send 0; isolate-1; plain attempt; plain attempt; reader read; pause; reader read"),
     ("REP-1 REP-2", f"plain send 0; stall; plain acks 1; reader read; admin elect 1; plain acks 1; heal; {EACH}"),
-    ("REP-1 REP-2", "plain send 0; stall; " + "".join(f"plain acks 1; admin elect {n}; " for n in (1, 0, 1))
+    ("REP-1 REP-2", "plain send 0; stall; " + "".join(f"plain acks 1; admin elect {number}; " for number in (1, 0, 1))
                     + f"plain acks 1; heal; {EACH}"),
     ("REP-1 REP-2", ("plain send 0; lag-2; plain acks 1; lag-1; reader read; stall; admin elect 2; admin elect 1; "
                     f"heal; {EACH}")),

@@ -20,7 +20,7 @@ from logproof.model.log.records.batch import Batch, Compression, Producer, encod
 from logproof.model.log.records.record import Record
 from logproof.model.log.validation import split_batches
 from logproof.systems.kafka_client.requests import errors_in
-from logproof.systems.wire.codec import Fields
+from logproof.systems.wire.codec import ErrorCode, Fields
 
 RECORDED = Path(__file__).with_name("apache_kafka_sequences.jsonl.zst")
 OF_GROUPS = re.compile("Group|^Heartbeat|^Offset(Commit|Fetch|Delete)|TxnOffsetCommit")
@@ -63,7 +63,8 @@ class Player:
         if api == "ConsumerGroupHeartbeat" and not self.known["$member"]:
             self.known["$member"] = "first"
         self.count, fields = 0, self._filled(template)
-        self._learn(api, fields, response := send_request(fields))
+        response = send_request(fields)
+        self._learn(api, fields, response)
         return self.normal(response)
 
     def _learn(self, api: str, fields: Fields, response: Fields) -> None:
@@ -73,7 +74,7 @@ class Player:
             pass
         elif api == "JoinGroup" and errors <= {79}:
             known["$member"], known["$generation"] = response["member_id"], response["generation_id"]
-        elif api == "JoinGroup" and errors == {25} and fields["member_id"] == known["$member"]:
+        elif api == "JoinGroup" and errors == {ErrorCode.unknown_member_id} and fields["member_id"] == known["$member"]:
             known["$member"] = ""
         elif errors:
             pass
@@ -104,7 +105,7 @@ class Player:
 
     def _batch(self, count: int, time: int, codec: int, damage: str, **stamp: int) -> bytes:
         producer = Producer(stamp["producer_id"], max(stamp["producer_epoch"], 0), stamp["sequence"]) if stamp else None
-        records = [Record(n, time + n, b"k", b"v") for n in range(count)]
+        records = [Record(number, time + number, b"k", b"v") for number in range(count)]
         self.count = count if stamp else 0
         is_transactional = bool(stamp.get("is_transactional"))
         data = encode(Batch(0, records, -1, producer, Compression(codec), is_transactional=is_transactional))
@@ -125,8 +126,11 @@ class Player:
         if isinstance(value, dict):
             return {key: self.normal(item, key) for key, item in value.items() if key not in LOCAL}
         if isinstance(value, list) and name not in PLACED:
-            own = [item for item in value if not FOREIGN.search(self._order_of(item))]
-            items = [self.normal(item) for item in (own if name == "synonyms" else sorted(own, key=self._order_of))]
+            own_items = [item for item in value if not FOREIGN.search(self._order_of(item))]
+            items = [
+                self.normal(item)
+                for item in (own_items if name == "synonyms" else sorted(own_items, key=self._order_of))
+            ]
             return sorted(items, key=lambda producer: producer["producer_id"]) if name == "active_producers" else items
         if name == "records":
             headers = (header for header, _ in split_batches(value or b""))

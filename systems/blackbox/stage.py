@@ -161,7 +161,8 @@ class Stage:
 
     def commit(self, partition: int, member: Fields) -> str:
         """Commit an offset outside a transaction."""
-        fields = self.offset_fields(partition, offset := self.next_offset()) | member
+        offset = self.next_offset()
+        fields = self.offset_fields(partition, offset) | member
         error = error_of(self.client.send_request(self.coordinator(), "OffsetCommit", fields, fault=self.take_fault()))
         self.oracle.commit(partition, offset, is_certain=not error)
         if error:
@@ -170,7 +171,9 @@ class Stage:
 
     def eventually(self, look: Callable[[], T], seconds: float | None = None) -> T:
         """Look again while a violation may pass."""
-        for _ in self.cluster.attempts(seconds := self.settle if seconds is None else seconds):
+        if seconds is None:
+            seconds = self.settle
+        for _ in self.cluster.attempts(seconds):
             try:
                 return look()
             except Violated as violated:

@@ -135,13 +135,13 @@ def verify(  # noqa: PLR0913
     verdicts = []
     for name in VISIBLE:
         verdict = verdict_of(runner, name, [played.get(script, script) for names, script in written if name in names])
-        if own := tuple(failure for failure in failures if failure.violation.guarantee == name):
+        if own_failures := tuple(failure for failure in failures if failure.violation.guarantee == name):
             entries = (*(entry for entry in violating if entry.guarantee == name), *verdict.entries)
-            reason = ", ".join(failure.violation.property for failure in own)
+            reason = ", ".join(failure.violation.property for failure in own_failures)
             if verdict.entries:
                 reason += f"; {verdict.reason}"
-            verdict = Verdict(name, "violated", reason, own, entries=entries, undecided=verdict.undecided)
-        if own or name in wanted:
+            verdict = Verdict(name, "violated", reason, own_failures, entries=entries, undecided=verdict.undecided)
+        if own_failures or name in wanted:
             verdicts.append(replace(verdict, passed=passed))
     return Report(verdicts, [result for result in random_results if result.violation or not lack_of(runner, result)])
 
@@ -197,11 +197,11 @@ def shrink(
     shrunk = runner.shrink(list(quick.values()), SHRINK_SETTLE * patience, now() + SHRINK_PATIENCES * patience)
     again = runner.play([result.cut_short for result in shrunk for _ in range(REPEATS)])
     for name, played in shortest.items():
-        own = again[REPEATS * list(quick).index(name) :][:REPEATS] if name in quick else []
-        same = [result for result in own if result.violation and result.violation.property == name]
+        repeats = again[REPEATS * list(quick).index(name) :][:REPEATS] if name in quick else []
+        same = [result for result in repeats if result.violation and result.violation.property == name]
         best = min(same, key=size_of, default=played)
         assert best.violation is not None
-        failures.append(Failure(best.violation, best.cut_short, best.story, len(same) if own else -1))
+        failures.append(Failure(best.violation, best.cut_short, best.story, len(same) if repeats else -1))
     return failures
 
 
@@ -227,7 +227,8 @@ def is_slow(played: Played) -> bool:
 def fault_kinds(scripts: Iterable[Script]) -> list[str]:
     """The faults of some scripts, and elections, each once."""
     faults = (step.fault or (step.action if step.action == "elect" else "") for script in scripts for step in script)
-    kinds = ("lag" if fault in LAGS else "isolate" if fault in REPLICA_CUTS else fault for fault in faults)
+    kind_of_cut = dict.fromkeys(REPLICA_CUTS, "isolate") | dict.fromkeys(LAGS, "lag")
+    kinds = (kind_of_cut.get(fault, fault) for fault in faults)
     return [kind for kind in dict.fromkeys(kinds) if kind not in ("", "heal")]
 
 
@@ -257,7 +258,7 @@ def verdict_of(runner: Runner, name: str, scripts: Sequence[Played | Script]) ->
         reason = f"{len(passed)} of {quantity(len(played), 'script')} passed; {stuck[0].stuck or stuck[0].skipped}"
         entries = tuple(Entry(name, NOT_CHECKED, result.script, has_race(result.script)) for result in stuck)
         return Verdict(name, NOT_CHECKED, reason, entries=entries, undecided=undecided)
-    obstacles = [found for script in unplayed if (found := obstacle(runner, script))]
+    obstacles = [hindrance for script in unplayed if (hindrance := obstacle(runner, script))]
     obstacles += (("not supported", lack_of(runner, result)) for result in unfinished)
     violated = ", ".join(sorted({result.violation.guarantee for result in others if result.violation}))
     ended = f"{quantity(len(others), 'script')} ended at the violation of {violated}"

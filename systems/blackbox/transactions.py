@@ -51,9 +51,9 @@ class TransactionalProducer:
         is_main: bool = False,
         final: Collection[int] = (),
     ) -> Fields:
-        own = {"transactional_id": self.route[1], "producer_id": session.id, "producer_epoch": session.epoch}
-        fields = fields | own | {f"v3_and_below_{name}": value for name, value in own.items()}
-        fields["transactions"] = [own | {"topics": fields.get("v3_and_below_topics")}]  # AddPartitionsToTxn 4
+        identity = {"transactional_id": self.route[1], "producer_id": session.id, "producer_epoch": session.epoch}
+        fields = fields | identity | {f"v3_and_below_{name}": value for name, value in identity.items()}
+        fields["transactions"] = [identity | {"topics": fields.get("v3_and_below_topics")}]  # AddPartitionsToTxn 4
         version = self.stage.client.version(api, self.producer.transaction_version)
         fault = self.stage.take_fault() if is_main else ""
         return self.stage.client.send_request(route, api, fields, version=version, fault=fault, final=final)
@@ -261,15 +261,15 @@ class TransactionalProducer:
     def abandon(self, partition: int) -> str:
         """A new instance writes a batch and hangs until the broker has aborted its transaction."""
         session, seconds = self._start_short()
-        reported = self.send(partition)
+        summary = self.send(partition)
         if self._hang(session):
             self._await_marker(partition, seconds, "never_timed_out")
-        return f"{reported}, which times out"
+        return f"{summary}, which times out"
 
     def abandon_offsets(self) -> str:
         """A new instance commits only an offset, and hangs. The group must have one already."""
         (session, seconds) = self._start_short()
-        reported = self.offsets(0)
+        summary = self.offsets(0)
         reader = Reader(self.stage)
 
         def look() -> None:
@@ -281,7 +281,7 @@ class TransactionalProducer:
             self._start()
             raise Skipped("OffsetFetch does not show that the transaction is open")
         self.stage.eventually(look, seconds)
-        return f"{reported}, which times out"
+        return f"{summary}, which times out"
 
     def _interrupted(self) -> Session:
         if self.zombie is None or self.zombie.transaction is None or self.zombie.transaction.state != "aborted":

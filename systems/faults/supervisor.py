@@ -66,7 +66,10 @@ def watch(child: int, control: int, pipe: int, output: int, kept_bytes: int) -> 
         except ChildProcessError:
             break
         code = os.waitstatus_to_exitcode(status) if pid == child else code
-    return 128 + signal.SIGKILL if code is None else code if code >= 0 else 128 - code
+    # As in a shell, a process that a signal has ended has the exit code 128 plus the number of the signal.
+    if code is None:
+        return 128 + signal.SIGKILL
+    return code if code >= 0 else 128 - code
 
 
 def supervise(control: int, kept_bytes: int, path: str, command: list[str]) -> int:

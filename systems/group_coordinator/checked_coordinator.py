@@ -30,7 +30,7 @@ from logproof.model.group.coordinator.outbox import Outbox
 from logproof.model.group.coordinator.records import Kind
 from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
 from logproof.model.group.settings import Settings
-from logproof.model.protocol import JOINS, LEAVES_FOR_A_WHILE
+from logproof.model.protocol import JOINS, LEAVES_FOR_A_WHILE, Error
 from logproof.specs.groups.consumer import state
 from logproof.systems.group_coordinator.committers import Committers
 from logproof.systems.group_coordinator.consumers import GROUP, PARTITIONS, TOPIC
@@ -38,14 +38,14 @@ from logproof.systems.group_coordinator.kafka_coordinator import KafkaCoordinato
 
 FREE: Final = ""
 """Stands for a member id where a number is not in use."""
-RESPONSES: Final = {
-    0: state.ASSIGNED,
-    25: state.FENCED,  # UNKNOWN_MEMBER_ID
-    69: state.FENCED,  # GROUP_ID_NOT_FOUND
-    81: state.REFUSED,  # GROUP_MAX_SIZE_REACHED
-    82: state.FENCED,  # FENCED_INSTANCE_ID
-    110: state.FENCED,  # FENCED_MEMBER_EPOCH
-    111: state.REFUSED,  # UNRELEASED_INSTANCE_ID
+RESPONSES: Final[Mapping[int, int]] = {
+    Error.NONE: state.ASSIGNED,
+    Error.UNKNOWN_MEMBER_ID: state.FENCED,
+    Error.GROUP_ID_NOT_FOUND: state.FENCED,
+    Error.GROUP_MAX_SIZE_REACHED: state.REFUSED,
+    Error.FENCED_INSTANCE_ID: state.FENCED,
+    Error.FENCED_MEMBER_EPOCH: state.FENCED,
+    Error.UNRELEASED_INSTANCE_ID: state.REFUSED,
 }
 """What the spec calls the responses with these error codes. It has no others."""
 LATE_COMMIT: Final = "a member commits the offset of a partition that it does not have"
@@ -238,9 +238,9 @@ class CheckedCoordinator(KafkaCoordinator):
             row[column : column + 3] = heartbeat.response
             error = heartbeat.error and f" ({heartbeat.error})"
         row = row[:compared]
-        right = self.spec.expected.columns[:compared]
-        if (row != right).any():
-            differences = self.checker.differences(row, right)
+        expected = self.spec.expected.columns[:compared]
+        if (row != expected).any():
+            differences = self.checker.differences(row, expected)
             difference = min(differences, key=lambda text: (not text.startswith("epoch is"), ".kind is" not in text))
             self.problems.append(f"KIP-848 is violated: {difference}{error}")
 

@@ -39,7 +39,9 @@ class Committers:
             self.since[member] = dict(value.since) if value else {}
         else:
             members = value.members if value else ()
-            self.since = {m.member: dict.fromkeys(partitions_of(m.assignment), value.generation) for m in members}
+            self.since = {
+                member.member: dict.fromkeys(partitions_of(member.assignment), value.generation) for member in members
+            }
 
     def may_commit(self, request: Mapping[str, Any]) -> bool:
         """Whether a member may commit the offsets of all partitions that it names."""

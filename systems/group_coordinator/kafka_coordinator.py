@@ -129,7 +129,10 @@ class KafkaCoordinator:
 
     def load(self, records: Iterable[RawRecord], group: str) -> Loaded:
         """Read a log with a new coordinator, which then knows nothing else."""
-        replay = {"do": "replay", "records": [(key.hex(), None if v is None else v.hex()) for key, v in records]}
+        replay = {
+            "do": "replay",
+            "records": [(key.hex(), None if value is None else value.hex()) for key, value in records],
+        }
         _, replayed, _, response = self.send_request({"do": "load"}, replay, {"do": "serve"}, self._state(group))
         return Loaded(response["state"], replayed.get("failed_at"), replayed.get("error", ""))
 

@@ -224,9 +224,9 @@ def begin_upgraded(plan: Plan, consumer: int) -> Plan:
     """The plan in which a consumer begins with the protocol that it changes to first."""
     if ("upgrade", consumer) not in plan.steps:
         return plan
-    at = plan.steps.index(("upgrade", consumer))
+    index = plan.steps.index(("upgrade", consumer))
     modern = tuple(is_modern != (number == consumer) for number, is_modern in enumerate(plan.modern))
-    return plan._replace(modern=modern, steps=(*plan.steps[:at], *plan.steps[at + 1 :]))
+    return plan._replace(modern=modern, steps=(*plan.steps[:index], *plan.steps[index + 1 :]))
 
 
 def begin_dynamic(plan: Plan, consumer: int) -> Plan:

@@ -86,7 +86,9 @@ class Contents(NamedTuple):
     @property
     def verdict(self) -> VerdictName:
         """Whether the log can be loaded. What is missing of it might be unreadable."""
-        return "violated" if self.unreadable else "holds" if self.incomplete is None else "unknown"
+        if self.unreadable:
+            return "violated"
+        return "holds" if self.incomplete is None else "unknown"
 
 
 def read_log(folder: Path) -> StoredLog:
@@ -98,25 +100,25 @@ def read_log(folder: Path) -> StoredLog:
         if int(path.stem) < end:
             raise UserError(f"{path}: overlaps the segment before it, which ends at offset {end}; {COPY_AGAIN}")
         data = read_segment(path)
-        at = 0
+        position = 0
         end = int(path.stem)
-        while at < len(data):
+        while position < len(data):
             try:
-                header = check_batch(data, at)
+                header = check_batch(data, position)
                 if header.base_offset < end:
-                    raise CorruptBatch("the base offset", header.base_offset, f"at least {end}", at)
-                batch = list(read_batch(data, at))
+                    raise CorruptBatch("the base offset", header.base_offset, f"at least {end}", position)
+                batch = list(read_batch(data, position))
             except TruncatedBatch:
-                refuse_false_length(path, data, at, end)
+                refuse_false_length(path, data, position, end)
                 if path != segments[-1]:
                     raise UserError(f"{path}: ends within the batch at offset {end}") from None
-                return StoredLog(stored_records, IncompleteBatch(path.name, end, len(data) - at))
+                return StoredLog(stored_records, IncompleteBatch(path.name, end, len(data) - position))
             except CorruptBatch as error:
                 raise UserError(f"{path}: the batch at offset {end} is damaged: {error}") from None
             for record in batch:
                 refuse_other_topic(path, record)
             stored_records += batch
-            at = at + header.size_bytes
+            position = position + header.size_bytes
             end = header.next_offset
     return StoredLog(stored_records, None)
 
@@ -141,35 +143,35 @@ def read_segment(path: Path) -> bytes:
         raise UserError(f"{path}: can't be read: {error.strerror}") from error
 
 
-def refuse_false_length(path: Path, data: bytes, at: int, offset: int) -> None:
-    """Raise UserError if the file does not really end within the batch at byte `at`. No CRC covers its length."""
-    rest = len(data) - at - LENGTH_END
+def refuse_false_length(path: Path, data: bytes, position: int, offset: int) -> None:
+    """Raise UserError if the file does not really end within the batch at byte `position`. No CRC covers its length."""
+    rest = len(data) - position - LENGTH_END
     if rest < BATCH_LENGTH_MIN:
         return
-    length = int.from_bytes(data[at + LENGTH_AT : at + LENGTH_END], "big")
-    damaged = f"{path}: the batch at offset {offset} is damaged: byte {at + LENGTH_AT}: its length is {length:,}"
-    if is_batch(data[at : at + LENGTH_AT] + rest.to_bytes(4, "big") + data[at + LENGTH_END :], 0):
+    length = int.from_bytes(data[position + LENGTH_AT : position + LENGTH_END], "big")
+    damaged = f"{path}: the batch at offset {offset} is damaged: byte {position + LENGTH_AT}: its length is {length:,}"
+    if is_batch(data[position : position + LENGTH_AT] + rest.to_bytes(4, "big") + data[position + LENGTH_END :], 0):
         raise UserError(f"{damaged}, but its CRC is that of the {rest:,} bytes up to the end of the file")
-    magic = at + MAGIC_AT
+    magic = position + MAGIC_AT
     while (magic := data.find(MAGIC, magic + 1)) >= 0:
         if is_batch(data, magic - MAGIC_AT):
             raise UserError(f"{damaged}, but another batch begins at byte {magic - MAGIC_AT}")
 
 
-def is_batch(data: bytes, at: int) -> bool:
+def is_batch(data: bytes, position: int) -> bool:
     """Whether a complete batch with a right CRC begins at a byte."""
     try:
-        check_batch(data, at)
+        check_batch(data, position)
     except CorruptBatch:
         return False
     return True
 
 
-def read_batch(data: bytes, at: int) -> Iterator[StoredRecord]:
-    """Yield the records of the batch at byte `at`. Raises CorruptBatch."""
-    header = read_header(data, at)
+def read_batch(data: bytes, position: int) -> Iterator[StoredRecord]:
+    """Yield the records of the batch at byte `position`. Raises CorruptBatch."""
+    header = read_header(data, position)
     producer_id = header.producer_id if header.is_transactional else NO_PRODUCER
-    for record in records(data, at):
+    for record in records(data, position):
         key = record.key or b""
         if not header.is_control:
             yield StoredRecord(record.offset, key, record.value, producer_id)

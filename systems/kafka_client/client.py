@@ -46,9 +46,9 @@ MORE_RECORDS_SECONDS = 0.005
 FATAL_TO_CONSUMER = ("_MAX_POLL_EXCEEDED", "_FENCED", "FENCED_INSTANCE_ID")
 
 
-def connect(at: Endpoint, settings: ClientSettings) -> Client:
+def connect(endpoint: Endpoint, settings: ClientSettings) -> Client:
     """Create a client. If it has a transactional id, the previous producer with this id is fenced."""
-    return KafkaClient(at, settings)
+    return KafkaClient(endpoint, settings)
 
 
 class KafkaClient:
@@ -179,7 +179,7 @@ class KafkaClient:
 
     def rewind(self, positions: Mapping[str, int]) -> None:
         """Seek to these positions in the keys that are still assigned."""
-        owned = {self._key(p.topic, p.partition) for p in self._call(self._consumer.assignment)}
+        owned = {self._key(partition.topic, partition.partition) for partition in self._call(self._consumer.assignment)}
         for key, offset in positions.items():
             if key in owned:
                 self._call(self._consumer.seek, self._partition(key, offset))
@@ -208,7 +208,7 @@ class KafkaClient:
         self, kind: Literal["assigned", "revoked"], *, lost: bool = False
     ) -> Callable[[Foreign, Foreign], None]:
         def report(consumer: Foreign, partitions: Foreign) -> None:
-            keys = tuple(sorted(self._key(p.topic, p.partition) for p in partitions))
+            keys = tuple(sorted(self._key(partition.topic, partition.partition) for partition in partitions))
             for key in keys:
                 self._positions.pop(key, None)
             generation = None
@@ -237,7 +237,10 @@ class KafkaClient:
         for partition in committed:
             if partition.error is not None:
                 raise Refused(partition.error.name())
-        return {self._key(p.topic, p.partition): p.offset if p.offset >= 0 else None for p in committed}
+        return {
+            self._key(partition.topic, partition.partition): partition.offset if partition.offset >= 0 else None
+            for partition in committed
+        }
 
     def end_offsets(self, keys: Sequence[str]) -> Mapping[str, int]:
         """The end offsets according to the leaders. With read_committed, these are the last stable offsets."""

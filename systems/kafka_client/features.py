@@ -92,6 +92,7 @@ def tls_context(settings: Mapping[str, str]) -> ssl.SSLContext:
         password = os.urandom(32).hex().encode()
         key = lock_key(settings["ssl.key.pem"], settings.get("ssl.key.password", ""), password)
         with TemporaryDirectory() as directory:
-            (file := Path(directory, "client.pem")).write_text(key + settings.get("ssl.certificate.pem", ""), "ascii")
+            file = Path(directory, "client.pem")
+            file.write_text(key + settings.get("ssl.certificate.pem", ""), "ascii")
             context.load_cert_chain(file, password=password)
     return context

@@ -68,23 +68,23 @@ def library() -> Foreign:
         ) from error
 
 
-def admin_client(at: Endpoint, **more: object) -> Foreign:
+def admin_client(endpoint: Endpoint, **more: object) -> Foreign:
     """A client for administration. Raises UserError for settings that the library refuses."""
     try:
-        return admin_library().AdminClient(at.config() | more)
+        return admin_library().AdminClient(endpoint.config() | more)
     except library().KafkaException as error:
         text = error.args[0].str()
-        raise at.error(NO_GSSAPI if "No provider for SASL mechanism GSSAPI" in text else text) from None
+        raise endpoint.error(NO_GSSAPI if "No provider for SASL mechanism GSSAPI" in text else text) from None
 
 
-def connect_admin(at: Endpoint, seconds: float) -> tuple[Foreign, Foreign]:
+def connect_admin(endpoint: Endpoint, seconds: float) -> tuple[Foreign, Foreign]:
     """A client that creates no topic by asking for it, and the metadata of all topics.
 
     Raises UserError, with the reason, as soon as all addresses refuse the client, or after `seconds`.
     """
     errors = list[Foreign]()
     codes = library().KafkaError
-    admin = admin_client(at, error_cb=errors.append, **{"allow.auto.create.topics": False})
+    admin = admin_client(endpoint, error_cb=errors.append, **{"allow.auto.create.topics": False})
     end = now() + seconds
     timeout = 1.0
     while now() < end and not any(error.code() == codes._ALL_BROKERS_DOWN for error in errors):
@@ -94,7 +94,7 @@ def connect_admin(at: Endpoint, seconds: float) -> tuple[Foreign, Foreign]:
         timeout = min(2 * timeout, max(end - now(), PAUSE_SECONDS))
     reasons = [error.str() for error in errors if error.code() != codes._ALL_BROKERS_DOWN]
     guess = "is it a broker, and does it need SASL or TLS? --command-config FILE sets security.protocol"
-    raise at.error(f"no broker has responded: {reasons[-1] if reasons else guess}")
+    raise endpoint.error(f"no broker has responded: {reasons[-1] if reasons else guess}")
 
 
 def admin_library() -> Foreign:
@@ -103,44 +103,50 @@ def admin_library() -> Foreign:
     return import_module("confluent_kafka.admin")
 
 
-def make_topics(at: Endpoint, topics: Topics, seconds: float = 30.0) -> None:
+def make_topics(endpoint: Endpoint, topics: Topics, seconds: float = 30.0) -> None:
     """Create topics, and wait until every partition has a leader. Raises UserError if the cluster refuses."""
-    admin = admin_client(at)
-    requested = [
-        admin_library().NewTopic(at.prefix + name, topics.partitions, topics.replication, config=dict(topics.settings))
+    admin = admin_client(endpoint)
+    new_topics = [
+        admin_library().NewTopic(
+            endpoint.prefix + name, topics.partitions, topics.replication, config=dict(topics.settings)
+        )
         for name in topics.names
     ]
     try:
         for name, creation in admin.create_topics(
-            requested, operation_timeout=seconds, request_timeout=seconds
+            new_topics, operation_timeout=seconds, request_timeout=seconds
         ).items():
             place = name
             creation.result(seconds)
         end = now() + seconds
-        while (place := _find_unready_topic(at, admin, topics)) is not None:
+        while (place := _find_unready_topic(endpoint, admin, topics)) is not None:
             Event().wait(PAUSE_SECONDS)
             if now() > end:
-                raise UserError(f"{at.bootstrap}: topic {place} has partitions without a leader after {seconds:.0f} s")
+                raise UserError(
+                    f"{endpoint.bootstrap}: topic {place} has partitions without a leader after {seconds:.0f} s"
+                )
     except library().KafkaException as error:
-        raise UserError(f"{at.bootstrap}: topic {place} can't be created: {error.args[0].str()}") from error
+        raise UserError(f"{endpoint.bootstrap}: topic {place} can't be created: {error.args[0].str()}") from error
 
 
-def _find_unready_topic(at: Endpoint, admin: Foreign, topics: Topics) -> str | None:
+def _find_unready_topic(endpoint: Endpoint, admin: Foreign, topics: Topics) -> str | None:
     """The first topic with a missing partition or leader, or None."""
     metadata = admin.list_topics(timeout=10).topics
     for name in topics.names:
-        partitions = metadata[at.prefix + name].partitions.values() if at.prefix + name in metadata else ()
-        if len(partitions) != topics.partitions or any(p.leader < 0 or p.error for p in partitions):
+        partitions = metadata[endpoint.prefix + name].partitions.values() if endpoint.prefix + name in metadata else ()
+        if len(partitions) != topics.partitions or any(
+            partition.leader < 0 or partition.error for partition in partitions
+        ):
             return name
     return None
 
 
-def wait_for_brokers(at: Endpoint, count: int, seconds: float, alive: Callable[[], bool] = lambda: True) -> None:
+def wait_for_brokers(endpoint: Endpoint, count: int, seconds: float, alive: Callable[[], bool] = lambda: True) -> None:
     """Wait until a cluster lists `count` brokers.
 
     Raises UserError after `seconds`, or as soon as `alive` returns False.
     """
-    admin = admin_client(at)
+    admin = admin_client(endpoint)
     end = now() + seconds
     seen = 0
     while now() < end and alive():
@@ -150,75 +156,82 @@ def wait_for_brokers(at: Endpoint, count: int, seconds: float, alive: Callable[[
                 return
         Event().wait(PAUSE_SECONDS)
     state = f"after {seconds:.0f} s" if alive() else "and has ended"
-    raise UserError(f"{at.bootstrap}: lists {seen} of {count} brokers {state}")
+    raise UserError(f"{endpoint.bootstrap}: lists {seen} of {count} brokers {state}")
 
 
-def leader_of(at: Endpoint, key: str, seconds: float = 30.0) -> int:
+def leader_of(endpoint: Endpoint, key: str, seconds: float = 30.0) -> int:
     """Wait until a key has a leader, and return the id of this broker. Raises UserError after `seconds`."""
     topic, partition = parse_key(key)
-    admin = admin_client(at)
+    admin = admin_client(endpoint)
     end = now() + seconds
     while now() < end:
         with suppress(library().KafkaException, KeyError):
-            metadata = admin.list_topics(at.prefix + topic, timeout=5)
-            leader = int(metadata.topics[at.prefix + topic].partitions[partition].leader)
+            metadata = admin.list_topics(endpoint.prefix + topic, timeout=5)
+            leader = int(metadata.topics[endpoint.prefix + topic].partitions[partition].leader)
             if leader in metadata.brokers:
                 return leader
         Event().wait(PAUSE_SECONDS)
-    raise UserError(f"{at.bootstrap}: {key} has no leader after {seconds:.0f} s")
+    raise UserError(f"{endpoint.bootstrap}: {key} has no leader after {seconds:.0f} s")
 
 
-def wait_for_isr(at: Endpoint, key: str, isr: Collection[int], seconds: float) -> None:
+def wait_for_isr(endpoint: Endpoint, key: str, isr: Collection[int], seconds: float) -> None:
     """Wait until exactly these brokers are in sync for a key. Raises UserError after `seconds`."""
     topic, partition = parse_key(key)
-    admin = admin_client(at)
+    admin = admin_client(endpoint)
     end = now() + seconds
-    found = set[int]()
+    current_isr = set[int]()
     while now() < end:
         with suppress(library().KafkaException, KeyError):
-            found = set(
-                admin.list_topics(at.prefix + topic, timeout=5).topics[at.prefix + topic].partitions[partition].isrs
+            current_isr = set(
+                admin.list_topics(endpoint.prefix + topic, timeout=5)
+                .topics[endpoint.prefix + topic]
+                .partitions[partition]
+                .isrs
             )
-            if found == set(isr):
+            if current_isr == set(isr):
                 return
         Event().wait(PAUSE_SECONDS)
-    raise UserError(f"{at.bootstrap}: the ISR of {key} is {sorted(found)} after {seconds:.0f} s, not {sorted(isr)}")
+    raise UserError(
+        f"{endpoint.bootstrap}: the ISR of {key} is {sorted(current_isr)} after {seconds:.0f} s, not {sorted(isr)}"
+    )
 
 
-def defaults_of(at: Endpoint) -> tuple[int, dict[str, str]]:
+def defaults_of(endpoint: Endpoint) -> tuple[int, dict[str, str]]:
     """The replicas and the configuration that a new topic gets. One is created to see. Raises UserError."""
     name = "defaults"
-    admin = admin_client(at)
+    admin = admin_client(endpoint)
     try:
-        make_topics(at, Topics((name,), 1, DEFAULT))
+        make_topics(endpoint, Topics((name,), 1, DEFAULT))
         end = now() + 30
         while True:
             try:
-                (config,) = admin.describe_configs([admin_library().ConfigResource("topic", at.prefix + name)]).values()
+                (config,) = admin.describe_configs(
+                    [admin_library().ConfigResource("topic", endpoint.prefix + name)]
+                ).values()
                 values = {key: entry.value for key, entry in config.result(30).items()}
-                return len(admin.list_topics(timeout=10).topics[at.prefix + name].partitions[0].replicas), values
+                return len(admin.list_topics(timeout=10).topics[endpoint.prefix + name].partitions[0].replicas), values
             except (library().KafkaException, KeyError) as error:  # the broker may not have heard of the topic yet
                 if now() > end or "AUTHORIZATION" in str(error):
-                    right = "give them with --set replication=3 --set min_insync_replicas=2"
+                    advice = "give them with --set replication=3 --set min_insync_replicas=2"
                     raise UserError(
-                        f"{at.bootstrap}: its defaults for topics can't be read: {error}; {right}"
+                        f"{endpoint.bootstrap}: its defaults for topics can't be read: {error}; {advice}"
                     ) from error
                 Event().wait(PAUSE_SECONDS)
     finally:
-        remove_topics(at, [name])
+        remove_topics(endpoint, [name])
 
 
-def remove_groups(at: Endpoint, names: Sequence[str]) -> list[str]:
+def remove_groups(endpoint: Endpoint, names: Sequence[str]) -> list[str]:
     """Remove groups. Returns those that may be left, each with the reason."""
-    admin = admin_client(at)
-    groups = [at.prefix + name for name in names]
+    admin = admin_client(endpoint)
+    groups = [endpoint.prefix + name for name in names]
     return _not_removed(admin.delete_consumer_groups(groups, request_timeout=10) if groups else {})
 
 
-def remove_topics(at: Endpoint, names: Sequence[str]) -> list[str]:
+def remove_topics(endpoint: Endpoint, names: Sequence[str]) -> list[str]:
     """Remove topics. Returns those that may be left, each with the reason."""
-    admin = admin_client(at)
-    return _not_removed(admin.delete_topics([at.prefix + name for name in names], request_timeout=10))
+    admin = admin_client(endpoint)
+    return _not_removed(admin.delete_topics([endpoint.prefix + name for name in names], request_timeout=10))
 
 
 def _not_removed(deletions: Mapping[str, Foreign]) -> list[str]:

@@ -91,7 +91,9 @@ def errors_in(response: Any) -> Iterator[int]:
     """The error codes at all levels of a response, but 0."""
     if isinstance(response, dict) and (error := response.get("error_code") or response.get("partition_error_code")):
         yield error
-    for part in response.values() if isinstance(response, dict) else response if isinstance(response, list) else ():
+    if not isinstance(response, dict | list):
+        return
+    for part in response.values() if isinstance(response, dict) else response:
         yield from errors_in(part)
 
 
@@ -109,14 +111,14 @@ def create_topic(
     """Create a topic whose partitions have these replicas, preferred leader first."""
     placed = [{"partition_index": index, "broker_ids": brokers} for index, brokers in enumerate(replicas)]
     configs = [{"name": name, "value": value} for name, value in (settings or {}).items()]
-    requested = {
+    new_topic = {
         "name": topic,
         "num_partitions": -1,
         "replication_factor": -1,
         "assignments": placed,
         "configs": configs,
     }
-    require_success(send_request(port, "CreateTopics", 4, topics=[requested]), f"creation of {topic}")
+    require_success(send_request(port, "CreateTopics", 4, topics=[new_topic]), f"creation of {topic}")
 
 
 def delete_topic(port: int, topic: str) -> None:

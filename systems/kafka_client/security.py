@@ -83,8 +83,10 @@ def login_of(jaas: Property) -> dict[str, str]:
     entry = ENTRY.fullmatch(jaas.value)
     module = entry[1].rpartition(".")[2] if entry else ""
     if entry is None or module not in LOGIN_MODULES or re.search(r"\$\{\w+:[^}]*\}", jaas.value):
-        right = f"must have one of {', '.join(LOGIN_MODULES)}, a flag like required, and options without placeholders"
-        raise UserError(f"{jaas.place}: sasl.jaas.config {right}")
+        requirement = (
+            f"must have one of {', '.join(LOGIN_MODULES)}, a flag like required, and options without placeholders"
+        )
+        raise UserError(f"{jaas.place}: sasl.jaas.config {requirement}")
     options = {name: re.sub(r"\\(.)", r"\1", "".join(forms)) for name, *forms in OPTION.findall(entry[2])}
     for name, value in options.items():
         if name not in LOGIN_MODULES[module] and not WITHOUT_EFFECT.fullmatch(f"{module} {name}={value}"):
@@ -110,14 +112,16 @@ def tls_settings(given: Properties) -> dict[str, str]:
             raise UserError(f"{given[name].place}: {given[name].name}: {error}") from None
 
     trusted = store("ssl.truststore.location", value("ssl.truststore.password"))
-    own = store("ssl.keystore.location", value("ssl.key.password") or value("ssl.keystore.password"), needs_key=True)
+    key_store = store(
+        "ssl.keystore.location", value("ssl.key.password") or value("ssl.keystore.password"), needs_key=True
+    )
     inline = read_pem(value("ssl.certificate.pem") + value("ssl.key.pem"))
     tls = {
         "ssl.ca.pem": trusted.certificates or read_pem(value("ssl.truststore.certificates")).certificates,
-        "ssl.certificate.pem": own.certificates
+        "ssl.certificate.pem": key_store.certificates
         or inline.certificates
         or store("ssl.certificate.location").certificates,
-        "ssl.key.pem": own.key or inline.key or store("ssl.key.location").key,
+        "ssl.key.pem": key_store.key or inline.key or store("ssl.key.location").key,
         HOST_CHECK: "none" if HOST_CHECK in given and value(HOST_CHECK).lower() in ("", "none") else "",
     }
     return {name: text for name, text in tls.items() if text}

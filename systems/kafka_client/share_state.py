@@ -26,9 +26,9 @@ Deliveries = Sequence[tuple[int, int]]
 """Pairs of an offset and the number of times that its record was delivered."""
 
 
-def topic_id(at: Endpoint, topic: str) -> str:
+def topic_id(endpoint: Endpoint, topic: str) -> str:
     """The id of a topic, in Kafka's text form. Raises TimeoutError if no broker knows the topic in time."""
-    admin = admin_client(at)
+    admin = admin_client(endpoint)
     end = now() + KNOWN_SECONDS
     while now() < end:
         described = admin.describe_topics(library().TopicCollection([topic]))
@@ -53,7 +53,9 @@ def write(port: int, group: str, topic: str, deliveries: dict[int, Deliveries]) 
     """Write how often records were delivered, for each partition."""
     entries = []
     for partition, records in deliveries.items():
-        batches = [{"first_offset": at, "last_offset": at, "delivery_count": times} for at, times in records]
+        batches = [
+            {"first_offset": offset, "last_offset": offset, "delivery_count": times} for offset, times in records
+        ]
         entries.append({"partition": partition, "state_batches": batches})
     _send(port, "WriteShareGroupState", group, topic, entries)
 

@@ -92,8 +92,9 @@ def decode(schema: Any, frame: bytes) -> tuple[Fields, Fields]:
     """The header and the body of a message. Raises Malformed."""
     of_header, of_body = coders_of(schema)
     try:
-        head, at = of_header.read(frame, 0, elements := [0])
-        return head, of_body.read(frame, at, elements)[0]
+        elements = [0]
+        head, position = of_header.read(frame, 0, elements)
+        return head, of_body.read(frame, position, elements)[0]
     except UNREADABLE as error:
         reason = error if isinstance(error, ValueError) else "it ends too soon"
         raise Malformed(f"no {schema.__name__} of version {schema.__version__}: {reason}") from error
@@ -105,7 +106,8 @@ def encode(schema: Any, head: Fields, body: Fields) -> bytes:
     parts = [b""]
     of_header.write(head, parts.append)
     of_body.write(body, parts.append)
-    return len(data := b"".join(parts)).to_bytes(4) + data
+    data = b"".join(parts)
+    return len(data).to_bytes(4) + data
 
 
 @cache
@@ -142,11 +144,16 @@ def offset_commit_of_version_2(frame: bytes) -> bytes:
         return data
 
     def string() -> bytes:
-        return (size := take(2)) + take(max(int.from_bytes(size, signed=True), 0))
+        size = take(2)
+        return size + take(max(int.from_bytes(size, signed=True), 0))
 
-    parts = [head, string(), string(), take(4), string(), b"\xff" * 8, topics := take(4)]
+    parts = [head, string(), string(), take(4), string(), b"\xff" * 8]
+    topics = take(4)
+    parts.append(topics)
     for _ in range(int.from_bytes(topics)):
-        parts += string(), (partitions := take(4))
+        topic = string()
+        partitions = take(4)
+        parts += topic, partitions
         for _ in range(int.from_bytes(partitions)):
             parts += take(20)[:12], string()
     return b"".join(parts)

@@ -76,7 +76,8 @@ def layout_of(schema: type) -> tuple[Field, ...]:
         kind = field.metadata.get("kafka_type", "")
         default = cast("Any", field.default)
         if default is dataclasses.MISSING or dataclasses.is_dataclass(default) or kind == "datetime_i64":
-            default = () if is_array else {} if nested else BLANKS.get(kind, 0)
+            blank = {} if nested else BLANKS.get(kind, 0)
+            default = () if is_array else blank
         elif isinstance(default, timedelta):
             default //= timedelta(milliseconds=1)
         is_nullable = type(None) in options
@@ -112,16 +113,16 @@ def entity_coder(schema: Any) -> Coder:
     }
     tagged_names = frozenset(name for name, _ in tagged.values())
 
-    def read(frame: bytes, at: int, elements: list[int]) -> tuple[Fields, int]:
+    def read(frame: bytes, position: int, elements: list[int]) -> tuple[Fields, int]:
         values: Fields = {}
         for layout, key, _, coder in steps:
             if layout is None:
-                values[key], at = coder.read(frame, at, elements)
+                values[key], position = coder.read(frame, position, elements)
             else:
-                values.update(zip(key, layout.unpack_from(frame, at)))  # noqa: B905 - a keyword would slow it down
-                at += layout.size
-        has_tags = is_flexible and frame[at]
-        return values, read_tags(frame, at, elements, tagged, values) if has_tags else at + is_flexible
+                values.update(zip(key, layout.unpack_from(frame, position)))  # noqa: B905 - a keyword would slow it down
+                position += layout.size
+        has_tags = is_flexible and frame[position]
+        return values, read_tags(frame, position, elements, tagged, values) if has_tags else position + is_flexible
 
     def write(values: Fields, put: Put) -> None:
         for layout, key, default, coder in steps:
@@ -150,7 +151,7 @@ def field_coder(schema: Any, field: Field) -> Coder:
         return sized_coder(schema, field, None)
     layout = struct.Struct(f">{NUMBERS[field.kind]}")
     return Coder(
-        lambda frame, at, _: (layout.unpack_from(frame, at)[0], at + layout.size),
+        lambda frame, position, _: (layout.unpack_from(frame, position)[0], position + layout.size),
         lambda value, put: put(layout.pack(value)),
     )
 
@@ -162,29 +163,32 @@ def sized_coder(schema: Any, field: Field, element: Coder | None) -> Coder:
     fixed = struct.Struct(">h" if is_text else ">i")
     none = varint(1 - field.is_nullable) if is_compact else fixed.pack(-field.is_nullable)
 
-    def read(frame: bytes, at: int, elements: list[int]) -> tuple[Any, int]:
+    def read(frame: bytes, position: int, elements: list[int]) -> tuple[Any, int]:
         if not is_compact:
-            (size,) = fixed.unpack_from(frame, at)
-            at = at + fixed.size
+            (size,) = fixed.unpack_from(frame, position)
+            position = position + fixed.size
         else:
-            size, at = (frame[at], at + 1) if frame[at] < 0x80 else read_varint(frame, at)
+            size, position = (frame[position], position + 1) if frame[position] < 0x80 else read_varint(frame, position)
             size -= 1
-        if not 0 <= size <= len(frame) - at:
-            require_null(schema, field, size, len(frame) - at)
-            return None, at
+        if not 0 <= size <= len(frame) - position:
+            require_null(schema, field, size, len(frame) - position)
+            return None, position
         if element is None:
-            return frame[at : at + size].decode() if is_text else frame[at : at + size], at + size
+            return frame[position : position + size].decode() if is_text else frame[
+                position : position + size
+            ], position + size
         items = []
         for _ in count(size, elements):
-            item, at = element.read(frame, at, elements)
+            item, position = element.read(frame, position, elements)
             items.append(item)
-        return items, at
+        return items, position
 
     def write(value: Any, put: Put) -> None:
         if value is None:
             put(none)
             return
-        value = value.encode() if is_text else value if element is None else [*value]
+        value = value.encode() if is_text else value
+        value = value if element is None else [*value]
         put(varint(len(value) + 1) if is_compact else fixed.pack(len(value)))
         if element is None:
             put(value)
@@ -198,15 +202,17 @@ def sized_coder(schema: Any, field: Field, element: Coder | None) -> Coder:
 def nullable(entity: Coder) -> Coder:
     """The coder of an entity that may be null."""
     return Coder(
-        lambda frame, at, elements: (None, at + 1) if frame[at] == 0xFF else entity.read(frame, at + 1, elements),
+        lambda frame, position, elements: (
+            (None, position + 1) if frame[position] == 0xFF else entity.read(frame, position + 1, elements)
+        ),
         lambda value, put: put(b"\xff" if value is None else b"\1" + entity.bytes_of(value)),
     )
 
 
-def read_uuid(frame: bytes, at: int, _elements: list[int]) -> tuple[UUID | None, int]:
+def read_uuid(frame: bytes, position: int, _elements: list[int]) -> tuple[UUID | None, int]:
     """An id. Zero is none."""
-    (data,) = struct.unpack_from("16s", frame, at)
-    return UUID(bytes=data) if any(data) else None, at + 16
+    (data,) = struct.unpack_from("16s", frame, position)
+    return UUID(bytes=data) if any(data) else None, position + 16
 
 
 def varint(value: int) -> bytes:
@@ -214,13 +220,13 @@ def varint(value: int) -> bytes:
     return value.to_bytes() if value < 0x80 else bytes((value & 0x7F | 0x80,)) + varint(value >> 7)
 
 
-def read_varint(frame: bytes, at: int) -> tuple[int, int]:
+def read_varint(frame: bytes, position: int) -> tuple[int, int]:
     """An unsigned varint, and the position after it."""
     value = 0
     for place in range(5):
-        value |= (frame[at + place] & 0x7F) << 7 * place
-        if frame[at + place] < 0x80:
-            return value, at + place + 1
+        value |= (frame[position + place] & 0x7F) << 7 * place
+        if frame[position + place] < 0x80:
+            return value, position + place + 1
     raise ValueError("a varint has more than five bytes")
 
 
@@ -241,19 +247,19 @@ def count(size: int, elements: list[int]) -> range:
     return range(size)
 
 
-def read_tags(frame: bytes, at: int, elements: list[int], tagged: Tagged, values: Fields) -> int:
+def read_tags(frame: bytes, position: int, elements: list[int], tagged: Tagged, values: Fields) -> int:
     """Add the tagged fields that are known. Returns the position behind all."""
-    tags, at = read_varint(frame, at)
+    tags, position = read_varint(frame, position)
     for _ in count(min(tags, len(frame)), elements):
-        tag, at = read_varint(frame, at)
-        size, at = read_varint(frame, at)
-        if size > len(frame) - at:
-            raise ValueError(f"tag {tag} claims {size:,} bytes where {len(frame) - at:,} are left")
+        tag, position = read_varint(frame, position)
+        size, position = read_varint(frame, position)
+        if size > len(frame) - position:
+            raise ValueError(f"tag {tag} claims {size:,} bytes where {len(frame) - position:,} are left")
         if tag in tagged:
             name, coder = tagged[tag]
-            values[name] = coder.read(frame[at : at + size], 0, elements)[0]
-        at += size
-    return at
+            values[name] = coder.read(frame[position : position + size], 0, elements)[0]
+        position += size
+    return position
 
 
 def write_tags(values: Fields, put: Put, tagged: Tagged) -> None:

@@ -67,8 +67,8 @@ class Control:
         self, transaction_version: int = 1, settings: Mapping[str, object] | None = None, *, is_checked: bool = True
     ) -> None:
         """The specs pause the brokers for a while. Without them, heartbeats of KIP-848 can be served in 200 ms."""
-        own = BrokerSettings({**({} if is_checked else {HEARTBEAT_INTERVAL: 200}), **(settings or {})})
-        self.cluster = LiveCluster(transaction_version, own, is_checked=is_checked)
+        broker_settings = BrokerSettings({**({} if is_checked else {HEARTBEAT_INTERVAL: 200}), **(settings or {})})
+        self.cluster = LiveCluster(transaction_version, broker_settings, is_checked=is_checked)
         self.registry = Registry()
         self._transactions = count()
 
@@ -99,7 +99,9 @@ class Control:
             await create(self._call(), name, (partitions, replicas), config or {})
         except Refusal as refusal:
             size = "".join(
-                f", {n} {what}" for n, what in ((partitions, "partitions"), (replicas, "replicas")) if n != -1
+                f", {count} {what}"
+                for count, what in ((partitions, "partitions"), (replicas, "replicas"))
+                if count != -1
             )
             raise UserError(f"topic {name!r}{size}: {refusal}") from None
 
@@ -127,7 +129,9 @@ class Control:
 
     def batch_of(self, entries: Sequence[tuple[bytes | None, bytes | None]]) -> bytes:
         """A batch with some keys and values, and the present time."""
-        return encode(Batch(0, [Record(n, self.cluster.now, key, value) for n, (key, value) in enumerate(entries)]))
+        return encode(
+            Batch(0, [Record(number, self.cluster.now, key, value) for number, (key, value) in enumerate(entries)])
+        )
 
     async def write(self, topic: str, index: int, batch: bytes) -> int:
         """Append a batch with acks=all. Returns its offset."""
@@ -182,7 +186,11 @@ class Control:
         """The committed offsets of a group, by the indexes of the partitions."""
         hosted = self.group(group_id)
         known = hosted.offsets.committed if hosted else {}
-        return {i: known[p].offset for i, p in enumerate(self.partitions(topic)) if p in known and known[p].offset >= 0}
+        return {
+            i: known[partition].offset
+            for i, partition in enumerate(self.partitions(topic))
+            if partition in known and known[partition].offset >= 0
+        }
 
     async def commit_the_start(self, group_id: str, topics: Sequence[str]) -> None:
         """Commit offset 0 of some topics for a group without members."""

@@ -205,16 +205,20 @@ class Listeners:
     def _take_frames(self, data: bytearray) -> list[bytes]:
         """Remove the complete frames from some bytes. Raises Malformed if the first one can't be a request."""
         frames = list[bytes]()
-        at = 0
+        position = 0
         limit = self._frame_bytes_max
         with memoryview(data) as view:
-            while at + 4 <= len(data) and (size := int.from_bytes(view[at : at + 4])) <= min(limit, len(data) - at - 4):
-                frames.append(bytes(view[at + 4 : (at := at + 4 + size)]))
+            while position + 4 <= len(data) and (size := int.from_bytes(view[position : position + 4])) <= min(
+                limit, len(data) - position - 4
+            ):
+                frame_start = position + 4
+                position = frame_start + size
+                frames.append(bytes(view[frame_start:position]))
         if not frames and data.startswith(TLS_HANDSHAKE):
             raise Malformed("the client speaks TLS; set security.protocol=PLAINTEXT, or serve with TLS")
         if not frames and len(data) >= 4 and (size := int.from_bytes(start := bytes(data[:4]))) > limit:
             raise Malformed(f"a frame begins with {start!r}, which claims {size:,} bytes; the limit is {limit:,}")
-        del data[:at]
+        del data[:position]
         return frames
 
     async def _respond(self, broker: int, login: Login, frames: deque[bytes]) -> bytes:
@@ -224,15 +228,16 @@ class Listeners:
             token: bytes = login.authenticate(frame).get("auth_bytes", b"")
             return b"" if login.failure else len(token).to_bytes(4) + token
         if (header := read_header(frame))[:2] == OLD_OFFSET_COMMIT:
-            header = read_header(frame := offset_commit_of_version_2(frame))
+            frame = offset_commit_of_version_2(frame)
+            header = read_header(frame)
         api = APIS.get(header.api_key)
         if api is None:
             raise Malformed(f"it does not serve the API with key {header.api_key}")
         if not api.lowest <= header.version <= api.highest:
             if header.api_key != API_VERSIONS:
                 raise Malformed(f"{api.name} has versions {api.lowest} to {api.highest}, not {header.version}")
-            own = {"api_key": API_VERSIONS, "min_version": api.lowest, "max_version": api.highest}
-            refusal = {"error_code": ErrorCode.unsupported_version, "api_keys": [own]}
+            supported = {"api_key": API_VERSIONS, "min_version": api.lowest, "max_version": api.highest}
+            refusal = {"error_code": ErrorCode.unsupported_version, "api_keys": [supported]}
             return encode_response(header._replace(version=0), refusal)
         if not login.is_done and api.name not in BEFORE_LOGIN:
             raise Malformed(f"the client sends {api.name} without a login; set security.protocol and sasl.mechanism")

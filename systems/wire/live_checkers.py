@@ -157,8 +157,8 @@ class LiveCheckers(Observer):
     def check(self, *, is_last: bool = False) -> None:
         """Check the steps since the last time. The last check also looks for changes that no step has told."""
         news = {
-            p: partition
-            for p, partition in self.partitions.items()
+            partition_id: partition
+            for partition_id, partition in self.partitions.items()
             if is_last or len(partition.states.journal) > partition.checked
         }
         self.wrong += filter(None, (partition.find_wrong_step(is_last=is_last) for partition in news.values()))

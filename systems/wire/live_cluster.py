@@ -329,7 +329,9 @@ class LiveCluster:
             for replica in replicas
             for offset in (replica.high_watermark, replica.log.end_offset)
         }
-        waits = all(n == state.leader or isinstance(partition.fetches[n], ParkedFetch) for n in state.replicas)
+        waits = all(
+            number == state.leader or isinstance(partition.fetches[number], ParkedFetch) for number in state.replicas
+        )
         return waits and len(marks) == 1 and state.isr - self.down - self.cut == set(state.replicas)
 
     def _wake(self, *partitions: PartitionId) -> None:
@@ -343,5 +345,9 @@ class LiveCluster:
                 self._has_news = False
                 self.checkers.check()
             if len(self._asleep) > len(self.model.partitions):  # some were deleted
-                self._asleep = {p: timers for p, timers in self._asleep.items() if p in self.model.partitions}
+                self._asleep = {
+                    partition: timers
+                    for partition, timers in self._asleep.items()
+                    if partition in self.model.partitions
+                }
             self.loop.call_later(CHECK_INTERVAL_SECONDS, self._check_regularly)

@@ -39,11 +39,13 @@ def is_one_sound_record(header: BatchHeader, data: bytes, config: LogConfig) -> 
         return False
     try:
         length, start = read_varint(data, HEADER_BYTES)
-        key, at = read_varint(data, start + 3)
-        value, at = read_varint(data, at + key // 2)
+        key, position = read_varint(data, start + 3)
+        value, position = read_varint(data, position + key // 2)
     except (IndexError, ValueError):
         return False
-    is_whole = length == 2 * (len(data) - start) and data[start + 1 : start + 3] + data[at + value // 2 :] == bytes(3)
+    is_whole = length == 2 * (len(data) - start) and data[start + 1 : start + 3] + data[
+        position + value // 2 :
+    ] == bytes(3)
     return is_whole and (not config.compacts if key == 1 else key % 2 == 0) and (value == 1 or value % 2 == 0)
 
 

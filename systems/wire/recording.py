@@ -26,8 +26,15 @@ from logproof.systems.wire.control import StoredRecord
 from logproof.systems.wire.listeners import Serve
 
 TEXT_MAX: Final = 40
-Content = tuple[str, int, bytes | None, bytes | None]
-"""What the attempts to send a message have in common: the key of the history, the timestamp, the key and the value."""
+
+
+class Content(NamedTuple):
+    """What the attempts to send a message have in common."""
+
+    history_key: str
+    timestamp: int
+    key: bytes | None
+    value: bytes | None
 
 
 class Send(NamedTuple):
@@ -40,12 +47,12 @@ class Send(NamedTuple):
 
 def content_of(key: str, record: Record | StoredRecord) -> Content:
     """The content of a record in the log with a key."""
-    return key, record.timestamp, record.key, record.value
+    return Content(key, record.timestamp, record.key, record.value)
 
 
 def untimed(content: Content) -> Content:
-    """What is left of it in a topic whose leader sets the timestamps."""
-    return content[0], NO_TIMESTAMP, content[2], content[3]
+    """What is left of the content in a topic whose leader sets the timestamps."""
+    return Content(content.history_key, NO_TIMESTAMP, content.key, content.value)
 
 
 class Recording:
@@ -79,7 +86,7 @@ class Recording:
             if self._awaiting_response[content]:
                 sends.append(self._awaiting_response[content].popleft())
                 continue
-            text = (content[3] or b"")[:TEXT_MAX].decode(errors="replace")
+            text = (content.value or b"")[:TEXT_MAX].decode(errors="replace")
             message = self._latest[content] = self._latest[untimed(content)] = f"{next(self._messages)}: {text}"
             sends.append(Send(content, message, self._idle.pop() if self._idle else next(self._processes)))
             self.record(Event("invoke", sends[-1].process, "send", [["send", key, message]]))
@@ -91,7 +98,9 @@ class Recording:
             if offset >= 0:
                 self._places[send.content, place] = self._places[untimed(send.content), place] = send.message
             if offset >= 0 and is_acknowledged:
-                self.record(Event("ok", send.process, "send", [["send", send.content[0], [place, send.message]]]))
+                self.record(
+                    Event("ok", send.process, "send", [["send", send.content.history_key, [place, send.message]]])
+                )
                 self._idle.append(send.process)
             else:
                 self._awaiting_response[send.content].append(send)
@@ -100,7 +109,8 @@ class Recording:
         """A client has got records from an offset on."""
         contents = [(content_of(key, record), record.offset) for record in found if record.offset >= offset]
         polled: list[Json] = [
-            [at, self._message(content, at) or self._message(untimed(content), at)] for content, at in contents
+            [record_offset, self._message(content, record_offset) or self._message(untimed(content), record_offset)]
+            for content, record_offset in contents
         ]
         if polled:
             known = self._readers.pop((client, key, offset), None)
@@ -146,9 +156,8 @@ class Recording:
 
     def _send(self, call: Call, requested: RequestedPartition) -> list[Send]:
         try:
-            return (
-                self.send(key, bytes(requested.fields["records"] or b"")) if (key := self._key(call, requested)) else []
-            )
+            key = self._key(call, requested)
+            return self.send(key, bytes(requested.fields["records"] or b"")) if key else []
         except CorruptBatch:
             return []
 

@@ -63,7 +63,8 @@ def new_certificate(hosts: Iterable[str]) -> tuple[ssl.SSLContext, bytes]:
     authority = library("trustme").CA()
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     try:
-        authority.issue_cert(*(names := dict.fromkeys(hosts))).configure_cert(context)
+        names = dict.fromkeys(hosts)
+        authority.issue_cert(*names).configure_cert(context)
     except ValueError as error:
         raise UserError(f"there can be no certificate for {', '.join(names)}: {error}") from error
     return context, authority.cert_pem.bytes()

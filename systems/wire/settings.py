@@ -39,11 +39,11 @@ class Setting(NamedTuple):
         values = self.values
         if isinstance(values, str):
             is_right = value is not None and bool(re.fullmatch(values, text, re.ASCII))
-            right = f"match {values}"
+            requirement = f"match {values}"
         else:
             is_right = bool(re.fullmatch(r"[-+]?\d{1,19}", text, re.ASCII)) and int(text) in values
-            right = f"be a whole number from {values[0]} to {values[-1]}"
-        return None if is_right else f"Invalid value {value} for configuration {name}: it must {right}"
+            requirement = f"be a whole number from {values[0]} to {values[-1]}"
+        return None if is_right else f"Invalid value {value} for configuration {name}: it must {requirement}"
 
 
 def integer(default: int, least: int, of_broker: str = "", most: int = INT_MAX) -> Setting:
@@ -161,8 +161,8 @@ class BrokerSettings:
             raise UserError(f"with these settings of the brokers, no topic can be created: {problem}")
         for lower, higher, gap in ORDERED:
             if self.number(lower) + gap > self.number(higher):
-                right = f"be {'below' if gap else 'at most'} {higher}, which is {self.number(higher)}"
-                raise UserError(f"{lower} is {self.number(lower)}: it must {right}")
+                requirement = f"be {'below' if gap else 'at most'} {higher}, which is {self.number(higher)}"
+                raise UserError(f"{lower} is {self.number(lower)}: it must {requirement}")
 
     def number(self, name: str) -> int:
         """The value of a number."""

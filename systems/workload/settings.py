@@ -145,20 +145,20 @@ def draw_workload(seed: int, operations: int, given: Mapping[str, object], kinds
     The exception is acks=0 or 1, which implies WITHOUT_ACKS_ALL. `given` has the values of settings, or their texts.
     `kinds` are the faults that the system supports. Raises UserError for an unknown setting or an invalid value.
     """
-    own = {
+    normalized = {
         KAFKA_NAMES.get(name, name): "all" if (name, value) == ("acks", "-1") else value
         for name, value in given.items()
     }
     names = [entry.name for entry in fields(Workload)]
-    for name in own:
+    for name in normalized:
         if name not in DRAWS:
             raise UserError(f"--set {name}: unknown setting; choose from {', '.join(DRAWS)}")
     rng = np.random.default_rng([0, _check_limits("seed", seed)])
     settings: dict[str, object] = {"seed": seed, "operations": _check_limits("operations", operations)}
     settings |= {name: draw(rng) for name, draw in DRAWS.items()}
-    if str(own.get("acks", "all")) != "all":
+    if str(normalized.get("acks", "all")) != "all":
         settings |= WITHOUT_ACKS_ALL
-    settings |= {name: _parse_setting(name, value, type(settings[name])) for name, value in own.items()}
+    settings |= {name: _parse_setting(name, value, type(settings[name])) for name, value in normalized.items()}
     settings["fault_kinds"] = _parse_fault_kinds(str(settings["fault_kinds"]), kinds)
     if not settings["fault_kinds"]:
         settings["faults"] = 0
@@ -169,11 +169,11 @@ def check_acks(workload: Workload) -> None:
     """Raise UserError if Kafka's clients can't have a workload's acks."""
     if workload.acks == "all":
         return
-    for name, right in WITHOUT_ACKS_ALL.items():
-        if (value := getattr(workload, name)) != right:
+    for name, required in WITHOUT_ACKS_ALL.items():
+        if (value := getattr(workload, name)) != required:
             raise UserError(
                 f"acks={workload.acks} and {name}={json.dumps(value)}: idempotent producers need acks=all, and so do "
-                f"transactions; use --set {name}={json.dumps(right)}"
+                f"transactions; use --set {name}={json.dumps(required)}"
             )
 
 

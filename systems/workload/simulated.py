@@ -143,7 +143,9 @@ def record_group(
     interval_ms = max(settings.processing_ms // settings.partitions, 1)
     count = attrgetter("polls")
     planned = plan_faults(faults, Coordinator(settings.group_id), count, polls)
-    moments = (When(partial(is_between, count, polls * n // (crashes + 1), polls)) for n in range(1, crashes + 1))
+    moments = (
+        When(partial(is_between, count, polls * number // (crashes + 1), polls)) for number in range(1, crashes + 1)
+    )
     deaths = [Kill(AnyOf(Role.MEMBERS), range(100, 2001), when=moment) for moment in moments]
     workload = (Write(Leader("t", None), 1, None, when=Every(interval_ms)),)
     scenario = Scenario(system_of(settings, brokers), workload, (NETWORK, *planned, *deaths), (RecordedGroup,))

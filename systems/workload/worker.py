@@ -102,7 +102,7 @@ class Worker:
         while behind and now() - idle_since < FINAL_IDLE_SECONDS and not self._session.stop.is_set():
             before = behind
             self._run_operation(Operation("poll", (("poll",),)))
-            behind = {key: at for key, end in ends.items() if (at := self._positions.get(key, 0)) < end}
+            behind = {key: position for key, end in ends.items() if (position := self._positions.get(key, 0)) < end}
             if behind != before:
                 idle_since = now()
         self.close()

@@ -56,7 +56,8 @@ IN_RUNS = {
         "cluster", "at producer",
     ),
     "a consumer drops the first record of a fetch": (
-        "client/fetcher.py", "if r.offset >= self.offset", "if r.offset > self.offset", "cluster", "take_batches",
+        "client/fetcher.py", "if record.offset >= self.offset", "if record.offset > self.offset",
+        "cluster", "take_batches",
     ),
     "a group coordinator responds before the commit": (
         "group/coordinator/coordinator.py", "if self.end_offset <= self.high_watermark or", "if True or",
@@ -79,7 +80,7 @@ IN_RUNS = {
         "share_groups", "memory_is_the_log",
     ),
     "a leader gives out records that another member has locked": (
-        "share/share_partition.py", " and n not in self.locks", "", "share_groups", "leader_acquire",
+        "share/share_partition.py", " and offset not in self.locks", "", "share_groups", "leader_acquire",
     ),
     "a leader forgets what is acknowledged beyond the start offset": (
         "share/share_partition.py", "(*self.acknowledged, *acknowledged)", "self.acknowledged", "share_groups",

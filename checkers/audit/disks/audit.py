@@ -92,7 +92,9 @@ class DiskAudit:
 
 def verdict_of(findings: Findings) -> VerdictName:
     """What some findings amount to."""
-    return "violated" if findings.has("damage") else "unknown" if findings.has("unknown") else "holds"
+    if findings.has("damage"):
+        return "violated"
+    return "unknown" if findings.has("unknown") else "holds"
 
 
 def audit_disks(paths: Sequence[Path], options: AuditOptions) -> DiskAudit:
@@ -184,9 +186,8 @@ def conclude(comparison: Comparison, compacted: Collection[str], options: AuditO
     cleaned = max(max(audit.cleaned_end, audit.copy.checkpoint(CLEANER) or 0) for audit in result.audits)
     for audit in result.audits:
         if audit.last_gap is not None:
-            report_gaps(
-                audit, None if topic not in compacted else OFFSET_MAX if topic in options.compacted else cleaned
-            )
+            compacted_to = OFFSET_MAX if topic in options.compacted else cleaned
+            report_gaps(audit, compacted_to if topic in compacted else None)
         if audit.end < result.committed and audit.findings.is_faithful:
             text = f"it ends {result.committed - audit.end:,} offsets before the high watermark of another copy"
             audit.findings.add(DiskFinding("behind", audit.copy.path, text, None, audit.end))

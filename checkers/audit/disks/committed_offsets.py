@@ -27,6 +27,7 @@ KEY_TYPES: Final = (b"\0\0", b"\0\1")
 """How the key of a committed offset begins."""
 Stored = tuple[bytes | None, Path, int, int]
 """A value, with its file, the position of its batch, and its offset."""
+STORED_OFFSET = 3
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,7 +67,9 @@ def latest_values(copy: Copy) -> dict[bytes, Stored]:
             written = pending.pop(row[PRODUCER], {})
             if row[MARKER] == ControlType.COMMIT:  # of two commits, the later record counts, not the later marker
                 latest |= {
-                    key: entry for key, entry in written.items() if key not in latest or latest[key][3] < entry[3]
+                    key: entry
+                    for key, entry in written.items()
+                    if key not in latest or latest[key][STORED_OFFSET] < entry[STORED_OFFSET]
                 }
             continue
         target = pending[row[PRODUCER]] if row[ATTRIBUTES] & TRANSACTIONAL_BIT else latest

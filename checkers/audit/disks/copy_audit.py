@@ -141,10 +141,10 @@ class CopyAudit:
         table = table[~is_outside]
         reached = np.maximum.accumulate(np.concatenate(([self.end], table[:, LAST] + 1)))
         gaps = np.flatnonzero(table[:, BASE] > reached[:-1])
-        for k in (*gaps[:10].tolist(), *gaps[10:][-1:].tolist()):
-            if k or not is_after_break:
+        for row in (*gaps[:10].tolist(), *gaps[10:][-1:].tolist()):
+            if row or not is_after_break:
                 self.note_gap(
-                    self.copy.file(base_offset), int(table[k, POSITION]), int(reached[k]), int(table[k, BASE])
+                    self.copy.file(base_offset), int(table[row, POSITION]), int(reached[row]), int(table[row, BASE])
                 )
         self.end = int(reached[-1])
         rising: Table = table[table[:, BASE] >= reached[:-1]]

@@ -104,7 +104,9 @@ class Indexes:
         """The highest one so far, in this segment or an earlier one."""
         self.hidden: list[tuple[SearchEnd, int]] = []
         """The first offsets of aborted transactions that the search does not always reach, and where it ends."""
-        self.by_offset, self.by_time, self.aborted = (Index(copy, base_offset, k, is_open=is_open) for k in ENTRIES)
+        self.by_offset, self.by_time, self.aborted = (
+            Index(copy, base_offset, kind, is_open=is_open) for kind in ENTRIES
+        )
         self.positions = self.by_offset.entries["position"].astype(np.int64)
         self.is_start = np.zeros(len(self.positions), np.bool_)
         self.transaction_starts = np.full(len(self.aborted.entries), -1, np.int64)
@@ -145,9 +147,9 @@ class Indexes:
         aborts = np.flatnonzero(transaction_starts >= 0)
         aborts = aborts[table[aborts, MARKER] == ControlType.ABORT]
         unlisted = aborts[~np.isin(table[aborts, BASE], entries["offset"])][:1] if len(aborts) else aborts
-        self.unlisted += [(int(table[k, BASE]), int(transaction_starts[k])) for k in unlisted]
+        self.unlisted += [(int(table[row, BASE]), int(transaction_starts[row])) for row in unlisted]
 
-    def follow_search(self, some: slice, markers: Table, starts: Any) -> None:
+    def follow_search(self, entry_slots: slice, markers: Table, starts: Any) -> None:
         """Note which transactions of these entries are hidden by an earlier entry.
 
         A broker takes the end of a fetch from the offset index. It searches for aborts until the last stable offset of
@@ -159,7 +161,7 @@ class Indexes:
             return
         offsets = np.append(self.by_offset.offsets, -1)
         positions = np.append(self.positions, -1)
-        stable = self.aborted.entries["stable"][some]
+        stable = self.aborted.entries["stable"][entry_slots]
         slots = np.searchsorted(offsets[:-1], stable, "right") - 1
         slots -= (offsets[slots] > markers[:, LAST]) & (positions[slots] <= markers[:, POSITION])
         ends = np.maximum(offsets[slots], np.minimum(stable, self.base_offset))
@@ -169,11 +171,11 @@ class Indexes:
         def search_end(before: int) -> SearchEnd | None:
             if highest[before] == known:
                 return self.search_end
-            return SearchEnd(int(highest[before]), self.aborted, int(some.start + ends[:before].argmax()))
+            return SearchEnd(int(highest[before]), self.aborted, int(entry_slots.start + ends[:before].argmax()))
 
-        for k in np.flatnonzero((starts >= 0) & (starts < highest[:-1]))[:1].tolist():
-            if (search := search_end(k)) is not None:
-                self.hidden.append((search, int(starts[k])))
+        for slot in np.flatnonzero((starts >= 0) & (starts < highest[:-1]))[:1].tolist():
+            if (search := search_end(slot)) is not None:
+                self.hidden.append((search, int(starts[slot])))
         self.search_end = search_end(len(starts))
 
     def follow_search_to_end(self, end: int) -> None:

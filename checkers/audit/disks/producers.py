@@ -125,9 +125,9 @@ goes_back = machine_code(sequence_goes_back)
 def follow_batches(table: Any, numbers: Any, known: Any, starts: Any, repeats: Any) -> None:
     """See `Producers.follow`. `repeats` gets the batches whose sequence numbers or epochs go back."""
     states, clock = known
-    for n in range(table.shape[0]):
-        row = table[n]
-        state = states[numbers[n]]
+    for number in range(table.shape[0]):
+        row = table[number]
+        state = states[numbers[number]]
         if row[PRODUCER] != clock[LATEST_PRODUCER]:
             clock[LATEST_OF_OTHERS] = max(clock[LATEST_OF_OTHERS], min(clock[LATEST], row[TIME]))
         if row[TIME] > clock[LATEST]:
@@ -136,13 +136,13 @@ def follow_batches(table: Any, numbers: Any, known: Any, starts: Any, repeats: A
             continue
         if row[ATTRIBUTES] & CONTROL_BIT:
             if row[MARKER] >= 0:
-                starts[0, n] = state[OPEN_OFFSET]
-                starts[1, n] = state[LAST_MARKER]
+                starts[0, number] = state[OPEN_OFFSET]
+                starts[1, number] = state[LAST_MARKER]
                 state[LAST_MARKER] = row[BASE]
             state[OPEN_OFFSET] = -1
             continue
         epoch_change = row[PRODUCER_EPOCH] - state[EPOCH_NOW]
-        repeats[n] = goes_back(row[SEQUENCE], state[LAST_SEQUENCE], epoch_change, row[TIME] - state[LAST_TIME])
+        repeats[number] = goes_back(row[SEQUENCE], state[LAST_SEQUENCE], epoch_change, row[TIME] - state[LAST_TIME])
         state[EPOCH_NOW], state[LAST_TIME] = row[PRODUCER_EPOCH], row[TIME]
         state[LAST_SEQUENCE] = (row[SEQUENCE] + row[LAST] - row[BASE]) & INT32_MAX if row[SEQUENCE] >= 0 else -1
         if row[ATTRIBUTES] & TRANSACTIONAL_BIT and row[COUNT] > 0 and state[OPEN_OFFSET] < 0:

@@ -98,13 +98,13 @@ class Comparison:
 
     def is_fault(self, pair: Pair, own: list[int], theirs: list[int]) -> bool:
         """Whether two copies must not differ in two batches."""
-        committed = min(self.audits[k].high_watermark or 0 for k in pair)
+        committed = min(self.audits[replica].high_watermark or 0 for replica in pair)
         return own[EPOCH] == theirs[EPOCH] or max(own[BASE], theirs[BASE]) < committed
 
     def add(self, kind: str, pair: Pair, why: str) -> None:
         """Report the first difference of a copy from another one."""
         own, theirs = self.differences[pair]
-        audit, other = (self.audits[k] for k in pair)
+        audit, other = (self.audits[replica] for replica in pair)
         text = f"{describe(own)} is here, and {describe(theirs)} in {other.copy.file(theirs[SEGMENT])}{why}"
         audit.findings.add(DiskFinding(kind, audit.copy.file(own[SEGMENT]), text, own[POSITION], own[BASE]))
 

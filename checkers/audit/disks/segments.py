@@ -38,6 +38,8 @@ BUFFER_BYTES: Final = 1 << 20
 BATCH_BYTES_MAX: Final = 128 << 20
 TABLE_ROWS: Final = 1 << 15
 SOUND, INCOMPLETE, NO_HEADER, WRONG_CRC = range(4)
+CURSOR_POSITION, CURSOR_ROWS, CURSOR_BUFFER_START, CURSOR_FILLED = range(4)
+"""The indexes of the cursor of `read_batches`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -191,37 +193,37 @@ def checksum(data: Any) -> int:
 
 
 @machine_code
-def has_header(data: Any, at: int) -> bool:
+def has_header(data: Any, start: int) -> bool:
     """Whether the fields that the CRC does not cover are possible."""
-    is_long_enough = big_endian(data, at + LENGTH_AT, 4) >= BATCH_LENGTH_MIN
-    is_positive = big_endian(data, at, 8) >= 0 and big_endian(data, at + LENGTH_END, 4) >= -1
-    return data[at + MAGIC_AT] == MAGIC and is_long_enough and is_positive
+    is_long_enough = big_endian(data, start + LENGTH_AT, 4) >= BATCH_LENGTH_MIN
+    is_positive = big_endian(data, start, 8) >= 0 and big_endian(data, start + LENGTH_END, 4) >= -1
+    return data[start + MAGIC_AT] == MAGIC and is_long_enough and is_positive
 
 
 @machine_code
-def state_of(data: Any, at: int) -> int:
+def state_of(data: Any, start: int) -> int:
     """Whether the batch at a position is sound."""
-    if at + HEADER_BYTES > data.shape[0]:
+    if start + HEADER_BYTES > data.shape[0]:
         return INCOMPLETE
-    if not has_header(data, at):
+    if not has_header(data, start):
         return NO_HEADER
-    end = at + LENGTH_END + big_endian(data, at + LENGTH_AT, 4)
+    end = start + LENGTH_END + big_endian(data, start + LENGTH_AT, 4)
     if end > data.shape[0]:
         return INCOMPLETE
-    stored = big_endian(data, at + MAGIC_AT + 1, 4) & 0xFFFFFFFF
-    return SOUND if crc32c(data[at + ATTRIBUTES_AT : end]) == stored else WRONG_CRC
+    stored = big_endian(data, start + MAGIC_AT + 1, 4) & 0xFFFFFFFF
+    return SOUND if crc32c(data[start + ATTRIBUTES_AT : end]) == stored else WRONG_CRC
 
 
 @machine_code
 def find_header(data: Any, next_offset: int) -> int:
     """The first position with what may be the header of a later batch, or -1. A segment has fewer than 2^31 offsets."""
-    for at in range(data.shape[0] - HEADER_BYTES + 1):
+    for start in range(data.shape[0] - HEADER_BYTES + 1):
         if (
-            data[at + MAGIC_AT] == MAGIC
-            and has_header(data, at)
-            and 0 <= big_endian(data, at, 8) - next_offset < 1 << 31
+            data[start + MAGIC_AT] == MAGIC
+            and has_header(data, start)
+            and 0 <= big_endian(data, start, 8) - next_offset < 1 << 31
         ):
-            return at
+            return start
     return -1
 
 
@@ -231,37 +233,37 @@ def read_batches(buffer: Any, cursor: Any, table: Any) -> int:
 
     `cursor` has the position in the file and the rows, which both go on, and the buffer's position and filled length.
     """
-    position = cursor[2]
-    rows = cursor[1]
+    position = cursor[CURSOR_BUFFER_START]
+    rows = cursor[CURSOR_ROWS]
     reason = SOUND
-    data = buffer[0 : cursor[3]]
-    at = cursor[0] - position
+    data = buffer[0 : cursor[CURSOR_FILLED]]
+    start = cursor[CURSOR_POSITION] - position
     while rows < table.shape[0]:
-        reason = state_of(data, at)
+        reason = state_of(data, start)
         if reason != SOUND:
             break
-        end = at + LENGTH_END + big_endian(data, at + LENGTH_AT, 4)
+        end = start + LENGTH_END + big_endian(data, start + LENGTH_AT, 4)
         row = table[rows]
-        row[POSITION] = position + at
-        row[BASE] = big_endian(data, at, 8)
-        row[EPOCH] = big_endian(data, at + 12, 4)
-        row[CRC], row[ATTRIBUTES] = big_endian(data, at + 17, 4), big_endian(data, at + 21, 2)
-        row[LAST], row[TIME] = row[BASE] + big_endian(data, at + 23, 4), big_endian(data, at + 35, 8)
-        row[PRODUCER], row[PRODUCER_EPOCH] = big_endian(data, at + 43, 8), big_endian(data, at + 51, 2)
-        row[SEQUENCE], row[COUNT] = big_endian(data, at + 53, 4), big_endian(data, at + 57, 4)
-        row[MARKER] = control_type(data, at + HEADER_BYTES, end) if row[ATTRIBUTES] & CONTROL_BIT else -1
-        at = end
+        row[POSITION] = position + start
+        row[BASE] = big_endian(data, start, 8)
+        row[EPOCH] = big_endian(data, start + 12, 4)
+        row[CRC], row[ATTRIBUTES] = big_endian(data, start + 17, 4), big_endian(data, start + 21, 2)
+        row[LAST], row[TIME] = row[BASE] + big_endian(data, start + 23, 4), big_endian(data, start + 35, 8)
+        row[PRODUCER], row[PRODUCER_EPOCH] = big_endian(data, start + 43, 8), big_endian(data, start + 51, 2)
+        row[SEQUENCE], row[COUNT] = big_endian(data, start + 53, 4), big_endian(data, start + 57, 4)
+        row[MARKER] = control_type(data, start + HEADER_BYTES, end) if row[ATTRIBUTES] & CONTROL_BIT else -1
+        start = end
         rows = rows + 1
-    cursor[0] = position + at
-    cursor[1] = rows
+    cursor[CURSOR_POSITION] = position + start
+    cursor[CURSOR_ROWS] = rows
     return reason
 
 
 @machine_code
-def control_type(data: Any, at: int, end: int) -> int:
+def control_type(data: Any, start: int, end: int) -> int:
     """The type in the key of the record at a position, or -1 if compaction has removed the record."""
     for _ in range(5):  # its length, attributes, timestamp, offset and the length of its key are varints
-        while at < end and data[at] & 0x80:
-            at += 1
-        at += 1
-    return big_endian(data, at + 2, 2) if at + 4 <= end else -1
+        while start < end and data[start] & 0x80:
+            start += 1
+        start += 1
+    return big_endian(data, start + 2, 2) if start + 4 <= end else -1

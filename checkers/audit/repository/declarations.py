@@ -94,8 +94,8 @@ def is_broker(node: Properties) -> bool:
 
 def from_environment(variables: Properties, prefix: str) -> dict[str, Property]:
     """The settings that an image makes of variables such as KAFKA_MIN_INSYNC_REPLICAS."""
-    own = {name.removeprefix(prefix): setting for name, setting in variables.items() if name.startswith(prefix)}
-    return {name.lower().replace("_", "."): setting for name, setting in own.items()}
+    stripped = {name.removeprefix(prefix): setting for name, setting in variables.items() if name.startswith(prefix)}
+    return {name.lower().replace("_", "."): setting for name, setting in stripped.items()}
 
 
 def items_of(settings: Properties, name: str) -> list[dict[str, Property]]:

@@ -33,7 +33,7 @@ def join(declarations: Sequence[Declaration]) -> tuple[ClusterFacts, Scope]:
     pairs = [(topic, cluster) for topic in topics for cluster in _clusters_of(topic, clusters)]
     notes = [*map(_describe, clusters), *(text for pair in pairs for text in _assumptions(*pair))]
     for cluster in clusters:
-        has_topics = any(own is cluster for _, own in pairs)
+        has_topics = any(topic_cluster is cluster for _, topic_cluster in pairs)
         pairs += [(topic, cluster) for topic in _own_topics(cluster, has_topics=has_topics)]
     deployed = [(topic, cluster) for topic, cluster in pairs if cluster is None or not cluster.is_for_development]
     if deployed:
@@ -76,8 +76,8 @@ def _clusters_of(topic: DeclaredTopic, clusters: Sequence[DeclaredCluster]) -> S
     file = Path(split_place(topic.place)[0])
 
     def nearness(cluster: DeclaredCluster) -> int:
-        own = Path(split_place(cluster.place)[0])
-        return len({file, *file.parents} & {own, *own.parents})
+        cluster_path = Path(split_place(cluster.place)[0])
+        return len({file, *file.parents} & {cluster_path, *cluster_path.parents})
 
     if topic.cluster is None:
         possible = [candidate for candidate in clusters if not candidate.is_for_development or file.suffix == ".sh"]

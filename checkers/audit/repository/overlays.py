@@ -80,14 +80,14 @@ def _overlays_in(path: Path, clusters: Sequence[DeclaredCluster]) -> Iterator[tu
         documents = parse_yaml(text, str(path), splits_lists=True) if OF_OVERLAYS.search(text) else []
     except UserError:
         return  # the search names such a file if it concerns Kafka
-    own = next((cluster for cluster in clusters if cluster.name == str(path)), None)
-    bases = [cluster for cluster in clusters if cluster is not own]
+    base_cluster = next((cluster for cluster in clusters if cluster.name == str(path)), None)
+    bases = [cluster for cluster in clusters if cluster is not base_cluster]
     for document in documents:
         yield from _patches(document, path)
         for base in bases:
             for setting in _changed_services(document, path, base, text)[:1]:
                 yield path.resolve(), _doubt(setting, base.name, "docker compose config")
-            for setting in _changed_values(document, path, base, own)[:1]:
+            for setting in _changed_values(document, path, base, base_cluster)[:1]:
                 why = f"it may change {base.name}, and overlays are not merged; audit one file with all values"
                 yield path.resolve(), NotExamined(setting.place, why)
 
@@ -111,7 +111,7 @@ def _changed_services(document: Properties, path: Path, base: DeclaredCluster, t
 
 
 def _changed_values(
-    document: Properties, path: Path, base: DeclaredCluster, own: DeclaredCluster | None
+    document: Properties, path: Path, base: DeclaredCluster, base_cluster: DeclaredCluster | None
 ) -> list[Property]:
     """What a file changes in the values of a chart. Helm replaces a text or a list as a whole."""
     if base.values_prefix is None or (path.name == "values.yaml" and path.with_name("Chart.yaml").exists()):
@@ -119,8 +119,8 @@ def _changed_values(
     values = below(document, base.values_prefix)
     base_file = Path(base.name)
     is_near = path.is_relative_to(base_file.parent)
-    if own is not None:
-        is_complete = all({DEFAULT_REPLICAS, MIN_ISR} <= node.keys() for node in own.nodes)
+    if base_cluster is not None:
+        is_complete = all({DEFAULT_REPLICAS, MIN_ISR} <= node.keys() for node in base_cluster.nodes)
         is_second = is_near and base_file.stem == "values"
         return list(values.values()) if is_second and not is_complete else []
     is_related = is_near or "kafka" in base.values_prefix + path.parent.name + path.name

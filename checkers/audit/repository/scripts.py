@@ -28,8 +28,8 @@ def read_script(text: str, file: str, cluster: str | None = None) -> Iterator[De
             if option == "topic":
                 topic = value
             elif option == "config":
-                name, _, own = value.partition("=")
-                settings[name] = Property(name, own, place)
+                name, _, assigned = value.partition("=")
+                settings[name] = Property(name, assigned, place)
             elif option == "replica-assignment":
                 settings[REPLICAS] = Property(f"--{option}", str(value.partition(",")[0].count(":") + 1), place)
             else:

@@ -116,15 +116,15 @@ def audit_settings(
 ) -> SettingsAudit:
     """Check each topic as if each of the producers wrote it. `files` says what was read of the clients."""
     unknown = defaultdict[str, list[str]](list)
-    own = list[TopicFacts]()
+    client_topics = list[TopicFacts]()
     internal = list[TopicFacts]()
     for topic in sorted(cluster.topics, key=lambda topic: topic.name):
         if problem := problem_of(topic, cluster):
             unknown[problem].append(topic.name)
         if has_replicas(topic):
-            (internal if topic.name.partition(" ")[0] in WRITTEN_BY_BROKERS else own).append(topic)
+            (internal if topic.name.partition(" ")[0] in WRITTEN_BY_BROKERS else client_topics).append(topic)
     sections = [
-        Section(client, assess_topics(own, client.producer, cluster))
+        Section(client, assess_topics(client_topics, client.producer, cluster))
         for client in clients
         if client.producer is not None
     ]
@@ -132,7 +132,7 @@ def audit_settings(
     filled = [section for section in sections if section.topics]
     producers = sum(section.client is not None for section in filled)
     examined = (
-        Examined(len(own) + len(internal), "topic"),
+        Examined(len(client_topics) + len(internal), "topic"),
         Examined(producers, "producer"),
         Examined(cluster.commits, "committed offset"),
     )

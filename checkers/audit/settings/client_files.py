@@ -116,12 +116,12 @@ def with_resends(client: Client) -> Client:
 
 def read_own_file(path: Path, named: str | None) -> tuple[list[Client], Scope]:
     """The client of a file with the names of its library."""
-    properties, reported = read_properties(path, named)
-    if named is None and reported == "kafka-python":
+    properties, library = read_properties(path, named)
+    if named is None and library == "kafka-python":
         raise UserError(f"{path}: has Python's names; say whose: kafka-python:{path} or aiokafka:{path}")
     why = "no library has such a setting", "a client ignores or refuses what it does not know"
     skipped = tuple(NotExamined(setting.place, *why) for name, setting in properties.items() if not is_of_clients(name))
-    return [client_of(str(path), reported, properties)], Scope((Examined(1, "file", "of clients"),), skipped)
+    return [client_of(str(path), library, properties)], Scope((Examined(1, "file", "of clients"),), skipped)
 
 
 def merge_profiles(path: Path, kind: str, library: str, settings: list[Settings]) -> list[Client]:

@@ -128,7 +128,9 @@ class Client:
 
     def own_name(self, name: str) -> str:
         """What the client's library or its framework calls a setting of producers."""
-        return self.prefix + next((own for own, java in LIBRARIES[self.library].names.items() if java == name), name)
+        return self.prefix + next(
+            (library_name for library_name, java in LIBRARIES[self.library].names.items() if java == name), name
+        )
 
 
 def read_properties(path: Path, library: str | None = None) -> tuple[Properties, str | None]:
@@ -138,12 +140,12 @@ def read_properties(path: Path, library: str | None = None) -> tuple[Properties,
     if not any(OF_ANY_CLIENT.fullmatch(name) for name in properties):
         raise UserError(f"{path}: has no setting of a Kafka client; it must have lines such as acks=all")
     marks = {"java": OF_JAVA, "librdkafka": OF_LIBRDKAFKA, "kafka-python": OF_PYTHON}
-    reported = [name for name, mark in marks.items() if any(map(mark.fullmatch, properties))]
-    if library is None and len(reported) > 1:
+    matching = [name for name, mark in marks.items() if any(map(mark.fullmatch, properties))]
+    if library is None and len(matching) > 1:
         raise UserError(
-            f"{path}: has names of {' and of '.join(reported)}; say who reads it, as in {reported[0]}:{path}"
+            f"{path}: has names of {' and of '.join(matching)}; say who reads it, as in {matching[0]}:{path}"
         )
-    library = library or next(iter(reported), None)
+    library = library or next(iter(matching), None)
     is_java = library is None or library.startswith("java")
     return properties if is_java else parse_properties(text, str(path), has_escapes=False), library
 
@@ -180,10 +182,12 @@ def audited_settings(properties: Properties, library: str) -> Properties:
     One that only looks like them is refused, not ignored.
     """
     names = LIBRARIES[library].names
-    for key, found in properties.items():
+    for key, given_setting in properties.items():
         if key not in names and looks_audited(key):
             shown = key if re.fullmatch(r"[\w.\"'{-]{1,100}", key) else "this"
-            raise UserError(f"{found.place}: {shown} is not a setting of {library}; its names are {', '.join(names)}")
+            raise UserError(
+                f"{given_setting.place}: {shown} is not a setting of {library}; its names are {', '.join(names)}"
+            )
     return {
         names[key]: setting
         for key, setting in properties.items()
@@ -194,18 +198,18 @@ def audited_settings(properties: Properties, library: str) -> Properties:
 def producer_of(given: Properties, library: Library, in_flight: int) -> Producer:
     """What a library makes of settings. A conflict switches idempotence off, unless that was asked for."""
     acks = choice_of(given.get(ACKS), ACKS)
-    requested = choice_of(given.get(IDEMPOTENCE), IDEMPOTENCE)
+    configured = choice_of(given.get(IDEMPOTENCE), IDEMPOTENCE)
     does_retry = retries_of(given, library) > 0
     conflicts = {ACKS: acks in ("0", "1"), RETRIES: not does_retry, IN_FLIGHT: in_flight > IN_FLIGHT_MAX}
-    is_needed = requested is True or TRANSACTIONAL_ID in given
-    for name, is_conflict in (conflicts | {IDEMPOTENCE: requested is False}).items():
+    is_needed = configured is True or TRANSACTIONAL_ID in given
+    for name, is_conflict in (conflicts | {IDEMPOTENCE: configured is False}).items():
         if is_needed and is_conflict:
             given[name].refuse("a producer with idempotence or transactions does not start with this")
-    if conflicts[IN_FLIGHT] and requested is None and not library.gives_up_idempotence:
+    if conflicts[IN_FLIGHT] and configured is None and not library.gives_up_idempotence:
         given[IN_FLIGHT].refuse(
             "the producer of Kafka 4 does not start with this; for Kafka 3, use --client java-3:FILE"
         )
-    is_idempotent = is_needed or (library.is_idempotent and requested is None and not any(conflicts.values()))
+    is_idempotent = is_needed or (library.is_idempotent and configured is None and not any(conflicts.values()))
     if not is_idempotent and IN_FLIGHT not in given:
         in_flight = library.in_flight
     is_pipelined = library.pipelines == "always" or (library.pipelines != "never" and in_flight > 1)

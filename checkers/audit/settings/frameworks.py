@@ -63,24 +63,26 @@ def defaults(framework: str, values: Mapping[str, str]) -> dict[str, Property]:
 
 def of_streams(settings: Properties, prefix: str = "") -> Iterator[Settings]:
     """With exactly-once, Streams uses transactions, and ignores what contradicts that."""
-    own = {name: setting for name, setting in settings.items() if name in AUDITED} | below(settings, "producer.")
+    producer_settings = {name: setting for name, setting in settings.items() if name in AUDITED} | below(
+        settings, "producer."
+    )
     if "processing.guarantee" in settings:
         guarantee = settings["processing.guarantee"]
         if not re.fullmatch(r"at_least_once|exactly_once(_v2|_beta)?", guarantee.value):
             guarantee.refuse("must be at_least_once or exactly_once_v2")
         if guarantee.value != "at_least_once":
-            own |= defaults(STREAMS, {IDEMPOTENCE: "true", TRANSACTIONAL_ID: "its own"})
+            producer_settings |= defaults(STREAMS, {IDEMPOTENCE: "true", TRANSACTIONAL_ID: "its own"})
     label = "its streams" if prefix else ""
-    yield Settings(label, own | defaults(STREAMS, {"group.id": "its own"}), f"{prefix}producer.")
+    yield Settings(label, producer_settings | defaults(STREAMS, {"group.id": "its own"}), f"{prefix}producer.")
 
 
 def of_connect(settings: Properties) -> Iterator[Settings]:
     """The producers of source tasks. Settings without the prefix `producer.` don't reach them."""
-    own = defaults(CONNECT, CONNECT_DEFAULTS) | below(settings, "producer.")
+    producer_settings = defaults(CONNECT, CONNECT_DEFAULTS) | below(settings, "producer.")
     support = settings.get("exactly.once.source.support")
     if support is not None and support.value.lower() == "enabled":
-        own |= defaults(CONNECT, {IDEMPOTENCE: "true", TRANSACTIONAL_ID: "its own"})
-    yield Settings("", own, "producer.")
+        producer_settings |= defaults(CONNECT, {IDEMPOTENCE: "true", TRANSACTIONAL_ID: "its own"})
+    yield Settings("", producer_settings, "producer.")
 
 
 def of_spring(settings: Properties) -> Iterator[Settings]:
@@ -105,11 +107,17 @@ def of_quarkus(settings: Properties, path: Path) -> Iterator[Settings]:
         prefix = (
             f"mp.messaging.connector.{CONNECTOR}." if channel == UNNAMED else f"mp.messaging.{direction}.{channel}."
         )
-        own = {name: setting for name, setting in (shared | below(settings, prefix)).items() if setting.value}
-        is_off = "enabled" in own and own["enabled"].value.lower() == "false"
-        if not is_off and ("connector" not in own or CONNECTOR in own["connector"].value):
-            acks = defaults(QUARKUS, {ACKS: "all" if TRANSACTIONAL_ID in own else "1", "group.id": "its own"})
-            yield Settings(f"channel {channel}", acks | own, prefix, is_producer=direction == "outgoing", notes=notes)
+        producer_settings = {
+            name: setting for name, setting in (shared | below(settings, prefix)).items() if setting.value
+        }
+        is_off = "enabled" in producer_settings and producer_settings["enabled"].value.lower() == "false"
+        if not is_off and ("connector" not in producer_settings or CONNECTOR in producer_settings["connector"].value):
+            acks = defaults(
+                QUARKUS, {ACKS: "all" if TRANSACTIONAL_ID in producer_settings else "1", "group.id": "its own"}
+            )
+            yield Settings(
+                f"channel {channel}", acks | producer_settings, prefix, is_producer=direction == "outgoing", notes=notes
+            )
     if streams := below(settings, "quarkus.kafka-streams.") | below(settings, "kafka-streams."):
         yield from of_streams(below(settings, "kafka.") | streams, "kafka-streams.")
 
@@ -162,8 +170,10 @@ def read_framework(path: Path, kind: str, program: Program | None = None) -> tup
     clients = []
     for profile, settings in profiles.items():
         shown_profile = profile if len(profiles) > 1 else ""
-        own = [client._replace(profile=shown_profile) for client in clients_in(settings, path, kind, program)]
-        clients += [client._replace(properties=what_counts(client)) for client in own]
+        profile_clients = [
+            client._replace(profile=shown_profile) for client in clients_in(settings, path, kind, program)
+        ]
+        clients += [client._replace(properties=what_counts(client)) for client in profile_clients]
         skipped += not_understood(kind, settings, understood_by(program) if program else UNDERSTOOD[kind])
     return clients, skipped
 
@@ -171,8 +181,8 @@ def read_framework(path: Path, kind: str, program: Program | None = None) -> tup
 def clients_in(settings: Properties, path: Path, kind: str, program: Program | None) -> Iterator[Settings]:
     """The clients under one profile."""
     if program is not None:
-        for prefix, own in producers_of(kind, program, resolve(settings)):
-            yield Settings("" if prefix in program.prefixes else f"{prefix}*", own, prefix)
+        for prefix, producer_settings in producers_of(kind, program, resolve(settings)):
+            yield Settings("" if prefix in program.prefixes else f"{prefix}*", producer_settings, prefix)
     elif kind == QUARKUS:
         yield from of_quarkus(settings, path)
     else:

@@ -90,26 +90,30 @@ def _layers(program: Program, settings: Properties) -> Iterator[tuple[str, ...]]
     if TRANSACTION_PREFIX in settings:  # then all bindings share one producer
         yield (*program.prefixes, f"{BINDER}transaction.producer.configuration.")
         return
-    own = dict.fromkeys(match[0] for name in settings if (match := re.match(program.own_prefix, name)))
+    producer_prefixes = dict.fromkeys(match[0] for name in settings if (match := re.match(program.own_prefix, name)))
     bindings = {match[1] for name in settings if (match := re.search(r"\.bindings\.([^.]+)\.", name))}
     outputs = {name for name in bindings if not re.search(r"in[0-9]+$|input", name)}
-    has_all_outputs = bool(outputs) and all(any(f".{name}." in prefix for prefix in own) for name in outputs)
-    if not has_all_outputs and "kafka.producers.default." not in own:
+    has_all_outputs = bool(outputs) and all(
+        any(f".{name}." in prefix for prefix in producer_prefixes) for name in outputs
+    )
+    if not has_all_outputs and "kafka.producers.default." not in producer_prefixes:
         yield program.prefixes or ("TARGET.producer.",)
-    yield from ((*program.prefixes, prefix) for prefix in own)
+    yield from ((*program.prefixes, prefix) for prefix in producer_prefixes)
 
 
 def producers_of(name: str, program: Program, settings: Properties) -> Iterator[tuple[str, Properties]]:
     """The strongest prefix of each producer, and its settings by Java's names."""
     for prefixes in _layers(program, settings):
-        own = {key: Property(key, value, f"the default of {name}") for key, value in program.defaults.items()}
-        own |= {java: settings[alias] for alias, java in program.aliases.items() if alias in settings}
+        producer_settings = {
+            key: Property(key, value, f"the default of {name}") for key, value in program.defaults.items()
+        }
+        producer_settings |= {java: settings[alias] for alias, java in program.aliases.items() if alias in settings}
         for prefix in prefixes:
-            own |= {key: setting for key, setting in below(settings, prefix).items() if key in AUDITED}
+            producer_settings |= {key: setting for key, setting in below(settings, prefix).items() if key in AUDITED}
         support = settings.get(prefixes[0].removesuffix("producer.") + "exactly.once.source.support")
         if support is not None and support.value.lower() == "enabled":
-            own |= {key: Property(key, "true", support.place) for key in (IDEMPOTENCE, TRANSACTIONAL_ID)}
-        yield prefixes[-1], own
+            producer_settings |= {key: Property(key, "true", support.place) for key in (IDEMPOTENCE, TRANSACTIONAL_ID)}
+        yield prefixes[-1], producer_settings
 
 
 def understood_by(program: Program) -> re.Pattern[str]:

@@ -34,17 +34,20 @@ class Document(NamedTuple):
 
 def files_of(path: Path) -> list[Path]:
     """A file, and for `application.yml` and the like those beside it that the framework reads, the weakest first."""
-    own = APPLICATION.fullmatch(path.name)
+    match = APPLICATION.fullmatch(path.name)
     others = [
-        file for file in path.parent.glob("application*") if own and file.is_file() and APPLICATION.fullmatch(file.name)
+        file
+        for file in path.parent.glob("application*")
+        if match and file.is_file() and APPLICATION.fullmatch(file.name)
     ]
-    wanted = [file for file in others if own and (own[1] is None or profile_of(file) in (None, own[1]))]
+    wanted = [file for file in others if match and (match[1] is None or profile_of(file) in (None, match[1]))]
     return sorted({path, *wanted}, key=lambda file: (profile_of(file) or "", file.suffix == ".properties", file.suffix))
 
 
 def profile_of(path: Path) -> str | None:
     """The profile in the name of a file."""
-    return match[1] if (match := APPLICATION.fullmatch(path.name)) else None
+    match = APPLICATION.fullmatch(path.name)
+    return match[1] if match else None
 
 
 def spring_name(name: str) -> str:
@@ -52,16 +55,16 @@ def spring_name(name: str) -> str:
     match = OWN_NAME.fullmatch(name)
     if match is None:
         return name
-    own = re.sub(r"[-_]", "", match[1].lower())
-    return f"{own}.properties.{re.sub(r'[][]', '', match[3])}" if match[2] else own
+    normalized = re.sub(r"[-_]", "", match[1].lower())
+    return f"{normalized}.properties.{re.sub(r'[][]', '', match[3])}" if match[2] else normalized
 
 
 def spring_profiles(path: Path) -> Iterator[tuple[str, Properties]]:
     """The settings without any option, and with each profile that a document names. Raises UserError."""
     documents = []
     for file in files_of(path):
-        for found in read_documents(file):
-            settings = {spring_name(name): setting for name, setting in found.items()}
+        for parsed in read_documents(file):
+            settings = {spring_name(name): setting for name, setting in parsed.items()}
             conditions = (profile_of(file), *(settings[name].value for name in CONDITIONS if name in settings))
             documents.append(Document(tuple(filter(None, conditions)), settings))
     common = settings_with(documents, None)
@@ -135,7 +138,9 @@ def resolve(settings: Properties) -> Properties:
 
     def fill(match: re.Match[str]) -> str:
         other = settings.get(match[1]) or settings.get(spring_name(match[1]))
-        return other.value[:200] if other is not None else match[0] if match[2] is None else match[2]
+        if other is not None:
+            return other.value[:200]
+        return match[0] if match[2] is None else match[2]
 
     def value_of(text: str) -> str:
         for _ in range(5):  # a value may refer to one that refers to another

@@ -29,11 +29,11 @@ class Property:
     value: str = field(repr=False)
     place: str
 
-    def refuse(self, right: str) -> NoReturn:
+    def refuse(self, requirement: str) -> NoReturn:
         """Raise UserError for the value of a setting that is no secret. What follows its first word may be one."""
         word = self.value[: len(WORD.findall(self.value)[0])]
         shown = word if word == self.value else f"{word}..."
-        raise UserError(f"{self.place}: {self.name}={shown}: {right}")
+        raise UserError(f"{self.place}: {self.name}={shown}: {requirement}")
 
 
 Properties = Mapping[str, Property]

@@ -60,7 +60,9 @@ class NameChange:
     def follows(self, earlier: NameChange) -> bool:
         """Whether both changes affect the same name, so that this one can't survive without the earlier one."""
         names = [(entry.directory, entry.name) for entry in earlier.entries]
-        return any(entry.directory is d and entry.name == n for entry in self.entries for d, n in names)
+        return any(
+            entry.directory is directory and entry.name == name for entry in self.entries for directory, name in names
+        )
 
 
 class NameTree:

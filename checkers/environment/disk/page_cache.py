@@ -240,7 +240,7 @@ class _Crash:
 
 def tearing_points(begin: bytes, end: bytes, at_most: int | None) -> Sequence[int]:
     """The positions where a sector may tear between two versions, so that the result equals neither of them."""
-    differ = [at for at, (one, other) in enumerate(zip(begin, end, strict=True)) if one != other]
+    differ = [position for position, (one, other) in enumerate(zip(begin, end, strict=True)) if one != other]
     if not differ:
         return ()
     points = range(differ[0] + 1, differ[-1] + 1)

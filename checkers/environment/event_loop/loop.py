@@ -148,7 +148,7 @@ class VirtualLoop(asyncio.BaseEventLoop):
         when = self._timers[0][0]
         due = []
         while self._timers and self._timers[0][0] == when:
-            timer = heappop(self._timers)[2]
+            _, _, timer = heappop(self._timers)
             if not timer.cancelled():
                 due.append(timer)
         while len(due) > 1 and not self._is_punctual:

@@ -202,7 +202,10 @@ class RecordedFolder:
         """A file, or the names in a directory, were flushed."""
         self.check(path)
         is_directory = not path or (self.root / path).is_dir()
-        self._record("flush_directory" if is_directory else "flush_data" if only_data else "flush", path)
+        if is_directory:
+            self._record("flush_directory", path)
+        else:
+            self._record("flush_data" if only_data else "flush", path)
 
     def flushed_all(self) -> None:
         """Everything was flushed."""

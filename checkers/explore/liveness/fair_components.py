@@ -119,13 +119,13 @@ def fair_components(graph: Graph, fairness: Fairness, alive: Array) -> tuple[Arr
     alive = alive.copy()
     label = np.empty(graph.nodes, np.int32)
     result = np.full(graph.nodes, -1, np.int32)
-    found = 0
+    component_count = 0
     arrays = (graph.indptr, graph.targets, graph.labels)
     while alive.any():
         count = graph_algorithms.components(graph.indptr, graph.targets, alive, label)
         fair = graph_algorithms.classify_components(arrays, fairness.arrays, label, count, alive)
-        numbers = np.where(fair, found + np.cumsum(fair) - 1, -1).astype(np.int32)
+        numbers = np.where(fair, component_count + np.cumsum(fair) - 1, -1).astype(np.int32)
         members = label >= 0
         result[members] = np.maximum(result[members], numbers[label[members]])
-        found += int(fair.sum())
-    return result, found
+        component_count += int(fair.sum())
+    return result, component_count

@@ -40,17 +40,17 @@ def _locate(rows: Array, table: Array, states: Array, positions: Array, hashes: 
     """See `locate`. `hashes` has room for the hash of each row."""
     count = rows.shape[0]
     length = table.shape[0]
-    for n in range(count):
-        hashes[n] = hash_state(rows, n)
-    for n in range(count):
-        if n + PREFETCH_DISTANCE < count:
-            prefetch(table, first_slot(hashes[n + PREFETCH_DISTANCE], length))
-        if n + PREFETCH_DISTANCE // 2 < count:
-            slot = table[first_slot(hashes[n + PREFETCH_DISTANCE // 2], length)]
+    for number in range(count):
+        hashes[number] = hash_state(rows, number)
+    for number in range(count):
+        if number + PREFETCH_DISTANCE < count:
+            prefetch(table, first_slot(hashes[number + PREFETCH_DISTANCE], length))
+        if number + PREFETCH_DISTANCE // 2 < count:
+            slot = table[first_slot(hashes[number + PREFETCH_DISTANCE // 2], length)]
             if slot != 0:
                 prefetch(states, position_in(slot))
-        positions[n] = position_of(rows, n, hashes[n], table, states)
-        if positions[n] < 0:
+        positions[number] = position_of(rows, number, hashes[number], table, states)
+        if positions[number] < 0:
             return False
     return True
 
@@ -58,11 +58,11 @@ def _locate(rows: Array, table: Array, states: Array, positions: Array, hashes: 
 @machine_code
 def position_of(rows: Array, n: int, hashed: np.uint64, table: Array, states: Array) -> int:
     """The position of the state of one row, or -1 if it is not in the hash table."""
-    at = first_slot(hashed, table.shape[0])
-    while table[at] != 0:
-        if same_tag(table[at], hashed) and same_words(states, position_in(table[at]), rows, n):
-            return position_in(table[at])
-        at = at + 1 if at + 1 < table.shape[0] else 0
+    slot = first_slot(hashed, table.shape[0])
+    while table[slot] != 0:
+        if same_tag(table[slot], hashed) and same_words(states, position_in(table[slot]), rows, n):
+            return position_in(table[slot])
+        slot = slot + 1 if slot + 1 < table.shape[0] else 0
     return -1
 
 
@@ -210,16 +210,16 @@ def _classify(fairness: Any, label: Array, alive: Array, tallies: Any, verdicts:
     _, enabled, strong = fairness
     taken, somewhere, everywhere = tallies
     fair, hopeless = verdicts
-    for c in range(fair.shape[0]):
+    for component in range(fair.shape[0]):
         for k in range(strong.shape[0]):
-            hopeless[c] |= everywhere[c, k] & ~taken[c, k] & ~strong[k] != 0
-            somewhere[c, k] &= ~taken[c, k] & strong[k]
-            fair[c] &= not hopeless[c] and somewhere[c, k] == 0
+            hopeless[component] |= everywhere[component, k] & ~taken[component, k] & ~strong[k] != 0
+            somewhere[component, k] &= ~taken[component, k] & strong[k]
+            fair[component] &= not hopeless[component] and somewhere[component, k] == 0
     for node in range(alive.shape[0]):
-        c = label[node]
-        alive[node] = c >= 0 and not fair[c] and not hopeless[c]
+        component = label[node]
+        alive[node] = component >= 0 and not fair[component] and not hopeless[component]
         for k in range(strong.shape[0]):
-            alive[node] &= enabled[node, k] & somewhere[max(c, 0), k] == 0
+            alive[node] &= enabled[node, k] & somewhere[max(component, 0), k] == 0
 
 
 @machine_code
@@ -230,13 +230,13 @@ def _tally_groups(graph: Any, fairness: Any, label: Array, tallies: Any) -> None
     taken, somewhere, everywhere = tallies
     words = groups.shape[1]
     for node in range(label.shape[0]):
-        c = label[node]
-        if c < 0:
+        component = label[node]
+        if component < 0:
             continue
         for k in range(words):
-            somewhere[c, k] |= enabled[node, k]
-            everywhere[c, k] &= enabled[node, k]
+            somewhere[component, k] |= enabled[node, k]
+            everywhere[component, k] &= enabled[node, k]
         for edge in range(indptr[node], indptr[node + 1]):
-            if label[targets[edge]] == c:
+            if label[targets[edge]] == component:
                 for k in range(words):
-                    taken[c, k] |= groups[labels[edge], k]
+                    taken[component, k] |= groups[labels[edge], k]

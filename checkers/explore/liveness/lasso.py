@@ -149,9 +149,9 @@ class ComponentCycles:
         self.nodes = parts.nodes(component)
         arrays = (search.graph.indptr, search.graph.targets)
         self.indptr, self.targets, self.edges = inner_edges(*arrays, self.nodes, parts.place, search.components)
-        groups = [g for g in range(len(fairness.groups)) if fairness.is_enabled(self.nodes, g).any()]
-        self.weak = [g for g in groups if not fairness.groups[g].strong]
-        self.strong = [g for g in groups if fairness.groups[g].strong]
+        groups = [group for group in range(len(fairness.groups)) if fairness.is_enabled(self.nodes, group).any()]
+        self.weak = [group for group in groups if not fairness.groups[group].strong]
+        self.strong = [group for group in groups if fairness.groups[group].strong]
 
     def cycle(self, node: int, limit: int, *, triggered: bool) -> list[int] | None:
         """A cycle of at most `limit` steps through a node that meets all demands, or None if none was found."""
@@ -163,7 +163,7 @@ class ComponentCycles:
             edges = self.leg(Demands(self, weak, strong, trigger=trigger), start, start, limit)
         else:
             edges = self.long_cycle(start, limit, trigger=trigger)
-        return None if edges is None else [int(self.edges[e]) for e in edges]
+        return None if edges is None else [int(self.edges[edge]) for edge in edges]
 
     def long_cycle(self, start: int, limit: int, *, trigger: bool) -> list[int] | None:
         """A cycle that meets a few demands at a time, and then returns to its start.
@@ -173,28 +173,29 @@ class ComponentCycles:
         edges: list[int] = []
         chunk = max((STATES_MAX // len(self.nodes)).bit_length() - 1, 1)
         while True:
-            at = int(self.targets[edges[-1]]) if edges else start
-            unmet = self.unmet_groups(edges, at)[:chunk]
-            weak = [g for g in unmet if g in self.weak]
-            must = [g for g in unmet if g in self.strong]
+            node = int(self.targets[edges[-1]]) if edges else start
+            unmet = self.unmet_groups(edges, node)[:chunk]
+            weak = [group for group in unmet if group in self.weak]
+            must = [group for group in unmet if group in self.strong]
             demands = Demands(self, weak, [], must=must, trigger=trigger and not edges)
             home = not unmet and (bool(edges) or not trigger)
-            if home and edges and at == start:
+            if home and edges and node == start:
                 return edges
-            leg = self.leg(demands, at, start if home else -1, limit - len(edges))
+            leg = self.leg(demands, node, start if home else -1, limit - len(edges))
             if leg is None or home:
                 return None if leg is None else edges + leg
             edges += leg
 
-    def unmet_groups(self, edges: list[int], at: int) -> list[int]:
+    def unmet_groups(self, edges: list[int], node: int) -> list[int]:
         """The groups whose demand a path does not meet."""
         fairness = self.search.fairness
-        taken = {int(label) for e in edges for label in self.labels_beside(e)}
-        nodes = self.nodes[[at, *(int(self.targets[e]) for e in edges)]]
+        taken = {int(label) for edge in edges for label in self.labels_beside(edge)}
+        nodes = self.nodes[[node, *(int(self.targets[edge]) for edge in edges)]]
         return [
-            g
-            for g in [*self.weak, *self.strong]
-            if taken.isdisjoint(fairness.groups[g].labels) and (g in self.strong or fairness.is_enabled(nodes, g).all())
+            group
+            for group in [*self.weak, *self.strong]
+            if taken.isdisjoint(fairness.groups[group].labels)
+            and (group in self.strong or fairness.is_enabled(nodes, group).all())
         ]
 
     def labels_beside(self, edge: int) -> Array:
@@ -208,7 +209,7 @@ class ComponentCycles:
         """The shortest path of at least one step that meets the demands and ends in `end` (-1: in any node)."""
         graph = (self.indptr, self.targets, demands.taken, demands.off, demands.on)
         edges = tour(graph, (demands.weak, demands.strong), start, end, limit)
-        return None if len(edges) and edges[0] < 0 else [int(e) for e in edges]
+        return None if len(edges) and edges[0] < 0 else [int(edge) for edge in edges]
 
 
 class Demands:
@@ -274,13 +275,13 @@ def _list_inner(indptr: Array, targets: Array, nodes: Array, parts: Any, found: 
     place, components = parts
     to, names = found
     component = components[nodes[0]]
-    n = 0
+    count = 0
     for k in range(nodes.shape[0]):
         for edge in range(indptr[nodes[k]], indptr[nodes[k] + 1]):
             if components[targets[edge]] == component:
-                to[n] = place[targets[edge]]
-                names[n] = edge
-                n += 1
+                to[count] = place[targets[edge]]
+                names[count] = edge
+                count += 1
 
 
 @machine_code

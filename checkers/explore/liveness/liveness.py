@@ -95,13 +95,17 @@ def check_liveness(
     started = now()
     reason = obstacle(search, exploration)
     if reason is not None:
-        verdicts: dict[str, Verdict] = {p.name: Unknown(reason) for p in properties}
+        verdicts: dict[str, Verdict] = {eventually.name: Unknown(reason) for eventually in properties}
         return LivenessResult(verdicts, exploration, 0, 0, now() - started, peak_rss_bytes())
-    promises = (promise for p in properties for promise in promises_of(instance, p))
+    promises = (promise for eventually in properties for promise in promises_of(instance, eventually))
     graph = state_graph(search, predicates_of(promises))
     verdicts = verdicts_on(graph, properties)
     if search.counters.outside:
-        partly = (p.name for p in properties if p.trigger is not None and isinstance(verdicts[p.name], Holds))
+        partly = (
+            eventually.name
+            for eventually in properties
+            if eventually.trigger is not None and isinstance(verdicts[eventually.name], Holds)
+        )
         exploration = replace(exploration, notes=(*exploration.notes, *map(WITHIN_CONSTRAINTS.format, partly)))
     return LivenessResult(
         verdicts, exploration, graph.graph.nodes, graph.graph.edges, now() - started, peak_rss_bytes()
@@ -111,11 +115,11 @@ def check_liveness(
 def choose_liveness(instance: Instance, names: tuple[str, ...] | None) -> tuple[Eventually, ...]:
     """The properties with the given names. Raises UserError for an unknown name."""
     spec = instance.spec
-    known = [p.name for p in spec.liveness]
+    known = [eventually.name for eventually in spec.liveness]
     for name in names or ():
         if name not in known:
             raise UserError(f"{spec.name} has no liveness property {name!r}; it has {', '.join(known) or 'none'}")
-    return tuple(p for p in spec.liveness if names is None or p.name in names)
+    return tuple(eventually for eventually in spec.liveness if names is None or eventually.name in names)
 
 
 def obstacle(search: StateSearch, exploration: Exploration) -> str | None:
@@ -137,7 +141,9 @@ def obstacle(search: StateSearch, exploration: Exploration) -> str | None:
 
 def predicates_of(promises: Iterable[Promise]) -> tuple[Member, ...]:
     """All goals and triggers, without duplicates."""
-    members = (m for promise in promises for m in (promise.goal, promise.trigger) if m is not None)
+    members = (
+        predicate for promise in promises for predicate in (promise.goal, promise.trigger) if predicate is not None
+    )
     return tuple({member.key: member for member in members}.values())
 
 
@@ -147,9 +153,12 @@ def verdicts_on(graph: StateGraph, properties: tuple[Eventually, ...]) -> dict[s
         *rows, outside = graph.holds()
     except PredicateFault as fault:
         violated = predicate_fault_violation(graph, fault.node)
-        return {p.name: violated for p in properties}
+        return {eventually.name: violated for eventually in properties}
     held = HoldingStates({member.key: row for member, row in zip(graph.predicates, rows, strict=True)}, outside)
-    return {p.name: verdict_for_all_values(graph, promises_of(graph.instance, p), held) for p in properties}
+    return {
+        eventually.name: verdict_for_all_values(graph, promises_of(graph.instance, eventually), held)
+        for eventually in properties
+    }
 
 
 def predicate_fault_violation(graph: StateGraph, node: int) -> Violated | Unknown:
@@ -248,7 +257,7 @@ def groups_of(graph: StateGraph, promise: Eventually) -> list[Group]:
 
 
 def trace_of(graph: StateGraph, lasso: Lasso) -> Trace:
-    steps = tuple(graph.entry(e) for e in (*lasso.prefix, *lasso.cycle))
+    steps = tuple(graph.entry(edge) for edge in (*lasso.prefix, *lasso.cycle))
     return Trace(graph.state(lasso.initial), steps, loop=len(lasso.prefix))
 
 

@@ -65,7 +65,7 @@ class StateGraph:
     def trace_to(self, node: int) -> Trace:
         """A shortest trace to a node."""
         start, edges = self.graph.path(node, self.graph.depths[1])
-        return Trace(self.state(start), tuple(self.entry(e) for e in edges))
+        return Trace(self.state(start), tuple(self.entry(edge) for edge in edges))
 
     def holds(self) -> Array:
         """For each predicate of the graph, the states in which it holds; then those outside the constraints.
@@ -73,14 +73,14 @@ class StateGraph:
         These have no edges. Raises PredicateFault.
         """
         held = np.zeros((len(self.predicates) + 1, len(self.states)), np.bool_)
-        at = np.zeros(1, np.int64)
+        cursor = np.zeros(1, np.int64)
         try:
             states, _ = self.compiled.workspace()
             entry_for(self.compiled, "hold", self.states)(
-                self.states, 0, len(self.states), held, at, states, self.control
+                self.states, 0, len(self.states), held, cursor, states, self.control
             )
         except FAULTS as error:
-            raise PredicateFault(int(at[0])) from error
+            raise PredicateFault(int(cursor[0])) from error
         return held
 
 
@@ -189,5 +189,5 @@ def labels_of(graph: StateGraph, functions: tuple[Callable[..., bool], ...]) -> 
     """The labels of all steps of some actions. The variant may have replaced the actions."""
     replaced = dict(graph.instance.variant.replaces)
     wanted = {replaced.get(function, function) for function in functions}
-    sources = [a.source for a in graph.instance.actions for _ in a.bindings()]
+    sources = [action.source for action in graph.instance.actions for _ in action.bindings()]
     return tuple(label for label, source in enumerate(sources) if source in wanted)

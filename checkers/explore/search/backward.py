@@ -36,7 +36,7 @@ def predecessor(search: Search, words: Words, level: int) -> Words:
         parent = task.parent_of(words) if search.counters.depth == level else None
         if parent is not None:
             rows = search.store.partitions[task.chunk[0]].rows()
-            raise _PredecessorFound(tuple(int(w) for w in rows[parent]))
+            raise _PredecessorFound(tuple(int(word) for word in rows[parent]))
 
     search.on_expanded = look
     try:

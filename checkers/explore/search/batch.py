@@ -133,7 +133,7 @@ class Task:
         """The position of the first state of the piece that has a step to a given state, if there is one."""
         wanted = np.array(words, np.uint64)
         for rows, count in zip(self.out, self.filled, strict=True):
-            at = hash_table.find_row(rows, int(count), wanted)
-            if at >= 0:
-                return int(rows[at, -1]) // PARTITIONS
+            position = hash_table.find_row(rows, int(count), wanted)
+            if position >= 0:
+                return int(rows[position, -1]) // PARTITIONS
         return None

@@ -212,9 +212,12 @@ class Search:
         self.counters.last_level = size
         self.counters.before_level[:] = self.counters.counts
         partitions = list(enumerate(self.store.partitions))
-        for done in range(0, max(p.end - p.begin for _, p in partitions), CHUNK_SIZE):
-            pieces = ((number, p.begin + done, min(p.begin + done + CHUNK_SIZE, p.end)) for number, p in partitions)
-            self.chunks.extend(piece for piece in pieces if piece[1] < piece[2])
+        for done in range(0, max(partition.end - partition.begin for _, partition in partitions), CHUNK_SIZE):
+            pieces = (
+                (number, partition.begin + done, min(partition.begin + done + CHUNK_SIZE, partition.end))
+                for number, partition in partitions
+            )
+            self.chunks.extend((partition, low, high) for partition, low, high in pieces if low < high)
         return True
 
     def skip_thin_levels(self) -> int:
@@ -230,7 +233,7 @@ class Search:
         while not self.is_full() and (group := list(islice(pieces, len(self.tasks)))):
             tasks = self.tasks[: len(group)]
             pool = self.store.pool_for_round()
-            self.run_parallel([partial(t.canonicalise, rows, pool) for t, rows in zip(tasks, group, strict=True)])
+            self.run_parallel([partial(task.canonicalise, rows, pool) for task, rows in zip(tasks, group, strict=True)])
             self.insert(tasks)
             self.report_progress()
         self.counters.depth = -1
@@ -297,7 +300,7 @@ class Search:
                 rest.append((partition, task.stopped + 1, high))
             elif task.stopped < high:
                 rest.append((partition, task.stopped, high))
-        self.chunks.extendleft(reversed([piece for piece in rest if piece[1] < piece[2]]))
+        self.chunks.extendleft(reversed([(partition, low, high) for partition, low, high in rest if low < high]))
         return first
 
     def violation_in(self, task: Task) -> ViolatingState:
@@ -327,7 +330,11 @@ class Search:
         filled = self.buffers.filled
         incoming = filled[: len(tasks), :PARTITIONS].sum(axis=0).tolist()
         self.store.make_room(incoming)
-        jobs = [partial(self.store.insert, k, (out, filled, len(tasks), k), n) for k, n in enumerate(incoming) if n]
+        jobs = [
+            partial(self.store.insert, k, (out, filled, len(tasks), k), count)
+            for k, count in enumerate(incoming)
+            if count
+        ]
         ahead = self.expansions(self.spare) if self.works_ahead else []
         self.run_parallel([*jobs, *ahead])  # the short jobs last, so that the workers end together
         self.is_ahead = bool(ahead)
@@ -347,7 +354,10 @@ class Search:
 
     def queue_length(self) -> int:
         """How many states were found but not expanded yet."""
-        queued = sum(int(p.filled if self.options.hash_bits else p.known - p.end) for p in self.store.partitions)
+        queued = sum(
+            int(partition.filled if self.options.hash_bits else partition.known - partition.end)
+            for partition in self.store.partitions
+        )
         return queued + sum(high - low for _, low, high in self.chunks)
 
     def report_progress(self, queue: int | None = None) -> None:

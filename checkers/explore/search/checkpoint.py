@@ -129,9 +129,12 @@ class Checkpoint:
             "last_level": counters.last_level,
             "met": sorted(counters.met.items()),
             "counts": [counters.counts.tolist(), counters.before_level.tolist()],
-            "control": [int(n) for n in search.control],
+            "control": [int(value) for value in search.control],
             "chunks": list(search.chunks),
-            "levels": [[p.begin, p.end, p.known, getattr(p, "filled", 0)] for p in search.store.partitions],
+            "levels": [
+                [partition.begin, partition.end, partition.known, getattr(partition, "filled", 0)]
+                for partition in search.store.partitions
+            ],
             "step_violation": None if step is None else [step.reason, step.which, step.words, step.number, step.depth],
         }
         try:
@@ -223,7 +226,7 @@ class Checkpoint:
         search.counters.met = {k: depth for k, depth in header["met"]}  # noqa: C416 - JSON has lists for pairs
         search.counters.counts[:], search.counters.before_level[:] = header["counts"]
         search.control[FLAGS + 1 :] = header["control"][FLAGS + 1 :]  # ablations may be declared in another order
-        search.chunks.extend((p, low, high) for p, low, high in header["chunks"])
+        search.chunks.extend((partition, low, high) for partition, low, high in header["chunks"])
         if header["step_violation"] is not None:
             reason, which, words, state, depth = header["step_violation"]
             search.step_violation = ViolatingState(reason, which, tuple(words), state, depth)
@@ -236,12 +239,12 @@ class Checkpoint:
         instance = self.search.instance
         names = list(search.properties.names)
         ablations = sorted(instance.active_ablations)
-        own = (instance.variant.name, ablations, names, search.options.deadlock, search.options.hash_bits)
+        current = (instance.variant.name, ablations, names, search.options.deadlock, search.options.hash_bits)
         header = current_header(header, names)
         if has_earlier_state(header, instance.spec.name, names):
             self.notes = (f"{self.path} has states of an earlier form of this spec, so they are searched again",)
             return
-        for key, value in zip(OPTIONS, own, strict=True):
+        for key, value in zip(OPTIONS, current, strict=True):
             if header[key] != value:
                 raise self.refusal(f"its {key} is {header[key]!r}, this search's is {value!r}; use the same arguments")
         if file["frontier0" if search.options.hash_bits else "states0"].shape[1] != search.store.words:
@@ -257,7 +260,11 @@ class Checkpoint:
             return
         store = self.search.store
         name = "table" if self.search.options.hash_bits else "states"
-        array = np.concatenate([p.table for p in store.partitions]) if name == "table" else store.all_states()
+        array = (
+            np.concatenate([partition.table for partition in store.partitions])
+            if name == "table"
+            else store.all_states()
+        )
         with self.opened() as (_, file):
             saved = np.concatenate([file[f"{name}{number}"] for number in range(len(self.search.store.partitions))])
             if not contains_rows(array, saved[saved[:, 0] != 0] if name == "table" else saved):
@@ -319,7 +326,8 @@ def write_partition(archive: zipfile.ZipFile, number: int, partition: Partition 
         return
     write_array(archive, f"parents{number}", partition.parents[: partition.known])
     with archive.open(f"states{number}.npy", "w", force_zip64=True) as member:
-        header = np.lib.format.header_data_from_array_1_0(none := partition.read(0, 0))
+        none = partition.read(0, 0)
+        header = np.lib.format.header_data_from_array_1_0(none)
         np.lib.format.write_array_header_1_0(member, header | {"shape": (partition.known, none.shape[1])})
         for states in partition.pieces(0, partition.known):
             member.write(states.tobytes())

@@ -110,9 +110,9 @@ def copy_words(states: Matrix, position: int, rows: Matrix, n: int) -> None:
 @machine_code
 def prefetch_slots(table: Any, hashed: np.uint64) -> None:
     """Ask for the first slots that the search for a hash will read. They may be in two cache lines."""
-    at = first_slot(hashed, table.shape[0])
-    prefetch(table, at)
-    prefetch(table, at + 5)
+    position = first_slot(hashed, table.shape[0])
+    prefetch(table, position)
+    prefetch(table, position + 5)
 
 
 @machine_code
@@ -153,14 +153,14 @@ def insert_words(rows: Matrix, table: Vector, states: Matrix, parents: Any, know
             n = first + lowest_bit(missing)
             missing &= missing - 1
             wanted = whole_slot(rows[n, 1])
-            at = bucket_of(wanted, length)
-            place = min(find_in_eight(table, at, wanted), find_in_eight(table, at, 0))
+            position = bucket_of(wanted, length)
+            place = min(find_in_eight(table, position, wanted), find_in_eight(table, position, 0))
             while place == BUCKET:
-                at = at + BUCKET if at + BUCKET < length else 0
-                place = min(find_in_eight(table, at, wanted), find_in_eight(table, at, 0))
+                position = position + BUCKET if position + BUCKET < length else 0
+                place = min(find_in_eight(table, position, wanted), find_in_eight(table, position, 0))
             states[known, 0], parents[known] = rows[n, 0], rows[n, 2]
-            known += table[at + place] == 0
-            table[at + place] = wanted
+            known += table[position + place] == 0
+            table[position + place] = wanted
     return known
 
 
@@ -174,29 +174,29 @@ def insert(rows: Matrix, table: Vector, states: Matrix, parents: Any, known: int
     width = states.shape[1]
     length = table.shape[0]
     count = rows.shape[0]
-    for n in range(count):
-        if n + PREFETCH_DISTANCE < count:
-            prefetch_slots(table, rows[n + PREFETCH_DISTANCE, width])
-            ahead = rows[n + PREFETCH_DISTANCE // 2, width]
+    for number in range(count):
+        if number + PREFETCH_DISTANCE < count:
+            prefetch_slots(table, rows[number + PREFETCH_DISTANCE, width])
+            ahead = rows[number + PREFETCH_DISTANCE // 2, width]
             slot = table[first_slot(ahead, length)]
             if slot != 0 and same_tag(slot, ahead):
                 for k in range(0, width, WORDS_IN_LINE):
                     prefetch(states[position_in(slot)], k)
-        hashed = rows[n, width]
-        at = first_slot(hashed, length)
+        hashed = rows[number, width]
+        position = first_slot(hashed, length)
         while True:
-            slot = table[at]
+            slot = table[position]
             if slot == 0:
-                table[at] = make_slot(hashed, known)
-                copy_words(states, known, rows, n)
-                parents[known] = rows[n, width + 1]
+                table[position] = make_slot(hashed, known)
+                copy_words(states, known, rows, number)
+                parents[known] = rows[number, width + 1]
                 known += 1
                 break
-            if same_tag(slot, hashed) and same_words(states, position_in(slot), rows, n):
+            if same_tag(slot, hashed) and same_words(states, position_in(slot), rows, number):
                 break
-            at += 1
-            if at == length:
-                at = 0
+            position += 1
+            if position == length:
+                position = 0
     return known
 
 
@@ -214,25 +214,25 @@ def hash_state(states: Matrix, position: int) -> np.uint64:
 @machine_code
 def add_hashes(states: Matrix, rows: Matrix) -> None:
     """Copy states into rows that can be inserted."""
-    for n in range(states.shape[0]):
+    for number in range(states.shape[0]):
         for k in range(states.shape[1]):
-            rows[n, k] = states[n, k]
-        rows[n, states.shape[1]] = hash_state(states, n)
+            rows[number, k] = states[number, k]
+        rows[number, states.shape[1]] = hash_state(states, number)
 
 
 @machine_code
 def move_slots(table: Vector, old: Vector, are_whole: int) -> None:
     """Fill an empty table with the slots of a smaller one."""
     length = table.shape[0]
-    for n in range(old.shape[0]):
-        if old[n] != 0:
-            at = bucket_of(old[n], length) if are_whole else home_of(old[n], length)
-            while are_whole and find_in_eight(table, at, 0) == BUCKET:
-                at = at + BUCKET if at + BUCKET < length else 0
-            at += find_in_eight(table, at, 0) if are_whole else 0
-            while table[at] != 0:
-                at = at + 1 if at + 1 < length else 0
-            table[at] = old[n]
+    for number in range(old.shape[0]):
+        if old[number] != 0:
+            position = bucket_of(old[number], length) if are_whole else home_of(old[number], length)
+            while are_whole and find_in_eight(table, position, 0) == BUCKET:
+                position = position + BUCKET if position + BUCKET < length else 0
+            position += find_in_eight(table, position, 0) if are_whole else 0
+            while table[position] != 0:
+                position = position + 1 if position + 1 < length else 0
+            table[position] = old[number]
 
 
 @machine_code
@@ -267,26 +267,26 @@ def insert_hashes(
     length = table.shape[0]
     count = rows.shape[0]
     two_words = table.shape[1] == 2
-    for n in range(count):
-        if n + PREFETCH_DISTANCE < count:
-            prefetch_slots(table, rows[n + PREFETCH_DISTANCE, width])
-        first = rows[n, width] | uint64(1)
-        second = second_hash(rows, n, width) if two_words else uint64(0)
-        at = first_slot(rows[n, width], length)
+    for number in range(count):
+        if number + PREFETCH_DISTANCE < count:
+            prefetch_slots(table, rows[number + PREFETCH_DISTANCE, width])
+        first = rows[number, width] | uint64(1)
+        second = second_hash(rows, number, width) if two_words else uint64(0)
+        position = first_slot(rows[number, width], length)
         while True:
-            if table[at, 0] == 0:
-                table[at, 0] = first
+            if table[position, 0] == 0:
+                table[position, 0] = first
                 if two_words:
-                    table[at, 1] = second
-                copy_words(frontier, known, rows, n)
-                parents[known] = rows[n, width + 1]
+                    table[position, 1] = second
+                copy_words(frontier, known, rows, number)
+                parents[known] = rows[number, width + 1]
                 known += 1
                 break
-            if table[at, 0] == first and (not two_words or table[at, 1] == second):
+            if table[position, 0] == first and (not two_words or table[position, 1] == second):
                 break
-            at += 1
-            if at == length:
-                at = 0
+            position += 1
+            if position == length:
+                position = 0
     return known
 
 
@@ -303,24 +303,24 @@ def second_hash(rows: Matrix, n: int, width: int) -> np.uint64:
 def rebuild_hashes(table: Matrix, old: Matrix) -> None:
     """Fill an empty table with the hashes of a smaller one. Their lowest bit is always set: `first_slot` ignores it."""
     length = table.shape[0]
-    for n in range(old.shape[0]):
-        if old[n, 0] != 0:
-            at = first_slot(old[n, 0], length)
-            while table[at, 0] != 0:
-                at += 1
-                if at == length:
-                    at = 0
+    for number in range(old.shape[0]):
+        if old[number, 0] != 0:
+            position = first_slot(old[number, 0], length)
+            while table[position, 0] != 0:
+                position += 1
+                if position == length:
+                    position = 0
             for k in range(old.shape[1]):
-                table[at, k] = old[n, k]
+                table[position, k] = old[number, k]
 
 
 @machine_code
 def find_row(rows: Matrix, count: int, words: Vector) -> int:
     """The first of the rows that begins with the given words; -1 if none does."""
-    for n in range(count):
+    for number in range(count):
         same = True
         for k in range(words.shape[0]):
-            same &= rows[n, k] == words[k]
+            same &= rows[number, k] == words[k]
         if same:
-            return n
+            return number
     return -1

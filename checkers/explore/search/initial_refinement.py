@@ -69,12 +69,12 @@ def check_compiled(instance: Instance, index: int) -> Violated | None:
     control = np.array(Properties(instance, (), (), ()).control(deadlock=False), np.int64)
     for rows in initial_rows(instance):
         images = np.zeros((len(rows), upper.packing.words), np.uint64)
-        at = np.zeros(1, np.int64)
+        cursor = np.zeros(1, np.int64)
         count = len(rows)
         try:
-            compiled.module.map_rows(rows, images, states, uppers[index], scratch, control, at)
+            compiled.module.map_rows(rows, images, states, uppers[index], scratch, control, cursor)
         except FAULTS:
-            count = int(at[0])
+            count = int(cursor[0])
         wrong = first_not_in(images[:count], allowed)
         if wrong is not None or count < len(rows):
             words = tuple(int(word) for word in rows[count if wrong is None else wrong])
@@ -85,7 +85,9 @@ def check_compiled(instance: Instance, index: int) -> Violated | None:
 def first_not_in(images: Array, allowed: frozenset[bytes]) -> int | None:
     """The index of the first row that is not allowed."""
     distinct, first = np.unique(images, axis=0, return_index=True)
-    return min((int(k) for row, k in zip(distinct, first, strict=True) if row.tobytes() not in allowed), default=None)
+    return min(
+        (int(index) for row, index in zip(distinct, first, strict=True) if row.tobytes() not in allowed), default=None
+    )
 
 
 @lru_cache(maxsize=16)

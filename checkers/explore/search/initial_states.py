@@ -61,7 +61,7 @@ def compiled_rows(instance: Instance, compiled: CompiledSpec) -> Iterator[Array]
     """The initial states, computed by compiled code."""
     states, scratch = compiled.workspace()
     control = np.array(Properties(instance, (), (), ()).control(deadlock=False), np.int64)
-    at = np.zeros(1, np.int64)
+    cursor = np.zeros(1, np.int64)
     given = np.zeros(1, [(name, dtype_of(shape, instance.storage_bits)) for name, shape in instance.initial.shapes])
     there_is_one = False
     bindings = binding_count(instance.initial)
@@ -69,9 +69,9 @@ def compiled_rows(instance: Instance, compiled: CompiledSpec) -> Iterator[Array]
         rows = np.zeros((CHUNK_SIZE, instance.packing.words), np.uint64)
         last = min(first + CHUNK_SIZE, bindings)
         try:
-            count = compiled.module.initial(first, last, rows, states, scratch, control, at, given)
+            count = compiled.module.initial(first, last, rows, states, scratch, control, cursor, given)
         except FAULTS as error:
-            raise failure(instance, int(at[0])) from error
+            raise failure(instance, int(cursor[0])) from error
         if count:
             there_is_one = True
             yield rows[:count]

@@ -34,10 +34,10 @@ class Properties:
         instance = self.instance
         return [
             bit_mask(name in instance.active_ablations for name in ablation_names(spec)),
-            bit_mask(p.__name__ in self.invariants for p in spec.invariants),
-            bit_mask(p.__name__ in self.step_properties for p in spec.step_properties),
+            bit_mask(predicate.__name__ in self.invariants for predicate in spec.invariants),
+            bit_mask(predicate.__name__ in self.step_properties for predicate in spec.step_properties),
             bit_mask(True for _ in instance.reachable),
-            bit_mask(r.name in self.refinements for r in spec.refines),
+            bit_mask(refinement.name in self.refinements for refinement in spec.refines),
             1,
             int(deadlock),
         ]
@@ -71,9 +71,9 @@ def choose_properties(instance: Instance, names: tuple[str, ...] | None) -> Prop
     """
     spec = instance.spec
     refuse_ambiguous(spec)
-    invariants = tuple(p.__name__ for p in spec.invariants)
-    steps = tuple(p.__name__ for p in spec.step_properties)
-    refinements = tuple(r.name for r in spec.refines)
+    invariants = tuple(predicate.__name__ for predicate in spec.invariants)
+    steps = tuple(predicate.__name__ for predicate in spec.step_properties)
+    refinements = tuple(refinement.name for refinement in spec.refines)
     if names is None:
         return Properties(instance, invariants, steps, ())
     unknown = [name for name in names if name not in (*invariants, *steps, *refinements)]
@@ -82,7 +82,7 @@ def choose_properties(instance: Instance, names: tuple[str, ...] | None) -> Prop
         raise UserError(f"{spec.name} has no property {unknown[0]!r}; it has {known}")
     return Properties(
         instance,
-        tuple(n for n in invariants if n in names),
-        tuple(n for n in steps if n in names),
-        tuple(n for n in refinements if n in names),
+        tuple(name for name in invariants if name in names),
+        tuple(name for name in steps if name in names),
+        tuple(name for name in refinements if name in names),
     )

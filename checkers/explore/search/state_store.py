@@ -289,23 +289,29 @@ class Store:
     @property
     def count(self) -> int:
         """The number of distinct states."""
-        return sum(int(p.known) for p in self.partitions)
+        return sum(int(partition.known) for partition in self.partitions)
 
     @property
     def bytes(self) -> int:
         """The memory that the states, their parents and the hash tables take."""
-        held = sum(p.known if not self.hash_words else 2 * (p.end + p.filled) for p in self.partitions)
-        tables = sum(p.table.nbytes for p in self.partitions)
+        held = sum(
+            partition.known if not self.hash_words else 2 * (partition.end + partition.filled)
+            for partition in self.partitions
+        )
+        tables = sum(partition.table.nbytes for partition in self.partitions)
         return int(held * self.row_bytes + self.unused_bytes + tables + (self.pool.bytes if self.pool else 0))
 
     def make_room(self, incoming: list[int]) -> None:
         """Raise OutOfMemory unless each partition can grow, and take so many rows."""
-        lengths = [(p.length_for(n), len(p.table)) for p, n in zip(self.partitions, incoming, strict=True)]
+        lengths = [
+            (partition.length_for(count), len(partition.table))
+            for partition, count in zip(self.partitions, incoming, strict=True)
+        ]
         extra = sum(8 * new * max(self.hash_words, 1) for new, old in lengths if new > old)
         arriving = sum(incoming) * self.row_bytes
         if self.bytes + extra + arriving > self.limit_bytes or self.count + sum(incoming) >= NO_PARENT:
             raise OutOfMemory
-        if not all(p.has_room(n) for p, n in zip(self.partitions, incoming, strict=True)):
+        if not all(partition.has_room(count) for partition, count in zip(self.partitions, incoming, strict=True)):
             raise OutOfMemory
 
     def insert(self, number: int, batches: Batches, count: int) -> None:
@@ -360,12 +366,14 @@ class Store:
         rows = [level if self.hash_words else known for known, level in sizes]
         slots = sum(grown_length(FIRST_LENGTH, known) for known, _ in sizes)
         needed = sum(rows) * self.row_bytes + slots * 8 * max(self.hash_words, 1)
-        if needed > self.limit_bytes or any(n > len(p.rows()) for p, n in zip(self.partitions, rows, strict=True)):
+        if needed > self.limit_bytes or any(
+            count > len(partition.rows()) for partition, count in zip(self.partitions, rows, strict=True)
+        ):
             raise OutOfMemory
 
     def next_level(self) -> int:
         """Continue with the next level in all partitions. Returns how many states it has."""
-        return sum(int(p.next_level()) for p in self.partitions)
+        return sum(int(partition.next_level()) for partition in self.partitions)
 
     def state(self, number: int) -> tuple[int, ...]:
         """A packed state of an exact store, by its number."""

@@ -34,10 +34,16 @@ def search_thin_levels(
     task = buffers.tasks[0]
     partitions = list(enumerate(store.partitions))
     pool = store.pool_for_round()
-    expanding = [task.prepare(p.rows(), control, (number, 0, 0), pool) for number, p in partitions]
+    expanding = [task.prepare(partition.rows(), control, (number, 0, 0), pool) for number, partition in partitions]
     inserting = [partition.prepare_insert((buffers.out, buffers.filled, 1, number)) for number, partition in partitions]
     calls = tuple((phase[0].address, np.array([c.words for c in phase], np.uint64)) for phase in (expanding, inserting))
-    places = np.array([(p.begin, p.end, p.known, p.known + store.room_in(p)) for p in store.partitions], np.int64)
+    places = np.array(
+        [
+            (partition.begin, partition.end, partition.known, partition.known + store.room_in(partition))
+            for partition in store.partitions
+        ],
+        np.int64,
+    )
     memory = (task.filled, task.report, np.zeros(RESULT_WORDS, np.int64))
     levels = run_levels(calls, places, memory, counts, limits)
     for partition, place in zip(store.partitions, places.tolist(), strict=True):
@@ -53,13 +59,13 @@ def run_levels(calls: Any, places: Array, memory: Any, counts: Array, limits: An
     for level in range(levels_max):
         size = 0
         states = 0
-        for p in range(PARTITIONS):
-            size += places[p, END] - places[p, BEGIN]
+        for partition in range(PARTITIONS):
+            size += places[partition, END] - places[partition, BEGIN]
         if size > level_max or not expand_level(calls[0], places, memory):
             return level
-        for p in range(PARTITIONS):
-            states += places[p, KNOWN] + filled[p]
-            if places[p, KNOWN] + filled[p] > places[p, KNOWN_MAX] or states >= states_max:
+        for partition in range(PARTITIONS):
+            states += places[partition, KNOWN] + filled[partition]
+            if places[partition, KNOWN] + filled[partition] > places[partition, KNOWN_MAX] or states >= states_max:
                 return level
         if not insert_level(calls[1], places, memory):
             return level
@@ -73,14 +79,14 @@ def expand_level(call: Any, places: Array, memory: Any) -> bool:
     """Expand the current level into the buffers. Returns whether nothing has happened."""
     function, words = call
     filled, report, result = memory
-    for p in range(PARTITIONS):
-        filled[p] = 0
+    for partition in range(PARTITIONS):
+        filled[partition] = 0
     for k in range(report.shape[0]):
         report[k] = 0
-    for p in range(PARTITIONS):
-        if places[p, END] > places[p, BEGIN]:
-            words[p, LOW], words[p, HIGH] = places[p, BEGIN], places[p, END]
-            status = call_at(function, address_of(result), address_of(words[p])) & STATUS
+    for partition in range(PARTITIONS):
+        if places[partition, END] > places[partition, BEGIN]:
+            words[partition, LOW], words[partition, HIGH] = places[partition, BEGIN], places[partition, END]
+            status = call_at(function, address_of(result), address_of(words[partition])) & STATUS
             if status != 0 or report[REASON] != DONE or report[MET] != 0:
                 return False
     return True
@@ -92,13 +98,13 @@ def insert_level(call: Any, places: Array, memory: Any) -> bool:
     function, words = call
     filled, _, result = memory
     new = 0
-    for p in range(PARTITIONS):
-        if filled[p] > 0:
-            words[p, words.shape[1] - 1] = places[p, KNOWN]
-            call_at(function, address_of(result), address_of(words[p]))
-            new += result[0] - places[p, KNOWN]
-            places[p, KNOWN] = result[0]
+    for partition in range(PARTITIONS):
+        if filled[partition] > 0:
+            words[partition, words.shape[1] - 1] = places[partition, KNOWN]
+            call_at(function, address_of(result), address_of(words[partition]))
+            new += result[0] - places[partition, KNOWN]
+            places[partition, KNOWN] = result[0]
     if new > 0:
-        for p in range(PARTITIONS):
-            places[p, BEGIN], places[p, END] = places[p, END], places[p, KNOWN]
+        for partition in range(PARTITIONS):
+            places[partition, BEGIN], places[partition, END] = places[partition, END], places[partition, KNOWN]
     return new > 0

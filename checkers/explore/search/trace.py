@@ -66,7 +66,11 @@ def retrace(instance: Instance, words: list[Words], canonical: Canonical, effect
     for wanted in words[1:]:
         likely = (choice for choice, packed in packed_steps(instance, state, effects) if canonical(packed) == wanted)
         taken = ((instance.step(*choice), instance.fire(state, *choice)) for choice in likely)
-        fitting = ((t, s) for t, s in taken if s is not None and canonical(instance.encode(s)) == wanted)
+        fitting = (
+            (transition, successor)
+            for transition, successor in taken
+            if successor is not None and canonical(instance.encode(successor)) == wanted
+        )
         step, state = confirm(fitting, f"a step from {state} to {instance.packing.decode(wanted)}")
         steps.append(TraceStep(step, state))
     return Trace(initial, tuple(steps))
@@ -121,12 +125,20 @@ def step_violation(instance: Instance, broken: ViolatingState, trace: Trace) -> 
     if broken.reason == successors.BROKEN_STEP:
         step_property = instance.predicate(spec.step_properties[broken.which])
         name = spec.step_properties[broken.which].__name__
-        breaking = ((t, s) for t, s in instance.steps(before) if not step_property(before, s))
+        breaking = (
+            (transition, successor)
+            for transition, successor in instance.steps(before)
+            if not step_property(before, successor)
+        )
         step, after = confirm(breaking, f"a step from {before} that breaks {name}")
         return property_violation(instance, name, trace.extend(step, after))
     refinement = spec.refines[broken.which]
     check = RefinementCheck(instance, refinement)
-    breaking = ((t, s) for t, s in instance.steps(before) if not check.check_step(before, s).allowed)
+    breaking = (
+        (transition, successor)
+        for transition, successor in instance.steps(before)
+        if not check.check_step(before, successor).allowed
+    )
     step, after = confirm(breaking, f"a step from {before} that breaks `{refinement.name}`")
     return Violated(refinement.name, trace.extend(step, after), str(check.check_step(before, after)))
 
@@ -134,7 +146,7 @@ def step_violation(instance: Instance, broken: ViolatingState, trace: Trace) -> 
 def property_violation(instance: Instance, name: str, trace: Trace) -> Violated:
     """The violation of an invariant or step property at the end of a trace, with the parameters for which it fails."""
     properties: tuple[Callable[..., bool], ...] = (*instance.spec.invariants, *instance.spec.step_properties)
-    named = next(p for p in properties if p.__name__ == name)
+    named = next(predicate for predicate in properties if predicate.__name__ == name)
     ends = trace.states[-1:] if named in instance.spec.invariants else trace.states[-2:]
     if instance.predicate(named)(*ends):
         raise EnginesDisagree(f"that {name} is false of {' and '.join(map(str, ends))}")
@@ -148,7 +160,9 @@ def fault_violation(instance: Instance, trace: Trace, checked: tuple[str, ...] |
     wrong is a container without room.
     """
     before = trace.states[-1]
-    invariants = [p for p in instance.spec.invariants if checked is None or p.__name__ in checked]
+    invariants = [
+        predicate for predicate in instance.spec.invariants if checked is None or predicate.__name__ in checked
+    ]
     unknown = None
     for verdict in faults_after(instance, trace, invariants):
         if isinstance(verdict, Violated):

@@ -96,13 +96,13 @@ def with_hashes(states: Array) -> Array:
 @machine_code
 def distribute(rows: Any, buckets: Any, filled: Any) -> int:
     """Put rows into their buckets, until one is full. Returns how many were put."""
-    for n in range(rows.shape[0]):
-        hashed = rows[n, buckets.shape[2]]
+    for number in range(rows.shape[0]):
+        hashed = rows[number, buckets.shape[2]]
         low = hashed & uint64(SHARDS_IN_PARTITION - 1)  # the hash tables use the bits after those of the partition
         shard = int64(hashed >> uint64(64 - PARTITION_BITS)) * SHARDS_IN_PARTITION + int64(low)
         if filled[shard] == buckets.shape[1]:
-            return n
-        copy_words(buckets[shard], filled[shard], rows, n)
+            return number
+        copy_words(buckets[shard], filled[shard], rows, number)
         filled[shard] += 1
     return int(rows.shape[0])
 

@@ -91,8 +91,8 @@ class Journal:
             block = np.empty((min(max(BLOCK_BYTES // (8 * self.words), 1), end - first), self.words), np.uint64)
             with (self.folder / name).open("rb", buffering=0) as file:
                 file.seek(first * 8 * self.words)
-                for at in range(first, end, len(block)):
-                    part = block[: end - at]
+                for position in range(first, end, len(block)):
+                    part = block[: end - position]
                     if file.readinto(part.data) != part.nbytes:
                         raise UserError(f"{file.name}: was cut off while the search used it")
                     yield part

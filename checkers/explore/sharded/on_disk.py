@@ -50,10 +50,13 @@ class OnDisk:
     def __init__(self, program: Program, journal: Journal, workers: int, memory_bytes: int) -> None:
         self.journal = journal
         self.workers = range(workers)
-        own = memory_bytes // workers
+        bytes_per_worker = memory_bytes // workers
         self.expanders = [Expander(program) for _ in self.workers]
-        self.buckets = [Buckets(program.words, int(own * BUCKETS_SHARE), partial(self.park, k)) for k in self.workers]
-        self.sieves = [Sieve(program.words, int(own * SIEVE_SHARE)) for _ in self.workers]
+        self.buckets = [
+            Buckets(program.words, int(bytes_per_worker * BUCKETS_SHARE), partial(self.park, worker))
+            for worker in self.workers
+        ]
+        self.sieves = [Sieve(program.words, int(bytes_per_worker * SIEVE_SHARE)) for _ in self.workers]
 
     def optimise(self) -> None:
         """Use thoroughly optimised code from now on."""
@@ -90,7 +93,7 @@ class OnDisk:
         """Append the new states to one thread's share of the shards."""
         for shard in range(worker, SHARDS, len(self.workers)):
             name = shard_file(shard)
-            parked = [parking_file(k, shard) for k in self.workers]
+            parked = [parking_file(worker, shard) for worker in self.workers]
             waiting = [buckets.take(shard) for buckets in self.buckets]
             count = sum(map(len, waiting)) + sum(map(self.journal.rows_in, parked))
             successors = chain(waiting, *map(self.journal.read, parked))
@@ -147,22 +150,24 @@ class Sieve:
 @machine_code
 def slot_of(rows: Any, n: int, hashed: np.uint64, table: Any, states: Any) -> int:
     """The place in a table of the state of a row, or the empty one where it belongs."""
-    at = first_slot(hashed, table.shape[0])
-    while table[at] != 0 and not (same_tag(table[at], hashed) and same_words(states, position_in(table[at]), rows, n)):
-        at = at + 1 if at + 1 < table.shape[0] else 0
-    return at
+    position = first_slot(hashed, table.shape[0])
+    while table[position] != 0 and not (
+        same_tag(table[position], hashed) and same_words(states, position_in(table[position]), rows, n)
+    ):
+        position = position + 1 if position + 1 < table.shape[0] else 0
+    return position
 
 
 @machine_code(thorough=True)
 def add_distinct(rows: Any, table: Any, states: Any, held: int) -> int:
     """Add the states that are not there yet. Returns how many there are then."""
-    for n in range(rows.shape[0]):
-        prefetch_slots(table, hash_state(rows, min(n + PREFETCH_DISTANCE, rows.shape[0] - 1)))
-        hashed = hash_state(rows, n)
-        at = slot_of(rows, n, hashed, table, states)
-        if table[at] == 0:
-            table[at] = make_slot(hashed, held)
-            copy_words(states, held, rows, n)
+    for number in range(rows.shape[0]):
+        prefetch_slots(table, hash_state(rows, min(number + PREFETCH_DISTANCE, rows.shape[0] - 1)))
+        hashed = hash_state(rows, number)
+        position = slot_of(rows, number, hashed, table, states)
+        if table[position] == 0:
+            table[position] = make_slot(hashed, held)
+            copy_words(states, held, rows, number)
             held += 1
     return held
 
@@ -176,18 +181,18 @@ def filter_place(hashed: np.uint64, bits: Any) -> tuple[int, np.uint64]:
 @machine_code(thorough=True)
 def fill_filter(states: Any, bits: Any) -> None:
     """Set the bit of each state."""
-    for n in range(states.shape[0]):
-        word, bit = filter_place(hash_state(states, n), bits)
+    for number in range(states.shape[0]):
+        word, bit = filter_place(hash_state(states, number), bits)
         bits[word] |= bit
 
 
 @machine_code(thorough=True)
 def strike_out(known: Any, bits: Any, table: Any, states: Any, is_new: Any) -> None:
     """Mark the states that are among some known ones."""
-    for n in range(known.shape[0]):
-        hashed = hash_state(known, n)
+    for number in range(known.shape[0]):
+        hashed = hash_state(known, number)
         word, bit = filter_place(hashed, bits)
         if bits[word] & bit:
-            slot = table[slot_of(known, n, hashed, table, states)]
+            slot = table[slot_of(known, number, hashed, table, states)]
             if slot != 0:
                 is_new[position_in(slot)] = False

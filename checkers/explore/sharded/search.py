@@ -134,7 +134,10 @@ class ShardedSearch:
             journal.append(f"memory-parents-{number}", partition.parents[: partition.end])
         size_bytes = min(self.search.store.limit_bytes // 4, 32 << 20)
         buckets = Buckets(journal.words, size_bytes, lambda shard, states: journal.append(shard_file(shard), states))
-        for level in ([p.pieces(0, p.begin) for p in partitions], [p.pieces(p.begin, p.end) for p in partitions]):
+        for level in (
+            [partition.pieces(0, partition.begin) for partition in partitions],
+            [partition.pieces(partition.begin, partition.end) for partition in partitions],
+        ):
             for states in (states for pieces in level for states in pieces):
                 buckets.add_states(states)
             buckets.flush()
@@ -205,8 +208,8 @@ class ShardedSearch:
         for partition in range(PARTITIONS):
             first = 0
             for states in self.journal.read(f"memory-states-{partition}"):
-                if (at := hash_table.find_row(states, len(states), np.array(words, np.uint64))) >= 0:
-                    return state_id(partition, first + at)
+                if (position := hash_table.find_row(states, len(states), np.array(words, np.uint64))) >= 0:
+                    return state_id(partition, first + position)
                 first += len(states)
         raise self.journal.damage("a state of a counterexample is missing")
 

@@ -96,12 +96,12 @@ class LocalRecord:
     since: int
 
 
-def may_overlap(one: Path, two: Path) -> bool:
+def may_overlap(one: Path, other: Path) -> bool:
     """Whether two places may be the same, or one may be part of the other."""
-    if one[0] is None or two[0] is None:
+    if one[0] is None or other[0] is None:
         return True
-    names = ((a, b) for a, b in zip(one, two, strict=False) if isinstance(a, str) and isinstance(b, str))
-    return one[0] == two[0] and all(a == b for a, b in names)
+    names = ((a, b) for a, b in zip(one, other, strict=False) if isinstance(a, str) and isinstance(b, str))
+    return one[0] == other[0] and all(a == b for a, b in names)
 
 
 @dataclass(frozen=True, slots=True, eq=False)

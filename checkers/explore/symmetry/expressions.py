@@ -166,7 +166,10 @@ def field_in(walk: Walk, base: Value, node: ast.Attribute) -> tuple[Shape, Path]
     if base.shape.is_counted:
         if step != "count" and not (base.shape.is_bag and step == "items") and renamed_kinds(walk, base.shape):
             walk.remark_unknown_code(node)  # a blank slot has the first id
-        step = COUNT if step == "count" else MESSAGES if base.shape.is_bag else step
+        if step == "count":
+            step = COUNT
+        elif base.shape.is_bag:
+            step = MESSAGES
     return base.shape.by_name[node.attr], (*base.path, step)
 
 
@@ -381,7 +384,7 @@ def quantifier_result(walk: Walk, node: ast.Call, element: ast.expr, function: o
         return boolean()
     if function not in (sum, min, max):
         return walk.remark_unknown_code(node)
-    operands = [number_of(walk, element), *(number_of(walk, k.value) for k in node.keywords)]
+    operands = [number_of(walk, element), *(number_of(walk, keyword.value) for keyword in node.keywords)]
     if function is not sum and len(operands) == 1:
         walk.note(node, "finding")  # the range may be empty
     numbers = [number for number in operands if number is not None]
@@ -389,7 +392,7 @@ def quantifier_result(walk: Walk, node: ast.Call, element: ast.expr, function: o
         walk.use_as_number(number, node)
     if function is sum or not numbers:
         return plain_number(-inf, inf)
-    return plain_number(min(n.low for n in numbers), max(n.high for n in numbers))
+    return plain_number(min(number.low for number in numbers), max(number.high for number in numbers))
 
 
 def loop_head(walk: Walk, node: ast.For | ast.comprehension) -> Head | None:

@@ -66,11 +66,15 @@ def order_matters(loop: Loop) -> str | None:
 
 def order_reasons(loop: Loop) -> Iterator[str]:
     """All reasons why the order matters."""
-    findings = [e for e in loop.effects if e.what == "finding"]
-    writes = [e for e in loop.effects if e.what == "write"]
-    written = [e for e in writes if not isinstance(e.path[0], Locals) and not is_new_in(e.path[0], loop.variable)]
+    findings = [effect for effect in loop.effects if effect.what == "finding"]
+    writes = [effect for effect in loop.effects if effect.what == "write"]
+    written = [
+        write
+        for write in writes
+        if not isinstance(write.path[0], Locals) and not is_new_in(write.path[0], loop.variable)
+    ]
     may_end_early = (loop.quantifier or loop.exits) and not loop.ends_at_violation
-    if findings and (may_end_early or any(e.how in ("and", "or") for e in writes)):
+    if findings and (may_end_early or any(write.how in ("and", "or") for write in writes)):
         yield f"it may end before it reaches line {findings[0].line}, which may fail"
     if loop.quantifier and written:
         yield f"it changes {format_path(written[0].path)}"
@@ -102,9 +106,9 @@ def commute(variable: Variable, how: Hashable, other: Hashable) -> bool:
     return how is not None and how == other and not (isinstance(how, Variable) and how.since >= variable.since)
 
 
-def are_apart(one: Path, two: Path, variable: Variable) -> bool:
+def are_apart(one: Path, other: Path, variable: Variable) -> bool:
     """Whether two paths always lead to different places in different iterations."""
-    for a, b in zip(one, two, strict=False):
+    for a, b in zip(one, other, strict=False):
         if (a is variable and b is variable) or is_new_in(a, variable) or is_new_in(b, variable):
             return True
         if a is None or b is None:  # ANYWHERE, so the further steps may begin at any depth
@@ -121,6 +125,8 @@ def is_new_in(step: Hashable, variable: Variable) -> bool:
 
 def format_path(path: Path) -> str:
     """A path in about the form that it has in code."""
-    steps = (f".{s}" if isinstance(s, str) else f"[{s.name if isinstance(s, Variable) else s}]" for s in path[1:]
-             if isinstance(s, str | int | Variable))  # fmt: skip
+    steps = (
+        f".{step}" if isinstance(step, str) else f"[{step.name if isinstance(step, Variable) else step}]"
+        for step in path[1:]
+             if isinstance(step, str | int | Variable))  # fmt: skip
     return "".join(steps).removeprefix(".") or "something"

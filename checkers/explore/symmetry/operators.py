@@ -58,8 +58,8 @@ FOR_RECORDS = "for records write `in`, len, include and discard"
 
 def operands_of(walk: Walk, node: ast.Call) -> list[Number]:
     """The arguments of an operator on numbers, or an empty list if one is not a number."""
-    operands = [number_of(walk, argument) for argument in (*node.args, *(k.value for k in node.keywords))]
-    return [n for n in operands if n is not None] if None not in operands else []
+    operands = [number_of(walk, argument) for argument in (*node.args, *(keyword.value for keyword in node.keywords))]
+    return [operand for operand in operands if operand is not None] if None not in operands else []
 
 
 # ----------------------------------------------------------------------------------------------------------------- sets
@@ -67,12 +67,14 @@ def operands_of(walk: Walk, node: ast.Call) -> list[Number]:
 
 def set_operands_of(walk: Walk, node: ast.Call) -> list[Number]:
     """The arguments of an operator on sets of numbers or ids, or an empty list if one is not a number."""
-    values = {argument: value_of(walk, argument) for argument in (*node.args, *(k.value for k in node.keywords))}
+    values = {
+        argument: value_of(walk, argument) for argument in (*node.args, *(keyword.value for keyword in node.keywords))
+    }
     if any(map(counted_shape, values.values())):
         walk.error(node, f"{code(node.func)} takes a set of numbers or ids: {FOR_RECORDS}")
         return []
     operands = [as_number(walk, value, argument) for argument, value in values.items()]
-    return [n for n in operands if n is not None] if None not in operands else []
+    return [operand for operand in operands if operand is not None] if None not in operands else []
 
 
 def set_and_member(walk: Walk, node: ast.Call) -> tuple[Number, Number] | None:
@@ -266,7 +268,7 @@ def take(walk: Walk, node: ast.Call) -> Value:
 def note_removal(walk: Walk, path: Path, index: Hashable) -> None:
     """Forget what is known of the places of a container's elements, which have moved."""
     walk.require_ids(path)
-    walk.flow.messages = frozenset(m for m in walk.flow.messages if m[1] != path)
+    walk.flow.messages = frozenset(message for message in walk.flow.messages if message[1] != path)
     walk.taken.append((path, index))
     forget_taken(walk, path, index)
 
@@ -298,7 +300,7 @@ def truncate(walk: Walk, node: ast.Call) -> Value:
         walk.note(node, "finding")
         walk.note(node, "write", container[1])
         note_moves(walk, *container)
-        walk.flow.messages = frozenset(m for m in walk.flow.messages if m[1] != container[1])
+        walk.flow.messages = frozenset(message for message in walk.flow.messages if message[1] != container[1])
     return Nothing()
 
 
@@ -313,7 +315,7 @@ def extreme(walk: Walk, node: ast.Call) -> Value:
     if not operands or len(node.args) == 1:
         return walk.remark_unknown_code(node)
     choose: Callable[..., float] = min if called_function(walk, node) is min else max
-    return plain_number(choose(n.low for n in operands), choose(n.high for n in operands))
+    return plain_number(choose(operand.low for operand in operands), choose(operand.high for operand in operands))
 
 
 def range_of(walk: Walk, node: ast.Call) -> Value:

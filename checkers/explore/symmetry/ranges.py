@@ -66,4 +66,6 @@ def all_ones(high: float) -> float:
 
 def bit(high: float) -> float:
     """The bit mask of the set that contains only `high`. It is 0 for NONE."""
-    return (1 << int(high) if high >= 0 else 0) if high < 64 else inf
+    if high < 64:
+        return 1 << int(high) if high >= 0 else 0
+    return inf

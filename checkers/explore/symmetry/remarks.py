@@ -54,7 +54,9 @@ def describe(value: Value) -> str:
     """The type of a value, for a message."""
     if isinstance(value, Place):
         return describe_place(value.shape)
-    return "a tuple" if isinstance(value, Table) else "nothing" if isinstance(value, Nothing) else "a number"
+    if isinstance(value, Table):
+        return "a tuple"
+    return "nothing" if isinstance(value, Nothing) else "a number"
 
 
 def describe_place(shape: Struct | Vector) -> str:

@@ -74,25 +74,25 @@ class Role:
     def join(self, other: Role) -> None:
         """Unify two roles, at least one of which has no meaning yet."""
         one = self.root()
-        two = other.root()
-        if one is not two:
+        other_root = other.root()
+        if one is not other_root:
             if one._meaning is not None:
-                one, two = two, one
-            one._same = two
+                one, other_root = other_root, one
+            one._same = other_root
 
 
-def unify(one: Role, two: Role) -> bool:
+def unify(one: Role, other: Role) -> bool:
     """Make two values have the same meaning. Returns False if that is not possible."""
     first = one.meaning
-    second = two.meaning
+    second = other.meaning
     if first is None or second is None:
-        one.join(two)
+        one.join(other)
         return True
     if isinstance(first, Subset) and isinstance(second, Subset):
         return unify(first.element, second.element)
     if isinstance(first, Subset):
         return second == PLAIN and unify(first.element, Role(PLAIN))
-    return unify(two, one) if isinstance(second, Subset) else first == second
+    return unify(other, one) if isinstance(second, Subset) else first == second
 
 
 def kinds_in(meaning: Meaning | None) -> frozenset[str]:

@@ -98,7 +98,7 @@ def remarks_on_refinements(instance: Instance, kinds: Mapping[str, int]) -> set[
     for refinement in instance.spec.refines:
         upper = upper_instance(instance, refinement)
         mapping = CalledFunction(refinement.mapping, "a refinement mapping", (instance.struct, upper.struct))
-        shared = {kind: n for kind, n, _ in ids_in(upper.struct) if kind in kinds}
+        shared = {kind: count for kind, count, _ in ids_in(upper.struct) if kind in kinds}
         remarks |= remarks_on_functions(instance, [mapping], kinds) | remarks_on_functions(
             upper, functions_of(upper), shared
         )

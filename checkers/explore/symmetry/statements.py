@@ -152,9 +152,9 @@ def assign(walk: Walk, target: ast.expr, expression: ast.expr) -> None:
             store(walk, element, item, None)
         return
     path = store(walk, target, value, how)
-    own = [e for e in walk.effects[start:] if e.what == "read" and e.path == path]
-    if how is not None and own:  # the operation reads the value that it updates, which does not make the order matter
-        walk.effects.remove(own[0])
+    reads = [effect for effect in walk.effects[start:] if effect.what == "read" and effect.path == path]
+    if how is not None and reads:  # the operation reads the value that it updates, which does not make the order matter
+        walk.effects.remove(reads[0])
 
 
 def commuting_operation(walk: Walk, target: ast.expr, expression: ast.expr) -> str | None:
@@ -274,13 +274,13 @@ def merge_flows(walk: Walk, flows: Sequence[Flow], node: ast.AST) -> Flow:
     return result
 
 
-def merge_bindings(walk: Walk, one: Binding, two: Binding, node: ast.AST) -> Binding:
+def merge_bindings(walk: Walk, one: Binding, other: Binding, node: ast.AST) -> Binding:
     """The value of a local variable that was assigned on one of two paths."""
-    if one == two:
+    if one == other:
         return one
-    value = either(walk, one.value, two.value, node)
-    since = min(one.since, two.since)
-    return Binding(value, since, one.left_by | two.left_by, one.may_have_moved or two.may_have_moved)
+    value = either(walk, one.value, other.value, node)
+    since = min(one.since, other.since)
+    return Binding(value, since, one.left_by | other.left_by, one.may_have_moved or other.may_have_moved)
 
 
 # ---------------------------------------------------------------------------------------------------------------- loops
@@ -347,7 +347,7 @@ def leave_loop(walk: Walk, loop: Loop) -> None:
 def depends_on_turn(walk: Walk, loop: Loop, name: str) -> bool:
     """Whether the value of a local variable after a loop may depend on which iteration was the last."""
     place = (walk.frame.names, name)
-    hows = {e.how for e in loop.effects if e.what == "write" and e.path == place}
+    hows = {effect.how for effect in loop.effects if effect.what == "write" and effect.path == place}
     how = next(iter(hows), None)
     if not hows:
         return name == loop.variable.name
@@ -363,14 +363,14 @@ def is_stable(head: Flow, merged: Flow, *, first: bool) -> bool:
     )  # fmt: skip
 
 
-def is_same(one: Binding, two: Binding) -> bool:
+def is_same(one: Binding, other: Binding) -> bool:
     """Whether the same is known of a local variable at two points."""
-    if (one.since, one.left_by, one.may_have_moved) != (two.since, two.left_by, two.may_have_moved):
+    if (one.since, one.left_by, one.may_have_moved) != (other.since, other.left_by, other.may_have_moved):
         return False
-    if isinstance(one.value, Number) and isinstance(two.value, Number):
-        return (one.value.low, one.value.high) == (two.value.low, two.value.high)
-    return one.value is two.value or (
-        isinstance(one.value, Place) and isinstance(two.value, Place) and one.value.path == two.value.path
+    if isinstance(one.value, Number) and isinstance(other.value, Number):
+        return (one.value.low, one.value.high) == (other.value.low, other.value.high)
+    return one.value is other.value or (
+        isinstance(one.value, Place) and isinstance(other.value, Place) and one.value.path == other.value.path
     )
 
 

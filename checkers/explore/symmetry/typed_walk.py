@@ -91,30 +91,32 @@ def value_call(walk: Walk, node: ast.Call) -> Value:
         return value_quantifier(walk, node, generator, function)
     if isinstance(function, type) and issubclass(function, language.Record):
         return records.new_record(walk, node, function)
-    own = PRIMITIVES.get(function) if callable(function) else None
-    if own is not None:
-        return own(walk, node)
-    is_starred = any(isinstance(a, ast.Starred) for a in node.args)
+    primitive = PRIMITIVES.get(function) if callable(function) else None
+    if primitive is not None:
+        return primitive(walk, node)
+    is_starred = any(isinstance(argument, ast.Starred) for argument in node.args)
     if not isinstance(function, FunctionType) or is_from_python(function) or is_starred:
         return walk.remark_unknown_code(node)
-    given = (*(None for _ in node.args), *(k.arg for k in node.keywords))
+    given = (*(None for _ in node.args), *(keyword.arg for keyword in node.keywords))
     try:
         source = cached_source(function, given)
     except SpecError as error:
         return walk.error(node, f"{code(node)}: {error}")
-    arguments = [value_of(walk, v) for v in (*node.args, *(k.value for k in node.keywords))]
+    arguments = [value_of(walk, argument) for argument in (*node.args, *(keyword.value for keyword in node.keywords))]
     return follow(walk, source, arguments, is_verdict=walk.frame.violating.get(node) is False)
 
 
 def follow(walk: Walk, source: Source, arguments: Sequence[Value], *, is_verdict: bool = False) -> Value:
     """Follow a function with the given arguments."""
     walk.calls += 1
-    if walk.calls > CALLS_MAX or any(f.source.function is source.function for f in walk.frames):
+    if walk.calls > CALLS_MAX or any(frame.source.function is source.function for frame in walk.frames):
         raise TooLongError
     outer = walk.flow
     now = walk.tick()
     walk.flow = outer.copy()
-    walk.flow.names = {name: Binding(v, now) for name, v in zip(source.parameters, arguments, strict=True)}
+    walk.flow.names = {
+        name: Binding(argument, now) for name, argument in zip(source.parameters, arguments, strict=True)
+    }
     frame = Frame(source, Locals(now), rolled_back=not walk.frames, is_verdict=is_verdict)
     before = len(walk.taken)
     moves_before = len(walk.moved)
@@ -130,7 +132,10 @@ def follow(walk: Walk, source: Source, arguments: Sequence[Value], *, is_verdict
     walk.frames.pop()
     if not isinstance(result, Number) or outer.version != version:
         return result
-    known = tuple(v.path if isinstance(v, Place) else v.term if isinstance(v, Number) else v for v in arguments)
+    known = tuple(
+        argument.path if isinstance(argument, Place) else argument.term if isinstance(argument, Number) else argument
+        for argument in arguments
+    )
     return walk.narrow(replace(result, term=(source.function, source.parameters, known, version)))
 
 

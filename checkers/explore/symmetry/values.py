@@ -101,7 +101,9 @@ def table_entry(walk: Walk, table: Table, index: Number, node: ast.expr) -> Valu
         walk.note(node, "finding")
     if index.constant is not None and 0 <= index.constant < len(table.items):
         return table.items[index.constant]
-    return reduce(lambda one, two: merge_values(walk, one, two, node), table.items) if table.items else UnknownValue()
+    return (
+        reduce(lambda one, other: merge_values(walk, one, other, node), table.items) if table.items else UnknownValue()
+    )
 
 
 def load(walk: Walk, shape: Shape, path: Path, node: ast.expr) -> Value:
@@ -137,55 +139,55 @@ def store_into(walk: Walk, shape: Shape, path: Path, value: Value, node: ast.exp
 # -------------------------------------------------------------------------------------------------------------- choices
 
 
-def merge_values(walk: Walk, one: Value, two: Value, node: ast.expr) -> Value:
+def merge_values(walk: Walk, one: Value, other: Value, node: ast.expr) -> Value:
     """The value of an expression that has one of two values."""
-    merged = either(walk, one, two, node)
+    merged = either(walk, one, other, node)
     return (
         walk.error(node, f"{code(node)} {merged.text}") if isinstance(merged, UnknownValue) and merged.text else merged
     )
 
 
-def either(walk: Walk, one: Value, two: Value, node: ast.AST) -> Value:
+def either(walk: Walk, one: Value, other: Value, node: ast.AST) -> Value:
     """A value that is one of two. If their types differ, using it is an error."""
-    unknown = next((value for value in (one, two) if isinstance(value, UnknownValue)), None)
-    if one is two or unknown is not None:
+    unknown = next((value for value in (one, other) if isinstance(value, UnknownValue)), None)
+    if one is other or unknown is not None:
         return unknown or one
-    if isinstance(one, Number) and isinstance(two, Number):
-        walk.use_alike(one, two, node)
-        term = one.term if one.term == two.term else object()
-        return Number(one.role, min(one.low, two.low), max(one.high, two.high), term)
-    if isinstance(one, Place) and isinstance(two, Place) and same_shape(one.shape, two.shape):
-        match_shapes(walk, one.shape, two.shape, node)
-        return Place(one.shape, one.path if one.path == two.path else ANYWHERE)
-    if isinstance(one, Table) and isinstance(two, Table) and len(one.items) == len(two.items):
-        return Table(tuple(either(walk, a, b, node) for a, b in zip(one.items, two.items, strict=True)))
-    both_nothing = isinstance(one, Nothing) and isinstance(two, Nothing)
-    return one if both_nothing else UnknownValue(f"is {describe(one)} on one path, and {describe(two)} on another")
+    if isinstance(one, Number) and isinstance(other, Number):
+        walk.use_alike(one, other, node)
+        term = one.term if one.term == other.term else object()
+        return Number(one.role, min(one.low, other.low), max(one.high, other.high), term)
+    if isinstance(one, Place) and isinstance(other, Place) and same_shape(one.shape, other.shape):
+        match_shapes(walk, one.shape, other.shape, node)
+        return Place(one.shape, one.path if one.path == other.path else ANYWHERE)
+    if isinstance(one, Table) and isinstance(other, Table) and len(one.items) == len(other.items):
+        return Table(tuple(either(walk, a, b, node) for a, b in zip(one.items, other.items, strict=True)))
+    both_nothing = isinstance(one, Nothing) and isinstance(other, Nothing)
+    return one if both_nothing else UnknownValue(f"is {describe(one)} on one path, and {describe(other)} on another")
 
 
-def match_shapes(walk: Walk, one: Shape, two: Shape, node: ast.AST) -> None:
+def match_shapes(walk: Walk, one: Shape, other: Shape, node: ast.AST) -> None:
     """Require that two arrays or sequences that are copied or compared have the same meaning at each place."""
-    if isinstance(one, Scalar) and isinstance(two, Scalar):
-        numbers = (Number(role_of(scalar, walk.kinds), 0, 0, None) for scalar in (one, two))
+    if isinstance(one, Scalar) and isinstance(other, Scalar):
+        numbers = (Number(role_of(scalar, walk.kinds), 0, 0, None) for scalar in (one, other))
         walk.use_alike(next(numbers), next(numbers), node)
-    elif isinstance(one, Vector) and isinstance(two, Vector):
-        kinds = sorted({one.index or "", two.index or ""} & walk.kinds.keys()) if one.index != two.index else []
+    elif isinstance(one, Vector) and isinstance(other, Vector):
+        kinds = sorted({one.index or "", other.index or ""} & walk.kinds.keys()) if one.index != other.index else []
         if kinds:
             text = f"{code(node)} uses an array with indexes of kind {kinds[0]} as one with other indexes"
             walk.remark(node, text, kinds, Obstacle.MIXED)
-        match_shapes(walk, one.element, two.element, node)
-    elif isinstance(one, Struct) and isinstance(two, Struct) and one.is_counted:
-        match_shapes(walk, one.slots, two.slots, node)
+        match_shapes(walk, one.element, other.element, node)
+    elif isinstance(one, Struct) and isinstance(other, Struct) and one.is_counted:
+        match_shapes(walk, one.slots, other.slots, node)
 
 
-def same_shape(one: Shape, two: Shape) -> bool:
+def same_shape(one: Shape, other: Shape) -> bool:
     """Whether two records or arrays have the same type, so that they can be assigned and compared."""
-    if isinstance(one, Struct) and isinstance(two, Struct):
-        is_alike = one.record is two.record and one.name == two.name
-        return is_alike and (not one.is_counted or same_shape(one.slots, two.slots))
-    if isinstance(one, Vector) and isinstance(two, Vector):
-        return one.length == two.length and same_shape(one.element, two.element)
-    return isinstance(one, Scalar) and isinstance(two, Scalar)
+    if isinstance(one, Struct) and isinstance(other, Struct):
+        is_alike = one.record is other.record and one.name == other.name
+        return is_alike and (not one.is_counted or same_shape(one.slots, other.slots))
+    if isinstance(one, Vector) and isinstance(other, Vector):
+        return one.length == other.length and same_shape(one.element, other.element)
+    return isinstance(one, Scalar) and isinstance(other, Scalar)
 
 
 # -------------------------------------------------------------------------------------------------------------- indexes
@@ -252,8 +254,8 @@ def compare(walk: Walk, operation: type[ast.cmpop], left: Value, right: Value, n
     elif isinstance(left, Number) and isinstance(right, Number) and operation in MIRRORED:
         compare_numbers(walk, operation, left, right, node)
     elif isinstance(left, Table) and isinstance(right, Table) and len(left.items) == len(right.items):
-        for one, two in zip(left.items, right.items, strict=True):
-            compare(walk, operation, one, two, node)
+        for one, other in zip(left.items, right.items, strict=True):
+            compare(walk, operation, one, other, node)
     elif isinstance(left, Place) and isinstance(right, Place) and same_shape(left.shape, right.shape):
         compare_places(walk, operation, left, right, node)
     else:

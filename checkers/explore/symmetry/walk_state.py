@@ -92,7 +92,7 @@ class Walk:
 
     def remark_asymmetry(self, node: ast.AST, text: str, obstacle: Obstacle, *meanings: Meaning | None) -> None:
         """Report code that may not treat ids alike: those in the given meanings, or all kinds."""
-        kinds = frozenset[str]().union(*(kinds_in(m) for m in meanings)) or frozenset(self.kinds)
+        kinds = frozenset[str]().union(*(kinds_in(meaning) for meaning in meanings)) or frozenset(self.kinds)
         self.remark(node, text, kinds, Obstacle.BAG_ORDER if any(map(is_message, meanings)) else obstacle)
 
     def remark_unknown_code(self, node: ast.AST) -> UnknownValue:

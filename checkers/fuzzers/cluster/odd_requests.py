@@ -135,8 +135,18 @@ class OddRequests:
     def reassignment(self, number: int) -> Request:
         partition = self.cluster.partitions.get(number)
         present = () if partition is None else partition.replicas
-        two = tuple(dict.fromkeys((*present, 0, 1)))[:2]
-        targets = two, two[::-1], two[:1], two[1:], None, None, (0, 0), (UNKNOWN_BROKER,), ()
+        two_brokers = tuple(dict.fromkeys((*present, 0, 1)))[:2]
+        targets = (
+            two_brokers,
+            two_brokers[::-1],
+            two_brokers[:1],
+            two_brokers[1:],
+            None,
+            None,
+            (0, 0),
+            (UNKNOWN_BROKER,),
+            (),
+        )
         return protocol.AlterPartitionReassignmentsRequest(((number, self.choices.pick(targets, "new replicas")),))
 
     # -- groups and transactions

@@ -145,11 +145,11 @@ class OutsideClient:
 
     def check_refusals(self) -> None:
         for message in self.responses:
-            right = self.sent[message.request_id.correlation_id].error
-            if right is not None and isinstance(message.response, protocol.ProduceResponse):
+            expected = self.sent[message.request_id.correlation_id].error
+            if expected is not None and isinstance(message.response, protocol.ProduceResponse):
                 for result in message.response.partitions:
                     if result.error not in FOR_ANY_BATCH:
-                        REFUSED.require_equal("the error of a wrong batch", result.error.name, right.name)
+                        REFUSED.require_equal("the error of a wrong batch", result.error.name, expected.name)
 
     def use_a_new_topic(self) -> int:
         """Create a topic, write to it and read from it. Returns its partition."""
@@ -181,7 +181,7 @@ class OutsideClient:
         for turn in range(ATTEMPTS):
             self.send(turn % len(self.cluster.brokers), request)
             self.simulation.run_for(min(turn, PAUSE_MS))
-            own = (message.response for message in self.responses if message.request_id.correlation_id >= first)
-            if any(map(is_served, own)):
+            responses = (message.response for message in self.responses if message.request_id.correlation_id >= first)
+            if any(map(is_served, responses)):
                 return
         raise PropertyViolated(SERVED.violated(f"no broker serves {describe_request(self.simulation.state, request)}"))

@@ -150,7 +150,7 @@ class ConsumerDriver:
         is_open: dict[int, bool] = {}
         for _ in range(self.choices.choose(6, "batches")):
             producer = self.choices.choose(3, "producer")
-            records = [Record(offset + n, 0, b"k", b"%d" % self.now) for n in range(2)]
+            records = [Record(offset + number, 0, b"k", b"%d" % self.now) for number in range(2)]
             is_marker = producer in is_open and self.choices.flag("a marker")
             if is_marker:
                 end = EndTransaction(ControlType.ABORT if is_open.pop(producer) else ControlType.COMMIT, 0)

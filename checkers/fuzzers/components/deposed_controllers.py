@@ -59,5 +59,5 @@ class DeposedControllersDriver:
         if known is None or known.partition_epoch < state.partition_epoch:
             RETRIED.require_equal("the error", error.name, Error.NOT_CONTROLLER.name)
         else:
-            right = Error.NONE if known.partition_epoch == state.partition_epoch else Error.INVALID_UPDATE_VERSION
-            FENCED.require_equal("the error", error.name, right.name)
+            expected = Error.NONE if known.partition_epoch == state.partition_epoch else Error.INVALID_UPDATE_VERSION
+            FENCED.require_equal("the error", error.name, expected.name)

@@ -142,7 +142,7 @@ class PlacementDriver:
         self.announce(f"choose among {len(available)} partitions, of which these are eligible: {queued}")
         table = load_table(list(queued.values()), eligible, len(available))
         weights = {partition: max(queued.values()) + 1 - batches for partition, batches in queued.items()}
-        right = Counter(weights) or Counter(available)
-        numbers = iter(range(2 * right.total()))
-        chosen = Counter(next_partition(table, available, numbers.__next__) for _ in range(2 * right.total()))
-        WEIGHTS.require_equal("the partitions for all random numbers", chosen, right + right)
+        expected = Counter(weights) or Counter(available)
+        numbers = iter(range(2 * expected.total()))
+        chosen = Counter(next_partition(table, available, numbers.__next__) for _ in range(2 * expected.total()))
+        WEIGHTS.require_equal("the partitions for all random numbers", chosen, expected + expected)

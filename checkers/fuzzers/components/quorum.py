@@ -335,8 +335,8 @@ class QuorumDriver:
         if node.role is Role.FOLLOWER:
             fetch = self.quorum.fetches[number]
             actual = fetch.receiver, fetch.request.epoch, fetch.request.offset
-            right = node.leader, node.epoch, node.log.end_offset
-            UNDER_WAY.require_equal(f"the leader, epoch and offset in the fetch of {number}", actual, right)
+            expected = node.leader, node.epoch, node.log.end_offset
+            UNDER_WAY.require_equal(f"the leader, epoch and offset in the fetch of {number}", actual, expected)
             leader = fetch.receiver
             is_parked = events.CompleteParked(leader, number) in pending and number in self.quorum.parked[leader]
             is_sent = any(kind(number) in pending for kind in OF_FETCHES)
@@ -386,5 +386,5 @@ class QuorumDriver:
         if applied:
             DURABLE.require_equal(f"the committed entries of {node.number}", applied, earlier)
         values = [entry.value for offset, entry in self.committed.items() if offset < node.applied and entry.value >= 0]
-        right = self.values_of_states.setdefault(node.state, values)
-        STATES.require_equal(f"the values behind the state of {node.number}", values, right)
+        expected = self.values_of_states.setdefault(node.state, values)
+        STATES.require_equal(f"the values behind the state of {node.number}", values, expected)

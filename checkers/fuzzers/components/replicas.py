@@ -326,10 +326,10 @@ class ReplicasDriver:
                 has_the_gap = start <= max(earlier.next_offset, log.start_offset)
                 EPOCHS.require(has_the_gap, f"epoch {later.leader_epoch} begins only after a gap, at {start}")
 
-    def compare_producers(self, replica: Replica, right: Producers) -> None:
+    def compare_producers(self, replica: Replica, expected: Producers) -> None:
         """A replica would recognise each retry, and knows the epochs and the open transactions."""
         known = replica.producers
-        for number, latest in right.latest.items():
+        for number, latest in expected.latest.items():
             entry = known.states.entries.get(number)
             epoch = None if entry is None else entry.epoch
             FENCING.require_equal(f"the epoch of producer {number}", epoch, latest[-1].producer_epoch)
@@ -339,7 +339,7 @@ class ReplicasDriver:
                     offset = None if duplicate is None else duplicate.first_offset
                     RETRIES.require_equal(f"the offset for a retry of producer {number}", offset, header.base_offset)
         ongoing = {number: first_offset for first_offset, number in known.states.ongoing.items()}
-        READS.require_equal("where the open transactions begin", ongoing, right.open)
+        READS.require_equal("where the open transactions begin", ongoing, expected.open)
         if isinstance(known, MemoryProducers):
             last = max(known.snapshots)
             RETRIES.require(last <= replica.log.end_offset, f"a snapshot at offset {last} is beyond the log")

@@ -126,14 +126,14 @@ class DamagedLogDriver:
             epoch += self.choices.one_of(0, 0, 0, 1, 2)
             self.log.append_as_leader(encode(self.next_batch(number)), epoch, 0)
         self.log.flush()
-        right = responses_of(self.log)
+        expected = responses_of(self.log)
         if self.was_closed:
             self.log.close()
         for _ in range(DAMAGES):
             damaged = SimulatedDisk.from_image(tuple(self.damage_an_index().items()))
             log = PartitionLog.open(damaged, DIRECTORY, self.config, 0, was_clean=self.was_closed)
             for what, response in responses_of(log).items():
-                SAME_READS.require_equal(what, response, right[what])
+                SAME_READS.require_equal(what, response, expected[what])
         tails = list(tails_at(self.log.log_end_offset, epoch, self.choices.between(1, 120, "bytes of a torn tail")))
         for _ in range(DAMAGES // 3):
             self.add_tail(self.choices.pick(tails, "tail"))

@@ -182,5 +182,5 @@ class DisksDriver:
         self.system.error = code
         FAILS.require_equal(str(call), call.result_on(real), (kind, code))
         self.system.error = 0
-        right = (FlushFailed, errno.EIO) if kind is FlushFailed else None
-        FAILS.require_equal("the next change", Call("remove", ("g",)).result_on(real), right)
+        expected = (FlushFailed, errno.EIO) if kind is FlushFailed else None
+        FAILS.require_equal("the next change", Call("remove", ("g",)).result_on(real), expected)

@@ -100,12 +100,12 @@ def read_struct(reader: Reader, struct: fields.Struct, form: Format) -> Message:
             message[part.name] = read_value(reader, part.type, form)
     for _ in range(reader.unsigned() if form.is_flexible else 0):
         tag = reader.unsigned()
-        own = Reader(reader.take(reader.unsigned()))
+        field_reader = Reader(reader.take(reader.unsigned()))
         if tag not in struct.tagged:
-            message.setdefault(fields.UNKNOWN_TAGS, {})[tag] = own.data
+            message.setdefault(fields.UNKNOWN_TAGS, {})[tag] = field_reader.data
             continue
-        message[struct.tagged[tag].name] = read_value(own, struct.tagged[tag].type, form)
-        if own.data:
+        message[struct.tagged[tag].name] = read_value(field_reader, struct.tagged[tag].type, form)
+        if field_reader.data:
             raise Malformed
     return message
 

@@ -107,8 +107,8 @@ class Account:
         """What the options allow the files to leave open."""
         return tuple(
             omission
-            for n, fates in enumerate(self.parts)
-            for omission in limits.not_examined(fates, 0 if n else len(self.jumps))
+            for number, fates in enumerate(self.parts)
+            for omission in limits.not_examined(fates, 0 if number else len(self.jumps))
         )
 
     def _of_all(self, find: Callable[[Fates], Sequence[Evidence]]) -> Sequence[Evidence]:

@@ -69,7 +69,7 @@ def undecided_differences(ledger: Ledger) -> Iterator[NotExamined]:
     """The first difference between replicas that may be an uncommitted tail."""
     one, other, is_fault = _differences(ledger)
     for row in np.flatnonzero(~is_fault)[:1].tolist():
-        places = " and ".join(str(ledger.locate(each[row, PLACE])) for each in (one, other))
+        places = " and ".join(str(ledger.locate(batch[row, PLACE])) for batch in (one, other))
         yield NotExamined(
             f"which replica is right at offset {other[row, BASE]} of {ledger.logs[other[row, LOG]].name}",
             f"{places} have batches of different leader epochs. The older one is lost if it was committed; "

@@ -95,8 +95,8 @@ def missed_by_group(fates: Fates) -> list[Evidence] | Findings:
     pairs = number_pairs(group, messages.log[low])
 
     def show(pair: int) -> Evidence:
-        own = pairs.number == pair
-        numbers = np.flatnonzero(Ranges(low[own], high[own]).fold(len(messages)) & fates.is_due)
+        in_pair = pairs.number == pair
+        numbers = np.flatnonzero(Ranges(low[in_pair], high[in_pair]).fold(len(messages)) & fates.is_due)
         beyond = (fates.group_of[fates.commits.client] == pairs.major[pair]) & (fates.commits.log == pairs.minor[pair])
         rows = np.flatnonzero(beyond & (fates.committed > numbers[0]))
         commit = rows[np.lexsort((fates.commits.place[rows], fates.committed[rows]))[0]]

@@ -189,19 +189,19 @@ class Fates:
         if not is_loose.any():
             return ranges
         for number in np.unique(chosen).tolist():
-            own = committing == number
+            is_own = committing == number
             latest = np.zeros(len(self.ledger.logs), np.int64)
             if not groups[number].is_group:  # a reader without a group may belong to any group that names no members
                 rows = is_vague
             elif not groups[number].names_members:  # any such reader, unless it read after the group's last event
-                np.maximum.at(latest, commits.log[own], commits.place[own])
+                np.maximum.at(latest, commits.log[is_own], commits.place[is_own])
                 np.maximum.at(latest, runs.log[group == number], runs.end[group == number])
                 is_late = (runs.begin > latest[runs.log]) & (runs.begin >> LINE_BITS == latest[runs.log] >> LINE_BITS)
                 rows = is_loose & ~is_late
             elif number in group:  # the group has polls of its own, so only readers with a committer's name count
                 rows = np.isin(runs.client, [reader for namesake, reader in self._namesakes if namesake == number])
             else:  # the group has only commits, so its polls are those in other files
-                rows = is_loose & ~np.isin(runs.begin >> LINE_BITS, commits.place[own] >> LINE_BITS)
+                rows = is_loose & ~np.isin(runs.begin >> LINE_BITS, commits.place[is_own] >> LINE_BITS)
             ranges |= union(number * self.size + runs.low[rows], number * self.size + runs.high[rows])
         return ranges
 
@@ -334,12 +334,12 @@ class Fates:
         files = Counter(group for group, _ in {(clients[member].group, clients[member].file) for member in members})
         for member in (member for member in members if files[clients[member].group] > 1):
             client = clients[member]
-            own = runs.client == member
+            is_own = runs.client == member
             base = clients[member].group * self.size
             lowest = begin[1:] - 1
             highest = begin[:-1].copy()
-            np.minimum.at(lowest, runs.log[own], runs.low[own])
-            np.maximum.at(highest, runs.log[own], runs.high[own])
+            np.minimum.at(lowest, runs.log[is_own], runs.low[is_own])
+            np.maximum.at(highest, runs.log[is_own], runs.high[is_own])
             ranges |= NO_RANGES if client.has_start else union(base + begin[:-1], base + lowest)
             ranges |= NO_RANGES if client.has_end else union(base + highest, base + begin[1:] - 1)
         return ranges
@@ -372,9 +372,9 @@ class Fates:
                 continue
             for member in members.get(reader.name, ()):
                 if member.file != reader.file and not (member.has_start and reader.has_start):
-                    own = runs.client == number
+                    is_own = runs.client == number
                     base = member.group * self.size
-                    ranges |= union(base + runs.low[own], base + runs.high[own])
+                    ranges |= union(base + runs.low[is_own], base + runs.high[is_own])
         return ranges
 
     @cached_property

@@ -160,11 +160,11 @@ class _Clients:
         is_poll = events_of(history, "poll")
         is_open = label == NONE
         is_open &= ~(is_poll & np.isin(process, process[is_poll & ~is_open]))
-        for reported in (choices_of_partitions(history), np.flatnonzero(label != NONE)):
-            events = np.flatnonzero(is_open & np.isin(process, process[reported[label[reported] != NONE]]))
-            previous = last_before(process[events], events, process[reported], reported)
-            first = first_in_groups(process[reported], count, reported, NONE)[process[events]]
-            group[events] = label[np.where(previous == NONE, first, np.append(reported, NONE)[previous])]
+        for source_events in (choices_of_partitions(history), np.flatnonzero(label != NONE)):
+            events = np.flatnonzero(is_open & np.isin(process, process[source_events[label[source_events] != NONE]]))
+            previous = last_before(process[events], events, process[source_events], source_events)
+            first = first_in_groups(process[source_events], count, source_events, NONE)[process[events]]
+            group[events] = label[np.where(previous == NONE, first, np.append(source_events, NONE)[previous])]
             is_open[events] = False
         return group
 
@@ -283,8 +283,8 @@ def _with_keys(history: History, records: Records, rows: Ints) -> Records:
     )
     key = np.full(len(codes), UNKNOWN)
     is_tombstone = np.zeros(len(codes), bool)
-    for at in np.flatnonzero(codes >= INTERNED).tolist():
-        value: Json = history.decode_value(int(codes[at]))
+    for index in np.flatnonzero(codes >= INTERNED).tolist():
+        value: Json = history.decode_value(int(codes[index]))
         if isinstance(value, dict) and value.get("key") is not None:
-            key[at], is_tombstone[at] = digest(value["key"]), value.get("value", True) is None
+            key[index], is_tombstone[index] = digest(value["key"]), value.get("value", True) is None
     return replace(records, key=key[number], is_tombstone=is_tombstone[number])

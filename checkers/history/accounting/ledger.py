@@ -181,7 +181,11 @@ def records_of(marks: Marks, payload: Ints, status: Status | NDArray[Any], *, sh
     """Records whose keys are not known."""
     count = len(marks)
     return Records(
-        *(marks.client, marks.log, marks.offset, marks.place, payload),
+        marks.client,
+        marks.log,
+        marks.offset,
+        marks.place,
+        payload,
         status=np.full(count, status, np.int8),
         shares=np.full(count, shares, bool),
         is_tombstone=np.zeros(count, bool),

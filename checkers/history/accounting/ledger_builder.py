@@ -145,38 +145,41 @@ class LedgerBuilder:
         self.clients.append(client)
         return len(self.clients) - 1
 
-    def add_ledger(self, file: int, own: Ledger, digest_of: Callable[[Json], int]) -> None:
+    def add_ledger(self, file: int, ledger: Ledger, digest_of: Callable[[Json], int]) -> None:
         """Add the ledger of one history. `digest_of` gives the payload for each of its values."""
-        self.sources[file] = own.sources[0]
+        self.sources[file] = ledger.sources[0]
         base = file << LINE_BITS
-        name = own.sources[0].name
-        logs = np.array([*map(self.log, own.logs), NONE], np.int32)
-        groups = [self.group(g if g.is_group else replace(g, label=f"{g.label} of {name}")) for g in own.groups]
-        clients = [self.client(replace(client, file=file, group=groups[client.group])) for client in own.clients]
+        name = ledger.sources[0].name
+        logs = np.array([*map(self.log, ledger.logs), NONE], np.int32)
+        groups = [
+            self.group(group if group.is_group else replace(group, label=f"{group.label} of {name}"))
+            for group in ledger.groups
+        ]
+        clients = [self.client(replace(client, file=file, group=groups[client.group])) for client in ledger.clients]
         client = np.array([*clients, NONE], np.int32)
         values = dict[int, Json]()
 
         def digests(codes: Ints) -> Iterator[int]:
             for code in codes.tolist():
-                value = None if code == UNKNOWN else own.value_at(0, code)
+                value = None if code == UNKNOWN else ledger.value_at(0, code)
                 payload = UNKNOWN if code == UNKNOWN else digest_of(value)
                 values[payload] = value
                 yield payload
 
-        for parts, rows in ((self.sends, own.sends), (self.deliveries, own.deliveries)):
+        for parts, rows in ((self.sends, ledger.sends), (self.deliveries, ledger.deliveries)):
             codes, number = np.unique(rows.payload, return_inverse=True)
             payload = np.fromiter(digests(codes), np.int64, len(codes))[number]
             parts.append(
                 replace(rows, client=client[rows.client], log=logs[rows.log], place=rows.place + base, payload=payload)
             )
         for kind in MARKS:
-            marks: Marks = getattr(own, kind)
+            marks: Marks = getattr(ledger, kind)
             offset = marks.offset + base if kind == "blind_spots" else marks.offset
             self.marks[kind].append(Marks(client[marks.client], logs[marks.log], offset, marks.place + base))
         self.values[file] = lambda _, payload: values.get(payload)
-        self._compacted |= own.compacted
-        self._has_polls |= own.has_polls
-        self.notes += own.notes
+        self._compacted |= ledger.compacted
+        self._has_polls |= ledger.has_polls
+        self.notes += ledger.notes
 
     def build(self, removable: Callable[[Log], bool]) -> Ledger:
         """The ledger. `removable` says which logs may be compacted. The builder can't be used afterwards."""
@@ -189,7 +192,8 @@ class LedgerBuilder:
         if self.summaries:
             deliveries = self._with_summaries(sends, deliveries, removable)
         sources = [
-            replace(source, contents=self._contents(n, sends, deliveries)) for n, source in enumerate(self.sources)
+            replace(source, contents=self._contents(number, sends, deliveries))
+            for number, source in enumerate(self.sources)
         ]
         readers = [self.clients[client].group for client in np.flatnonzero(np.bincount(deliveries.client))]
         for group, count in Counter(readers).items():
@@ -201,8 +205,17 @@ class LedgerBuilder:
             Marks.join(self.marks[name]) for name in MARKS
         )
         return Ledger(
-            *(sources, self.logs, self.groups, self.clients, sends, deliveries),
-            *(commits, fetches, assignments, removals, blind_spots),
+            sources,
+            self.logs,
+            self.groups,
+            self.clients,
+            sends,
+            deliveries,
+            commits,
+            fetches,
+            assignments,
+            removals,
+            blind_spots,
             compacted=frozenset(self._compacted),
             value_at=lambda place, payload: values[place >> LINE_BITS](place, payload),
             unread=tuple(self.unread),
@@ -231,17 +244,23 @@ class LedgerBuilder:
     def _compare_columns(self, client: int, sends: Records, deliveries: Records, *, has_columns: bool) -> None:
         """Forget the payloads of a client if they differ wherever other files have one, and may be no values."""
         is_own = (deliveries.client == client) & (deliveries.payload != UNKNOWN)
-        own = deliveries.where(is_own)
+        client_rows = deliveries.where(is_own)
         others = Records.join([sends, deliveries.where(deliveries.client != client)])
         others = others.where(others.payload != UNKNOWN)
-        slot = number_tuples(np.append(own.log, others.log), np.append(own.offset, others.offset))
-        row = last_in_groups(slot[len(own) :], len(slot), np.arange(len(others)), NONE)[slot[: len(own)]]
-        own = own.where(row != NONE)
+        slot = number_tuples(np.append(client_rows.log, others.log), np.append(client_rows.offset, others.offset))
+        row = last_in_groups(slot[len(client_rows) :], len(slot), np.arange(len(others)), NONE)[
+            slot[: len(client_rows)]
+        ]
+        client_rows = client_rows.where(row != NONE)
         others = others.where(row[row != NONE])
-        if not len(own) or (own.payload == others.payload).any():
+        if not len(client_rows) or (client_rows.payload == others.payload).any():
             return
-        has_keys = bool(np.where(others.key == UNKNOWN, own.payload == digest(None), own.payload == others.key).all())
-        if has_keys or has_columns or (own.payload == digest("NO_HEADERS")).all():
+        has_keys = bool(
+            np.where(
+                others.key == UNKNOWN, client_rows.payload == digest(None), client_rows.payload == others.key
+            ).all()
+        )
+        if has_keys or has_columns or (client_rows.payload == digest("NO_HEADERS")).all():
             deliveries.payload[is_own] = UNKNOWN
             reason = "its last column is never the value of the other files; print the value, and no key or headers"
             name = self.sources[self.clients[client].file].name
@@ -250,24 +269,24 @@ class LedgerBuilder:
 
     def _contents(self, file: int, sends: Records, deliveries: Records) -> str:
         is_own = np.array([client.file == file for client in self.clients], bool)
-        reported = []
+        phrases = []
         for rows, statuses, verb in (
             (sends, (Status.CERTAIN,), "acknowledged"),
             (deliveries, (Status.CERTAIN, Status.UNCERTAIN), "read"),
         ):
-            own = is_own[rows.client] & (rows.status <= max(statuses))
-            if own.any():
-                log = rows.log[own]
-                offset = rows.offset[own]
+            is_counted = is_own[rows.client] & (rows.status <= max(statuses))
+            if is_counted.any():
+                log = rows.log[is_counted]
+                offset = rows.offset[is_counted]
                 logs = np.flatnonzero(np.bincount(log))
                 low = int(offset.min())
                 where = quantity(len(logs), "partition") if len(logs) > 1 else str(self.logs[logs[0]].name)
                 offsets = f", offsets {low} to {offset.max()}" if offset.max() > low else f", offset {low}"
                 offsets = offsets if len(logs) == 1 and low != NIL else ""
-                reported.append(f"{quantity(len(log), 'message')} {verb} in {where}{offsets}")
+                phrases.append(f"{quantity(len(log), 'message')} {verb} in {where}{offsets}")
         if self.sources[file].contents:
-            reported.append(self.sources[file].contents)
-        return " and ".join(reported) or "no messages"
+            phrases.append(self.sources[file].contents)
+        return " and ".join(phrases) or "no messages"
 
     def _with_summaries(self, sends: Records, deliveries: Records, removable: Callable[[Log], bool]) -> Records:
         """The deliveries, and for each summary all messages that are known between its first and its last."""
@@ -282,7 +301,9 @@ class LedgerBuilder:
         for summary in self.summaries:
             begin, end = bounds[summary.log : summary.log + 2]
             low, high = begin + np.searchsorted(offset[begin:end], (summary.first + 1, summary.last))
-            marks += [(summary.client, summary.log, at, summary.place) for at in offset[low:high].tolist()]
+            marks += [
+                (summary.client, summary.log, known_offset, summary.place) for known_offset in offset[low:high].tolist()
+            ]
             unknown += max(summary.count - 2 - int(high - low), 0)
             if np.count_nonzero(rows[low:high] < len(acknowledged)) > summary.count - 2 and not removable(
                 self.logs[summary.log]

@@ -31,15 +31,15 @@ def inconsistent_offsets(fates: Fates) -> Sequence[Evidence]:
     _, begin, count = np.unique(fates.first_at_offset[known], return_index=True, return_counts=True)
 
     def show(slot: int) -> Evidence:
-        own = known[begin[slot] : begin[slot] + min(count[slot], VALUES_MAX)].tolist()
-        described = [describe(fates, message) for message in own]
+        at_offset = known[begin[slot] : begin[slot] + min(count[slot], VALUES_MAX)].tolist()
+        described = [describe(fates, message) for message in at_offset]
         first: Evidence = {"key": described[0]["key"], "offset": described[0]["offset"]}
         values = [description["value"] for description in described]
         if fates.ledger.is_one_history:
-            return first | {"index": int(fates.index[own[0]]), "values": values}
+            return first | {"index": int(fates.index[at_offset[0]]), "values": values}
         places = [
             description["writer"] or seen_at(fates, message)
-            for description, message in zip(described, own, strict=True)
+            for description, message in zip(described, at_offset, strict=True)
         ]
         return first | {"values": values, "places": places}
 
@@ -61,28 +61,33 @@ def duplicate(fates: Fates) -> Sequence[Evidence]:
     counted = fates.is_committed | is_aborted
     if settings.partial:
         counted &= ~pipeline_outputs(ledger, settings)[messages.log]
-    there = payloads.count_copies(counted)
+    copy_counts = payloads.count_copies(counted)
     sent = payloads.count_sends(~payloads.is_failed)
     explained = sent + payloads.count_copies(is_aborted)
     if not settings.partial or settings.isolation == "read_uncommitted":
         explained += payloads.count_sends(payloads.is_failed & (messages.of_send[payloads.sends] == NONE))
     duplicated = np.flatnonzero(
-        (there > np.maximum(explained, 1)) & ((sent > 0) | payloads.has_all_sends | (settings.id is not None))
+        (copy_counts > np.maximum(explained, 1)) & ((sent > 0) | payloads.has_all_sends | (settings.id is not None))
     )
     copies = payloads.copies[counted[payloads.copies]]
     number = payloads.of_copy[counted[payloads.copies]]
     first = first_in_groups(number, len(payloads), copies, NONE)[duplicated]
 
     def show(payload: int) -> Evidence:
-        own = copies[number == payload][:VALUES_MAX]
-        reported = describe(fates, int(own[0]))
-        counts: Evidence = {"count": int(there[payload])}
+        payload_copies = copies[number == payload][:VALUES_MAX]
+        evidence = describe(fates, int(payload_copies[0]))
+        counts: Evidence = {"count": int(copy_counts[payload])}
         if settings.partial or not ledger.is_one_history:
             counts["sent"] = int(sent[payload])
-        return {"key": reported["key"], "value": reported["value"], **counts, "offsets": messages.offset[own].tolist()}
+        return {
+            "key": evidence["key"],
+            "value": evidence["value"],
+            **counts,
+            "offsets": messages.offset[payload_copies].tolist(),
+        }
 
     writer = first_in_groups(payloads.of_send, len(payloads), payloads.sends, NONE)[duplicated]
-    return Findings(duplicated[np.lexsort((first, writer, messages.log[first], -there[duplicated]))], show)
+    return Findings(duplicated[np.lexsort((first, writer, messages.log[first], -copy_counts[duplicated]))], show)
 
 
 def phantom_read(fates: Fates) -> Sequence[Evidence]:
@@ -142,9 +147,9 @@ def aborted_read(fates: Fates) -> Sequence[Evidence]:
 
 def _of_delivery(fates: Fates, row: int, **more: int | str) -> Evidence:
     ledger = fates.ledger
-    reported = describe(fates, int(fates.messages.of_delivery[row]))
+    evidence = describe(fates, int(fates.messages.of_delivery[row]))
     first = {
-        name: reported[name] for name in ("key", "value", "offset", *(() if ledger.is_one_history else ["writer"]))
+        name: evidence[name] for name in ("key", "value", "offset", *(() if ledger.is_one_history else ["writer"]))
     }
     return first | more | {"reader": ledger.locate(ledger.deliveries.place[row])}
 
@@ -155,24 +160,24 @@ def lost_write(fates: Fates) -> Sequence[Evidence]:
     messages = fates.messages
 
     def show(message: int) -> Evidence:
-        reported = describe(fates, message)
+        evidence = describe(fates, message)
         proof = fates.last_read[messages.log[message]]
         reader = None if proof == NONE else ledger.locate(ledger.deliveries.place[fates.reader[proof]])
         if ledger.is_one_history:
             first = fates.first_copy[message]
             return {
-                "key": reported["key"],
-                "value": reported["value"],
+                "key": evidence["key"],
+                "value": evidence["value"],
                 "offset": int(messages.offset[first]),
                 "index": int(fates.index[first]),
                 "max_read_index": None if proof == NONE else int(fates.index[proof]),
-                "writer": reported["writer"],
+                "writer": evidence["writer"],
                 "reader": first_move(fates, message) if reader is None else reader,
             }
         other = int(fates.first_at_offset[message])
         if other != message and messages.is_seen[other]:
-            return reported | {"replaced_by": value_of(fates, other), "reader": seen_at(fates, other)}
-        return reported | {"reader": first_move(fates, message) or reader}
+            return evidence | {"replaced_by": value_of(fates, other), "reader": seen_at(fates, other)}
+        return evidence | {"reader": first_move(fates, message) or reader}
 
     return Findings(np.flatnonzero(fates.is_lost), show)
 

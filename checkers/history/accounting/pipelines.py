@@ -55,8 +55,8 @@ class Pipeline:
         self._input, self._output, named = parse_pipeline(text)
         self._in_logs, self._out_logs = (ledger.logs_named(name, self._option) for name in (self._input, self._output))
         senders = {
-            (ledger.clients[c].file, ledger.clients[c].name)
-            for c in np.unique(sends.client[self._out_logs[sends.log] & (sends.status != Status.FAILED)])
+            (ledger.clients[client].file, ledger.clients[client].name)
+            for client in np.unique(sends.client[self._out_logs[sends.log] & (sends.status != Status.FAILED)])
         }
         self._sends_outputs = np.array([(client.file, client.name) in senders for client in ledger.clients], bool)
         self._group = self._find_group(named)
@@ -108,14 +108,14 @@ class Pipeline:
         else:
             candidates = [group for group in senders if fates.ledger.groups[group].is_group] or committers
         if len(candidates) > 1:
-            right = f"name the one that writes {self._output}, as in {self._option}:{labels[candidates[0]]}"
-            raise UserError(f"{self._option}: several groups have committed {self._input}: {known_groups}; {right}")
+            advice = f"name the one that writes {self._output}, as in {self._option}:{labels[candidates[0]]}"
+            raise UserError(f"{self._option}: several groups have committed {self._input}: {known_groups}; {advice}")
         return int(candidates[0]) if candidates else NONE
 
     def _find(self, payload: Ints) -> Ints:
         """The number of each payload among those of the inputs, or NONE."""
-        at = np.searchsorted(self._payloads, payload)
-        return np.where((np.append(self._payloads, UNKNOWN)[at] == payload) & (payload != UNKNOWN), at, NONE)
+        index = np.searchsorted(self._payloads, payload)
+        return np.where((np.append(self._payloads, UNKNOWN)[index] == payload) & (payload != UNKNOWN), index, NONE)
 
     def _count(self, payload: Ints) -> Ints:
         return np.bincount(self._find(payload) + 1, minlength=len(self._payloads) + 1)[1:]
@@ -127,9 +127,9 @@ class Pipeline:
         settings = fates.settings
         is_due = ~fates.removal.is_removable
         if self._group != NONE:
-            own = union(np.array([self._group * size]), np.array([self._group * size + size - 1]))
-            committed = (fates.below_commits & own) - fates.below(fates.starts)
-            is_due = committed.fold(size) & (is_due | (fates.given_to_groups & own).fold(size))
+            group_range = union(np.array([self._group * size]), np.array([self._group * size + size - 1]))
+            committed = (fates.below_commits & group_range) - fates.below(fates.starts)
+            is_due = committed.fold(size) & (is_due | (fates.given_to_groups & group_range).fold(size))
         has_senders = bool(self._sends_outputs.any())
         has_all_outputs = has_senders or (settings.drained and not fates.removal.is_removable[self._outputs].any())
         if not settings.partial and has_all_outputs and (settings.drained or self._group != NONE):
@@ -143,8 +143,8 @@ class Pipeline:
         run = self._fates.run_of_commit[0]
         highest = np.zeros(len(runs), np.int64)
         np.maximum.at(highest, runs.turn[run[run != NONE]], fates.committed[run != NONE])
-        own = self._sends_outputs[runs.client] & (fates.group_of[runs.client] == self._group)
-        return union(runs.low[own], np.minimum(runs.high, highest[runs.turn])[own]).fold(len(fates.messages))
+        is_own = self._sends_outputs[runs.client] & (fates.group_of[runs.client] == self._group)
+        return union(runs.low[is_own], np.minimum(runs.high, highest[runs.turn])[is_own]).fold(len(fates.messages))
 
     def _enclosed(self) -> Bools:
         """The inputs between two others from whose outputs a reader went to the other."""

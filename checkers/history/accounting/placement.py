@@ -71,7 +71,9 @@ def invent_offsets(ledger: Ledger) -> Ledger:
     names = ", ".join(str(ledger.logs[log].name) for log in np.flatnonzero(lacking)[:5])
     return replace(
         _without_commits(ledger, lacking),
-        logs=[replace(log, offsets=Offsets.INVENTED) if lacking[n] else log for n, log in enumerate(ledger.logs)],
+        logs=[
+            replace(log, offsets=Offsets.INVENTED) if lacking[number] else log for number, log in enumerate(ledger.logs)
+        ],
         deliveries=replace(deliveries, offset=offset, is_guessed=deliveries.offset == NIL),
         notes=(*ledger.notes, f"Records of {names} have no offsets, so it is not known whether a group missed any."),
     )

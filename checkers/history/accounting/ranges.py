@@ -20,7 +20,9 @@ class Ranges:
         return len(self.low)
 
     def __or__(self, other: Ranges) -> Ranges:
-        return self._combine(other, 1, 1) if len(self) and len(other) else self if len(self) else other
+        if not len(self):
+            return other
+        return self._combine(other, 1, 1) if len(other) else self
 
     def __and__(self, other: Ranges) -> Ranges:
         return self._combine(other, 1, 2) if len(self) and len(other) else NO_RANGES

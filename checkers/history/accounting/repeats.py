@@ -58,14 +58,14 @@ def repeated_payload(fates: Fates) -> Findings:
     counts = np.bincount(number)
 
     def show(row: int) -> Evidence:
-        own = copies[number == row][:VALUES_MAX]
-        first = describe(fates, int(own[0]))
+        row_copies = copies[number == row][:VALUES_MAX]
+        first = describe(fates, int(row_copies[0]))
         return {
             "key": first["key"],
             "value": first["value"],
             "count": int(counts[row]),
-            "keys": [ledger.logs[log].name for log in messages.log[own]],
-            "offsets": messages.offset[own].tolist(),
+            "keys": [ledger.logs[log].name for log in messages.log[row_copies]],
+            "offsets": messages.offset[row_copies].tolist(),
         }
 
     # Payloads are numbered by hashes, which differ between processes. So their first copies break ties.

@@ -70,9 +70,9 @@ def assigned_since(ledger: Ledger, client: NDArray[Any], log: NDArray[Any], line
         marks = ledger.assignments.where((ledger.assignments.log == NONE) == is_general)
         if len(marks):
             wanted = client if is_general else client.astype(np.int64) * logs + log
-            reported = marks.client if is_general else marks.client.astype(np.int64) * logs + marks.log
+            mark_keys = marks.client if is_general else marks.client.astype(np.int64) * logs + marks.log
             lines = marks.place & LINES
-            np.maximum(since, np.append(lines, NONE)[last_before(wanted, line, reported, lines)], out=since)
+            np.maximum(since, np.append(lines, NONE)[last_before(wanted, line, mark_keys, lines)], out=since)
     return since
 
 

@@ -69,13 +69,25 @@ def balances_of(fates: Fates) -> tuple[Balance, ...]:
     early += _count(fates, rest - begun, fates.is_gone)
     rows = []
     for group, topic in readers:
-        at = (group, topic)
+        cell = (group, topic)
         total = acknowledged[topic]
-        waiting = total - confirmed[at] - missed[at] - removed[at] - early[at]
-        numbers = (delivered[at], again[at], missed[at], waiting, early[at], removed[at], delivered[at] - confirmed[at])
+        waiting = total - confirmed[cell] - missed[cell] - removed[cell] - early[cell]
+        numbers = (
+            delivered[cell],
+            again[cell],
+            missed[cell],
+            waiting,
+            early[cell],
+            removed[cell],
+            delivered[cell] - confirmed[cell],
+        )
         rows.append(Balance(topic, ledger.groups[group].label, total, *numbers))
     read = {topic for _, topic in readers}
-    rows += [Balance(topic, None, n, 0, 0, 0, n, 0, 0, 0) for topic, n in acknowledged.items() if topic not in read]
+    rows += [
+        Balance(topic, None, count, 0, 0, 0, count, 0, 0, 0)
+        for topic, count in acknowledged.items()
+        if topic not in read
+    ]
     return tuple(sorted(rows, key=lambda row: (row.topic, row.group or "")))
 
 
@@ -93,9 +105,9 @@ def _readers(fates: Fates) -> list[tuple[int, str]]:
 
 def _whole_topics(fates: Fates, readers: list[tuple[int, str]]) -> Ranges:
     logs: dict[str, list[int]] = {}
-    for number, each in enumerate(fates.ledger.logs):
-        logs.setdefault(each.topic, []).append(number)
-    group, log = np.array([(g, n) for g, topic in readers for n in logs[topic]], np.int64).reshape(-1, 2).T
+    for number, named_log in enumerate(fates.ledger.logs):
+        logs.setdefault(named_log.topic, []).append(number)
+    group, log = np.array([(group, log) for group, topic in readers for log in logs[topic]], np.int64).reshape(-1, 2).T
     return union(group * fates.size + fates.messages.begin[log], group * fates.size + fates.messages.end_of(log))
 
 

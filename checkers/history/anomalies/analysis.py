@@ -169,8 +169,8 @@ class Analysis:
             np.append(self.log_of_key[sends.key[rows]], lost.log),
             np.append(np.where(sends.offset[rows] == NIL, seen_at, sends.offset[rows]), lost.offset),
         )
-        found = sends.message[rows[np.isin(number[: len(rows)], number[len(rows) :])]]
-        return found[np.argsort(self.first_place[found], kind="stable")]
+        lost_messages = sends.message[rows[np.isin(number[: len(rows)], number[len(rows) :])]]
+        return lost_messages[np.argsort(self.first_place[lost_messages], kind="stable")]
 
     @cached_property
     def first_place(self) -> Ints:

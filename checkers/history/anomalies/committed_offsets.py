@@ -88,7 +88,9 @@ def position_operations(analysis: Analysis) -> Iterator[tuple[tuple[str | None, 
             ok = analysis.outcome[event] == EventType.OK
             offset = int(history.offset[row])
             begin = event if history.type[event] == EventType.INVOKE or begin == NONE else begin
-            end = event if ok else max(begin, int(reader_of_event[event])) if reader_of_event[event] != NONE else None
+            end = event if ok else None
+            if not ok and reader_of_event[event] != NONE:
+                end = max(begin, int(reader_of_event[event]))
             offset = NOWHERE if offset == NIL else offset
             of = (string_field(history, event, "group"), int(history.key[row]))
             yield of, PositionOperation(event, begin, end, offset, kind == Kind.COMMIT, bool(ok))
@@ -110,7 +112,7 @@ def committed_offset_regression(analysis: Analysis) -> list[Evidence]:
     by_register: dict[tuple[str | None, int], dict[int, PositionOperation]] = {}
     for of, operation in position_operations(analysis):
         by_register.setdefault(of, {})[operation.event] = operation
-    found: list[tuple[int, Evidence]] = []
+    by_event: list[tuple[int, Evidence]] = []
     for (group, key), operations in by_register.items():
         register = Register()
         for event, ends, operation in begins_and_ends([*operations.values()]):
@@ -126,8 +128,8 @@ def committed_offset_regression(analysis: Analysis) -> list[Evidence]:
                     "delta": operation.offset - higher.offset,
                     "operations": [analysis.index(higher.event), analysis.index(operation.event)],
                 }
-                found.append((event, evidence))
-    return [evidence for _, evidence in sorted(found, key=lambda item: item[0])]
+                by_event.append((event, evidence))
+    return [evidence for _, evidence in sorted(by_event, key=lambda item: item[0])]
 
 
 def begins_and_ends(operations: list[PositionOperation]) -> Iterator[tuple[int, bool, PositionOperation]]:

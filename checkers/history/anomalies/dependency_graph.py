@@ -71,7 +71,7 @@ def dependency_graph(analysis: Analysis) -> Graph:
     begin = np.where(complete, partner, event).astype(np.int64)
     over = analysis.outcome[event] == EventType.OK
     data = [write_write(analysis), write_read(analysis), read_write(analysis)]
-    edges = [Edges(node[e.source], node[e.target], e.kind, e.message) for e in data]
+    edges = [Edges(node[edges.source], node[edges.target], edges.kind, edges.message) for edges in data]
     edges.append(process_edges(analysis.history.process[event], over))
     edges.append(real_time_edges(event, begin, over))
     return Graph(event, begin, over, Edges.join(edges), len(event) + int(over.sum()))

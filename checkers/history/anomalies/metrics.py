@@ -185,4 +185,4 @@ def unseen_over_time(analysis: Analysis) -> list[Unseen]:
     count = total[end] - base[np.searchsorted(key[group_starts(key)], key[end])]
     in_time = np.argsort(event[end], kind="stable")
     times = [None if time == NIL else time for time in analysis.history.time[event[end]].tolist()]
-    return [Unseen(times[i], analysis.key(int(key[end[i]])), int(count[i])) for i in in_time.tolist()]
+    return [Unseen(times[index], analysis.key(int(key[end[index]])), int(count[index])) for index in in_time.tolist()]

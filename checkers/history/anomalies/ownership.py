@@ -191,15 +191,15 @@ def zombie_write(analysis: Analysis) -> list[Evidence]:
     for event, scope, number in fencings(analysis):
         raising.setdefault(event, []).append((scope, number))
     under_way = {int(history.partner[event]): event for event in actions}
-    found: list[tuple[int, Evidence]] = []
+    by_event: list[tuple[int, Evidence]] = []
     for event in sorted({*under_way, *raising} - {NONE}):
         for action in actions.get(under_way.get(event, NONE), []):
             fence = fences.find_fence(action.scopes, action.number)
             if action.succeeded and fence is not None:
-                found.append((under_way[event], action.evidence | {"fenced_by": analysis.index(fence[1])}))
+                by_event.append((under_way[event], action.evidence | {"fenced_by": analysis.index(fence[1])}))
         for scope, number in raising.get(event, []):
             fences.raise_to(scope, number, event)
-    return [evidence for _, evidence in sorted(found, key=lambda item: item[0])]
+    return [evidence for _, evidence in sorted(by_event, key=lambda item: item[0])]
 
 
 def fencings(analysis: Analysis) -> Iterator[tuple[int, Scope, int]]:

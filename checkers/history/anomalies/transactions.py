@@ -111,8 +111,8 @@ def skipped_messages(analysis: Analysis) -> TornMessages:
     pair = np.repeat(np.arange(len(pairs)), count)
     sent = sends.message[np.arange(len(pair)) - np.repeat(np.cumsum(count) - count, count) + begin[pair]]
     slot = analysis.orders.place[sent]
-    at = pairs.major[pair] * (size + 1) + slot
-    torn = (slot != NONE) & (skipped.count_between(at, at + 1) > 0) & ~analysis.is_removed[slot]
+    position = pairs.major[pair] * (size + 1) + slot
+    torn = (slot != NONE) & (skipped.count_between(position, position + 1) > 0) & ~analysis.is_removed[slot]
     torn &= ~np.isin(pairs.major[pair] * messages + sent, polled)
     return TornMessages(pairs.major[pair[torn]], sent[torn], first_reader[pair[torn]])
 

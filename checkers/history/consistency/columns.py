@@ -59,8 +59,8 @@ class EarliestTable:
         earliest = np.full(len(low), NONE, np.int64)
         level = np.frexp(np.maximum(end - first, 1))[1] - 1
         for number, table in enumerate(self.levels):
-            requested = np.flatnonzero((level == number) & (end > first))
-            left = table[first[requested]]
-            right = table[end[requested] - (1 << number)]
-            earliest[requested] = np.where(self.time[left] <= self.time[right], left, right)
+            queries = np.flatnonzero((level == number) & (end > first))
+            left = table[first[queries]]
+            right = table[end[queries] - (1 << number)]
+            earliest[queries] = np.where(self.time[left] <= self.time[right], left, right)
         return earliest

@@ -51,10 +51,10 @@ class Graph:
         of_nodes, of_edges = (np.searchsorted(part[of], bounds) for of in (nodes, self.source[inner]))
         number = np.zeros(len(label), np.int64)
         for index in range(len(first)):
-            mine = nodes[of_nodes[index] : of_nodes[index + 1]]
+            part_nodes = nodes[of_nodes[index] : of_nodes[index + 1]]
             edges = inner[of_edges[index] : of_edges[index + 1]]
-            number[mine] = np.arange(len(mine))
-            yield Graph(self.name[mine], number[self.source[edges]], number[self.target[edges]])
+            number[part_nodes] = np.arange(len(part_nodes))
+            yield Graph(self.name[part_nodes], number[self.source[edges]], number[self.target[edges]])
 
     def cycle(self) -> list[int]:
         """The names of the nodes along a short cycle of a cyclic part.

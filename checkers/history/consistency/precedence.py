@@ -172,8 +172,8 @@ def _steps(order: Order, cycle: list[int]) -> list[tuple[int, str, int]]:
 
     Consecutive log edges become one step.
     """
-    done = [(_node_event(order, node), at) for at, node in enumerate(cycle) if node < order.first_event]
-    at = min((event, at) for event, at in done if event is not None)[1]
+    done = [(_node_event(order, node), position) for position, node in enumerate(cycle) if node < order.first_event]
+    at = min((event, position) for event, position in done if event is not None)[1]
     turned = [*cycle[at:], *cycle[:at], cycle[at]]
     steps: list[tuple[int, str, int]] = []
     start = turned[0]

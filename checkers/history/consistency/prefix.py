@@ -36,7 +36,7 @@ def _out_of_order(observed: ObservedLogs) -> Iterator[Inconsistency]:
     _, firsts = np.unique(records.batch[back], return_index=True)
     for record in back[firsts]:
         event = int(reads.event[records.batch[record]])
-        ahead, behind = (int(records.entry[at]) for at in (record, record + 1))
+        ahead, behind = (int(records.entry[row]) for row in (record, record + 1))
         offsets = tuple(int(observed.entries.offset[entry]) for entry in (ahead, behind))
         how = "again" if ahead == behind else f"after @{offsets[0]}"
         sentence = f"{format_operation(observed, event)} returned {format_entry(observed, behind)} {how}"

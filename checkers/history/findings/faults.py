@@ -82,8 +82,10 @@ def _recorded_faults(history: History) -> list[Fault]:
 
 def _text(history: History, event: int) -> str:
     contents = [_content(history, row) for row in history.rows_of(event)]
-    reported = next((content for content in contents if content is not None), None)
-    return reported if isinstance(reported, str) else "a fault" if reported is None else format_value(reported)
+    first_content = next((content for content in contents if content is not None), None)
+    if first_content is None:
+        return "a fault"
+    return first_content if isinstance(first_content, str) else format_value(first_content)
 
 
 def _nemesis_faults(history: History) -> list[Fault]:

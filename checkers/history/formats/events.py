@@ -139,9 +139,9 @@ class Events:
 
     def _parse_rebalance_log(self, value: Json) -> list[dict[str, Json]]:
         """A log of rebalances, with its keys named as in the history."""
-        right = 'must be a list of objects with a list of "keys"'
+        requirement = 'must be a list of objects with a list of "keys"'
         log = []
-        for number, rebalance in enumerate(self._fields.require_list(value, "rebalance_log", right)):
+        for number, rebalance in enumerate(self._fields.require_list(value, "rebalance_log", requirement)):
             place = f"rebalance_log[{number}]"
             if type(rebalance) is not dict:
                 self._fields.refuse(place, rebalance, "must be an object")
@@ -203,10 +203,10 @@ class Completions:
         column = self._builder.rows["kind"]
         return [row for row in rows if column[row] in kinds]
 
-    def _refuse(self, place: str, actual: Json, right: str) -> NoReturn:
+    def _refuse(self, place: str, actual: Json, requirement: str) -> NoReturn:
         events = self._builder.events
         index = events["index"][events["partner"][-1]]
-        self._fields.refuse(place, actual, f"must be {right}, as in its invoke at index {index}")
+        self._fields.refuse(place, actual, f"must be {requirement}, as in its invoke at index {index}")
 
     def _merge_operations(self, event: Mapping[str, Json], invoked: list[int], completed: list[int]) -> None:
         """Compare the operations with an input or an output, in order."""
@@ -261,7 +261,9 @@ class Completions:
             place, returned = _find_operation(value, number)
         if cells["value"][row] != NIL:
             code = cells["value"][before]
-            given = None if code == NIL else code if code < INTERNED else self._builder.values.names[code - INTERNED]
+            given = None
+            if code != NIL:
+                given = code if code < INTERNED else self._builder.values.names[code - INTERNED]
             self._refuse(place, returned, f"{shorten_value(given)}{'' if given is None else ' or null'}")
         cells["value"][row] = cells["value"][before]
 
@@ -280,8 +282,8 @@ class Completions:
                 fits = before == after or not before or not (after or happened)
             if not fits:
                 positions = {names[key]: offset for key, offset in before.items()}
-                right = shorten_value(positions if kinds == COMMIT_KINDS else list(positions))
-                self._refuse("value", event.get("value"), f"of {right}" if kinds == QUERY_KINDS else right)
+                requirement = shorten_value(positions if kinds == COMMIT_KINDS else list(positions))
+                self._refuse("value", event.get("value"), f"of {requirement}" if kinds == QUERY_KINDS else requirement)
 
     def _by_key(self, rows: Sequence[int]) -> dict[int, int]:
         """The offset of each key in some rows."""

@@ -54,9 +54,9 @@ class FieldEncoder:
         self.member_codes: dict[str, int] = {}
         """The codes of keys that occurred as names in an object."""
 
-    def refuse(self, place: str, value: Json, right: str) -> NoReturn:
+    def refuse(self, place: str, value: Json, requirement: str) -> NoReturn:
         """Raise UserError with the place, the value and what would be right."""
-        raise UserError(f"{self.builder.where()}: {place} = {shorten_value(value)}: {right}")
+        raise UserError(f"{self.builder.where()}: {place} = {shorten_value(value)}: {requirement}")
 
     def encode_key(self, key: Json, place: str) -> int:
         """The code of a key."""
@@ -89,27 +89,27 @@ class FieldEncoder:
             code = self.member_codes[name] = self.builder.keys.code(name if is_text else number)
         return code
 
-    def check_offset(self, offset: Json, place: str, right: str = MUST_BE_OFFSET) -> int:
+    def check_offset(self, offset: Json, place: str, requirement: str = MUST_BE_OFFSET) -> int:
         """The offset as an integer. Raises UserError if it is invalid."""
         number = offset if type(offset) is int else without_fraction(offset)
         if type(number) is not int or not 0 <= number <= MAX_INTEGER:
-            self.refuse(place, offset, right)
+            self.refuse(place, offset, requirement)
         return number
 
     def encode_nullable_offset(self, offset: Json, place: str) -> int:
         """The offset itself, or NIL for null. Raises UserError if it is invalid."""
         return NIL if offset is None else self.check_offset(offset, place, MUST_BE_OFFSET_OR_NULL)
 
-    def require_list(self, value: Json, place: str, right: str) -> list[Any]:
+    def require_list(self, value: Json, place: str, requirement: str) -> list[Any]:
         """The elements of a list. Raises UserError for any other value."""
         if type(value) is not list:
-            self.refuse(place, value, right)
+            self.refuse(place, value, requirement)
         return value
 
-    def require_list_of(self, length: int, value: Json, place: str, right: str) -> list[Any]:
+    def require_list_of(self, length: int, value: Json, place: str, requirement: str) -> list[Any]:
         """The elements of a list of a given length. Raises UserError for any other value."""
         if type(value) is not list or len(value) != length:
-            self.refuse(place, value, right)
+            self.refuse(place, value, requirement)
         return value
 
     def encode_keys(self, value: Json, place: str) -> Iterator[int]:
@@ -117,9 +117,9 @@ class FieldEncoder:
         for number, key in enumerate(self.require_list(value, place, "must be a list of keys")):
             yield self.encode_key(key, f"{place}[{number}]")
 
-    def members_by_key(self, value: Json, place: str, right: str) -> Iterator[tuple[int, Any, str]]:
+    def members_by_key(self, value: Json, place: str, requirement: str) -> Iterator[tuple[int, Any, str]]:
         """The members of an object whose names are keys: the code of the key, the value and its place."""
         if type(value) is not dict:
-            self.refuse(place, value, right)
+            self.refuse(place, value, requirement)
         for key, item in value.items():
             yield self.encode_member(key, place), item, f"{place}[{shorten_value(key)}]"

@@ -25,8 +25,8 @@ def history_in(directory: Path) -> Path:
     candidates = (folder / name for folder in (directory, directory / "latest") for name in NAMES)
     path = next((path for path in candidates if path.is_file()), None)
     if path is None:
-        right = "name the directory of one test of Jepsen or Maelstrom; for a broker's directory, use logproof audit"
-        raise UserError(f"{directory}: can't be read: it is a directory without {', '.join(NAMES)}; {right}")
+        advice = "name the directory of one test of Jepsen or Maelstrom; for a broker's directory, use logproof audit"
+        raise UserError(f"{directory}: can't be read: it is a directory without {', '.join(NAMES)}; {advice}")
     return path
 
 
@@ -37,7 +37,7 @@ def read_both(edn: Iterator[bytes], path: Path, bytes_max: int) -> History:
     texts = enumerate(events_of_text(read_chunks(text_path, bytes_max), str(text_path)))
     for number, (line, form) in enumerate(EdnReader(str(path)).forms(edn)):
         if isinstance(form, dict) and form.get("type") == "ok" and form.get("value") == [["poll"]]:
-            other: dict[str, Json] = next((event for at, (_, event) in texts if at == number), {})
+            other: dict[str, Json] = next((event for position, (_, event) in texts if position == number), {})
             if all(other.get(name) == form.get(name) for name in ("process", "type", "f")):
                 form["value"] = other["value"]
         events.add(form, line)

@@ -56,8 +56,8 @@ def events_of_text(chunks: Iterable[bytes], name: str) -> Iterator[tuple[int, di
             may_go_on = event.get("error") is not None
             yield number, event
         elif text.strip() and not may_go_on:
-            right = "must be an event: a process, :invoke, :ok, :fail or :info, a function and a value"
-            raise UserError(f"{name}, line {number}: {shorten_value(text)}: {right}")
+            requirement = "must be an event: a process, :invoke, :ok, :fail or :info, a function and a value"
+            raise UserError(f"{name}, line {number}: {shorten_value(text)}: {requirement}")
 
 
 def read_log(chunks: Iterable[bytes], name: str) -> History:

@@ -124,8 +124,8 @@ class Operations:
             if event.type == EventType.INVOKE or (event.type != EventType.OK and type(event.value) is not dict):
                 keys(event)
                 return
-            right = "must be an object {key: offset or null}"
-            for key, offset, place in self._fields.members_by_key(event.value, "value", right):
+            requirement = "must be an object {key: offset or null}"
+            for key, offset, place in self._fields.members_by_key(event.value, "value", requirement):
                 self._add_row(kind, key, self._fields.encode_nullable_offset(offset, place))
 
         return write
@@ -197,12 +197,12 @@ class Operations:
         for key, offset, (value, _) in self._read_triples(event.value, "must be [key, offset, value]"):
             self._add_row(Kind.OBSERVE, key, offset, self._builder.encode_value(value))
 
-    def _read_triples(self, value: Json, right: str) -> Iterator[tuple[int, int, tuple[Json, str]]]:
+    def _read_triples(self, value: Json, requirement: str) -> Iterator[tuple[int, int, tuple[Json, str]]]:
         """The elements of a list of [key, offset, anything]."""
         for number, triple in enumerate(
-            self._fields.require_list(value, "value", f"must be a list; an element {right}")
+            self._fields.require_list(value, "value", f"must be a list; an element {requirement}")
         ):
-            key, offset, last = self._fields.require_list_of(3, triple, f"value[{number}]", right)
+            key, offset, last = self._fields.require_list_of(3, triple, f"value[{number}]", requirement)
             code = self._fields.encode_key(key, f"value[{number}][0]")
             yield code, self._fields.check_offset(offset, f"value[{number}][1]"), (last, f"value[{number}][2]")
 

@@ -59,8 +59,8 @@ class SkippedLines:
     @property
     def notes(self) -> tuple[str, ...]:
         """How many there are, if any."""
-        count = sum(n for n, _ in self._found.values())
-        first = min((at for _, at in self._found.values()), default=0)
+        count = sum(count for count, _ in self._found.values())
+        first = min((line for _, line in self._found.values()), default=0)
         return (f"{quantity(count, 'other line')} skipped, the first at line {first}",) if count else ()
 
     def not_examined(self, name: str) -> Iterator[NotExamined]:

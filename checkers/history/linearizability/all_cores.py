@@ -57,7 +57,9 @@ def _search(history: History, first: Linearizability, cores_max: int) -> Iterato
     """Yield the violation that is known and then further ones. Each object is searched on its own."""
     assert first.violation is not None
     known = first.violation.key
-    violated = [p.key for p in first.partitions if p.verdict == "violated" and p.key != known][: cores_max - 1]
+    violated = [
+        partition.key for partition in first.partitions if partition.verdict == "violated" and partition.key != known
+    ][: cores_max - 1]
     waiting = [(first.violation, _only(history, known))]
     waiting += _next_violation([_only(history, key) for key in violated], first.model)
     for _ in range(cores_max):

@@ -56,7 +56,7 @@ class Calls:
 
     def merge(self, others: Calls) -> Calls:
         """Merge with other calls, in the order of invocation."""
-        pairs = {c.name: (getattr(self, c.name), getattr(others, c.name)) for c in fields(self)}
+        pairs = {column.name: (getattr(self, column.name), getattr(others, column.name)) for column in fields(self)}
         both = Calls(**{name: np.concatenate(pair) for name, pair in pairs.items()})
         return both.select(np.argsort(both.invoke, kind="stable"))
 

@@ -89,9 +89,9 @@ def has_distinct_values(calls: Calls) -> Bools:
     number = np.repeat(np.arange(len(bounds) - 1), np.diff(bounds))
     puts = np.flatnonzero(calls.kind == Kind.ENQUEUE)
     pair = number_tuples(number[puts], calls.value[puts])
-    fine = np.ones(len(bounds) - 1, bool)
-    fine[number[puts[np.bincount(pair)[pair] > 1]]] = False
-    return fine
+    is_distinct = np.ones(len(bounds) - 1, bool)
+    is_distinct[number[puts[np.bincount(pair)[pair] > 1]]] = False
+    return is_distinct
 
 
 def rules_decide(calls: Calls, discipline: Discipline) -> Bools:
@@ -103,13 +103,13 @@ def rules_decide(calls: Calls, discipline: Discipline) -> Bools:
     still_open = calls.complete == OPEN
     nothing = dequeues & (calls.value == NIL)
     never_empty = ~np.isin(objects, calls.object[nothing & ~still_open])
-    fine = has_distinct_values(calls)
+    is_decidable = has_distinct_values(calls)
     if discipline == Discipline.AT_LEAST_ONCE:
         # If a history holds without the dequeues that never returned, it holds with them.
         sure = calls.select(~(nothing & still_open))
         wrong = np.unique(sure.object[check_queue_order(sure, discipline).fault > 0])
-        fine &= ~(np.isin(objects, calls.object[nothing & still_open]) & np.isin(objects, wrong))
-    return never_empty | fine
+        is_decidable &= ~(np.isin(objects, calls.object[nothing & still_open]) & np.isin(objects, wrong))
+    return never_empty | is_decidable
 
 
 def check_queue_order(calls: Calls, discipline: Discipline) -> QueueFaults:
@@ -181,15 +181,15 @@ class _QueueChecker:
         early[~again] = self.begin[by_value[needed[~again]]] > self.end[finds[~again]]
         self.report(finds[early], TOO_EARLY, by_value[needed[early]])
         self.report(finds[times_put[dequeued] == 0], NEVER_ENQUEUED)
-        fine = times_put == 1
-        fine[dequeued[again | early]] = False
-        fine &= (dequeue >= 0) | (calls.complete[enqueue] != OPEN)
+        is_put_once = times_put == 1
+        is_put_once[dequeued[again | early]] = False
+        is_put_once &= (dequeue >= 0) | (calls.complete[enqueue] != OPEN)
         own = np.full(count, OPEN * SPAN)
         np.minimum.at(own, freed, self.begin[self.open_with_value])
         if self.discipline == Discipline.AT_LEAST_ONCE:
             np.minimum.at(own, dequeued, self.begin[finds])
             dequeue[:] = -1
-        return self._values_of(enqueue[fine], dequeue[fine], own[fine])
+        return self._values_of(enqueue[is_put_once], dequeue[is_put_once], own[is_put_once])
 
     def _values_of(self, enqueue: Ints, dequeue: Ints, own: Ints) -> _Values:
         """A value without a dequeue may be taken from its time in `own` on."""

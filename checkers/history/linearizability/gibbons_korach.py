@@ -41,9 +41,9 @@ def zones_apply(calls: Calls, is_read: NDArray[np.bool_]) -> NDArray[np.bool_]:
     order = writes[np.lexsort((calls.value[writes], number[writes]))]
     again = ~is_group_start(number[order], calls.value[order])
     wrong = np.concatenate([order[again], np.flatnonzero(calls.compares), writes[calls.value[writes] == NIL]])
-    fine = np.ones(len(bounds) - 1, bool)
-    fine[number[wrong]] = False
-    return fine
+    applies = np.ones(len(bounds) - 1, bool)
+    applies[number[wrong]] = False
+    return applies
 
 
 def find_zones(calls: Calls, is_read: NDArray[np.bool_]) -> Zones:

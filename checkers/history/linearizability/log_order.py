@@ -67,7 +67,10 @@ def check_log_order(calls: Calls, place: str = "offset") -> LogOrder:
     if not finished.all():
         numbers = np.flatnonzero(finished)
         result = check_log_order(calls.select(numbers), place)
-        conflicts = {k: Conflict(tuple(int(numbers[c]) for c in f.calls), f.why) for k, f in result.conflicts.items()}
+        conflicts = {
+            key: Conflict(tuple(int(numbers[call]) for call in conflict.calls), conflict.why)
+            for key, conflict in result.conflicts.items()
+        }
         return LogOrder(conflicts, result.ambiguous)
     if len(calls) == 0:
         return LogOrder({}, frozenset())
@@ -90,15 +93,16 @@ def uncorrected_ends(calls: Calls) -> NDArray[np.intp]:
     After such a response, no client has seen a record at the old end or beyond it. So the response may be out of date,
     but it may as well be true, and the records are gone.
     """
-    reported = (calls.complete != OPEN) & (calls.offset != NIL) & np.isin(calls.kind, KINDS)
-    position = np.flatnonzero(reported)
+    has_offset = (calls.complete != OPEN) & (calls.offset != NIL) & np.isin(calls.kind, KINDS)
+    position = np.flatnonzero(has_offset)
     position = position[np.argsort(calls.complete[position], kind="stable")]
     key = calls.key[position]
     complete = calls.complete[position]
     invoke = calls.invoke[position]
     end = calls.offset[position] + (calls.kind[position] != Kind.END)
     positions: list[NDArray[np.intp]] = []
-    for members in np.split(order := np.argsort(key, kind="stable"), np.flatnonzero(np.diff(key[order])) + 1):
+    order = np.argsort(key, kind="stable")
+    for members in np.split(order, np.flatnonzero(np.diff(key[order])) + 1):
         highest = np.concatenate([[0], np.maximum.accumulate(end[members])])
         known = highest[np.searchsorted(complete[members], invoke[members])]  # when the request was sent
         later = np.concatenate([np.maximum.accumulate(end[members][::-1])[::-1][1:], [0]])
@@ -239,9 +243,9 @@ class _LogChecker:
         """The call that sets the deadline of a slot."""
         calls = self.calls
         holder = self.holder[slot]
-        own = (self.slots.of == slot) | ((self.slots.of < 0) & (calls.value == calls.value[holder]))
-        own &= (calls.key == calls.key[holder]) & (calls.complete == deadline) & (calls.kind != Kind.END)
-        return int(np.flatnonzero(own)[0])
+        is_candidate = (self.slots.of == slot) | ((self.slots.of < 0) & (calls.value == calls.value[holder]))
+        is_candidate &= (calls.key == calls.key[holder]) & (calls.complete == deadline) & (calls.kind != Kind.END)
+        return int(np.flatnonzero(is_candidate)[0])
 
     def _report_late(self, after: int, last: int) -> None:
         """Report a call that was invoked after the completion of another one that must come later."""
@@ -279,7 +283,10 @@ class _LogChecker:
         several = np.bincount(group, minlength=1) > 1
         completed = np.isin(group, slot_group) & several[group] & (self.calls.complete[sends] != OPEN)
         self.ambiguous |= {int(key) for key in self.calls.key[sends[completed]]}
-        chosen = {(int(g), r): int(s) for g, r, s in zip(slot_group, rank_in_groups(slot_group), slots, strict=True)}
+        chosen = {
+            (int(group_id), rank): int(slot)
+            for group_id, rank, slot in zip(slot_group, rank_in_groups(slot_group), slots, strict=True)
+        }
         for call, g, r in zip(sends, group, rank_in_groups(group), strict=True):
             slot = chosen.get((int(g), r))
             if slot is not None:

@@ -109,36 +109,36 @@ class PartitionChecker:
         Returns which are decided.
         """
         reads = is_read(self.calls)
-        versioned, fine = versions.classify_versions(self.calls, reads)
+        versioned, fully_versioned = versions.classify_versions(self.calls, reads)
         # A get at the version of an append does not return the value that was appended.
         versioned &= ~self._has_appends()
-        fine &= versioned
-        requested = versioned if self.checks_conditions else fine
-        chosen = np.repeat(requested, np.diff(self.bounds))
+        fully_versioned &= versioned
+        checkable = versioned if self.checks_conditions else fully_versioned
+        chosen = np.repeat(checkable, np.diff(self.bounds))
         result = check_log_order(versions.as_log_calls(self.calls.select(chosen), reads[chosen]))
         keys = self.calls.key[self.bounds[:-1]]
-        wrong = requested & np.isin(keys, list(result.conflicts))
-        fine &= ~np.isin(keys, list(result.ambiguous)) | wrong
-        self.breaks_condition |= wrong & ~fine
-        self._set_verdicts(fine | wrong, wrong, VERSIONS)
-        return fine | wrong
+        wrong = checkable & np.isin(keys, list(result.conflicts))
+        fully_versioned &= ~np.isin(keys, list(result.ambiguous)) | wrong
+        self.breaks_condition |= wrong & ~fully_versioned
+        self._set_verdicts(fully_versioned | wrong, wrong, VERSIONS)
+        return fully_versioned | wrong
 
     def _check_zones(self, among: Bools) -> Bools:
         """Check those of some objects to which zones apply. Returns which these are."""
-        fine = zones_apply(self.calls, is_read(self.calls)) & ~self._has_appends() & among
-        chosen = drop_open_reads(self.calls.select(np.repeat(fine, np.diff(self.bounds))))
+        applies = zones_apply(self.calls, is_read(self.calls)) & ~self._has_appends() & among
+        chosen = drop_open_reads(self.calls.select(np.repeat(applies, np.diff(self.bounds))))
         zones = find_zones(chosen, is_read(chosen))
-        self._set_verdicts(fine, np.isin(self._object_numbers(), zones.object[zones.conflicts]), ZONES)
-        return fine
+        self._set_verdicts(applies, np.isin(self._object_numbers(), zones.object[zones.conflicts]), ZONES)
+        return applies
 
     def _check_queues(self, discipline: Discipline) -> Bools:
         """Check the queues that the rules decide, and those that break the rules. Returns which are decided."""
-        fine = rules_decide(self.calls, discipline)
+        is_decidable = rules_decide(self.calls, discipline)
         wrong = np.isin(self._object_numbers(), self.calls.object[check_queue_order(self.calls, discipline).fault > 0])
-        wrong &= fine | self.checks_conditions
-        self.breaks_condition |= wrong & ~fine
-        self._set_verdicts(fine | wrong, wrong, discipline.value)
-        return fine | wrong
+        wrong &= is_decidable | self.checks_conditions
+        self.breaks_condition |= wrong & ~is_decidable
+        self._set_verdicts(is_decidable | wrong, wrong, discipline.value)
+        return is_decidable | wrong
 
     def _set_verdicts(self, objects: Bools, wrong: Bools, algorithm: str) -> None:
         self.algorithm[objects] = algorithm

@@ -69,7 +69,9 @@ class Linearizability:
     def reason(self) -> str:
         """Why the verdict is unknown, for the first objects concerned; empty for other verdicts."""
         reasons = [
-            p.reason if p.key is None else f"key {format_value(p.key)}: {p.reason}" for p in self.partitions if p.reason
+            partition.reason if partition.key is None else f"key {format_value(partition.key)}: {partition.reason}"
+            for partition in self.partitions
+            if partition.reason
         ]
         if self.verdict != "unknown":
             return ""

@@ -93,7 +93,7 @@ class Sets:
         if invented:
             return f"it found {self._format_elements(invented)}, which nobody had added by then"
         invoked = int(calls.invoke[last])
-        lost = sorted(e for e in adds.keys() - elements if any(add.end < invoked for add in adds[e]))
+        lost = sorted(element for element in adds.keys() - elements if any(add.end < invoked for add in adds[element]))
         if lost:
             return f"it did not find {self._format_elements(lost)}, although it was added before"
         for other in self._reads(calls):

@@ -31,11 +31,11 @@ def classify_versions(calls: Calls, is_read: Bools) -> tuple[Bools, Bools]:
     versioned = calls.offset != NIL
     empty = calls.value == NIL
     silent = ~versioned & (calls.complete != OPEN) & ~(is_read & empty)
-    some = np.zeros(len(bounds) - 1, bool)
-    some[number[versioned]] = True
-    fine = some.copy()
-    fine[number[silent | calls.compares | (~is_read & empty)]] = False
-    return some, fine
+    has_versions = np.zeros(len(bounds) - 1, bool)
+    has_versions[number[versioned]] = True
+    fully_versioned = has_versions.copy()
+    fully_versioned[number[silent | calls.compares | (~is_read & empty)]] = False
+    return has_versions, fully_versioned
 
 
 def as_log_calls(calls: Calls, is_read: Bools) -> Calls:

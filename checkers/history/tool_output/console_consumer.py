@@ -63,7 +63,8 @@ def _count_columns(rests: list[str | None], separator: str) -> int:
 def read_console_consumer(file: ToolFile, start: bytes, chunks: Iterable[bytes]) -> None:
     """Read the records. Raises UserError if they lack their offsets or partitions."""
     text = start.decode("utf-8", "replace")
-    separator = matched[1] if (matched := SEPARATOR.search(text)) else "\t"
+    separator_match = SEPARATOR.search(text)
+    separator = separator_match[1] if separator_match else "\t"
     pattern = _pattern(separator)
     client = file.client()
     batch = Batch()
@@ -80,8 +81,8 @@ def read_console_consumer(file: ToolFile, start: bytes, chunks: Iterable[bytes])
     for line, match, more in _records(file, client, chunks, pattern):
         partition = file.options.partition if match[1] is None else int(match[1])
         if partition is None:
-            right = "run the tool with the property print.partition=true, or name the partition with --partition"
-            file.refuse(line, f"does not say which partition its offset is of; {right}")
+            advice = "run the tool with the property print.partition=true, or name the partition with --partition"
+            file.refuse(line, f"does not say which partition its offset is of; {advice}")
         cells = [*(match[3] or "").split(separator, columns - 1), *[""] * columns][:columns]
         headers = parse_headers(cells[0]) if columns > 1 and file.options.id else None
         key = cells[-2] if columns > 1 and cells[-2] not in ("null", "NO_HEADERS") else None
@@ -112,8 +113,8 @@ def _records(
             last = (line, match, [])
             printed = printed + 1
         elif BEGINNING.match(text):
-            right = "run the tool with the properties print.partition=true and print.offset=true"
-            file.refuse(line, f"{shorten_value(text)}: has no offset; {right}")
+            advice = "run the tool with the properties print.partition=true and print.offset=true"
+            file.refuse(line, f"{shorten_value(text)}: has no offset; {advice}")
         elif end := END_OF_RUN.match(text):
             counted += int(end[1])
             file.mark("assignments", client, NONE, 0, line)

@@ -184,8 +184,8 @@ class DumpReader:
         topic, partition = self._partition
         if partition == NONE:
             if self._file.options.partition is None:
-                right = "dump the segment by a path with its directory, or name the partition with --partition"
-                self._file.refuse(line, f"does not say which partition it is of; {right}")
+                advice = "dump the segment by a path with its directory, or name the partition with --partition"
+                self._file.refuse(line, f"does not say which partition it is of; {advice}")
             partition = self._file.options.partition
         return topic, partition
 
@@ -277,10 +277,9 @@ class DumpReader:
         self._end_batch()
         offset = int(match[1])
         fields = {name.lower(): value for name, value in FIELD.findall(match[2])}
-        key, value, producer = (
-            int(text) if (text := fields.get(name, b"")).lstrip(b"-").isdigit() else NONE
-            for name in (b"keysize", b"valuesize" if b"valuesize" in fields else b"payloadsize", b"producerid")
-        )
+        value_size = b"valuesize" if b"valuesize" in fields else b"payloadsize"
+        texts = (fields.get(name, b"") for name in (b"keysize", value_size, b"producerid"))
+        key, value, producer = (int(text) if text.lstrip(b"-").isdigit() else NONE for text in texts)
         is_transactional = fields.get(b"istransactional") == b"true"
         self._batch = Header(line, offset, NONE, producer, is_transactional, is_control=False)
         if fields.get(b"isvalid") == b"false":

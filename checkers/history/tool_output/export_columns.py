@@ -38,7 +38,7 @@ def find_columns(names: Iterable[str]) -> dict[str, str]:
     """The name that a file has for each of the columns that it has."""
     plain = {plain_name(name): name for name in reversed(list(names))}
     candidates = {column: [plain[name] for name in known if name in plain] for column, known in COLUMNS.items()}
-    return {column: own[0] for column, own in candidates.items() if own}
+    return {column: matching[0] for column, matching in candidates.items() if matching}
 
 
 class Integers:
@@ -71,10 +71,10 @@ class Integers:
         if whole and not grouped:
             return int(whole[1])
         problem = f"may be {whole[1]} or {whole[1]}000" if whole else "must be an integer from 0"
-        right = (
+        advice = (
             "; save the column as plain integers, with all digits and without separators" if text[:1].isdigit() else ""
         )
-        return self._file.refuse(line, f"{self._name} = {shorten_value(value)}: {problem}{right}")
+        return self._file.refuse(line, f"{self._name} = {shorten_value(value)}: {problem}{advice}")
 
 
 def parse_headers(value: Any) -> dict[str, Json]:

@@ -64,9 +64,9 @@ class Export:
         self._clients: dict[str | None, int] = {}
         self._ends: dict[tuple[str, int], tuple[int, int]] = {}
         self._deliveries = file.builder.deliveries if is_kcat else RecordColumns()
-        own = [name for name in names if plain_name(name) == plain_name(file.options.id or "") and name.strip()]
-        if own and own[0] not in self.columns.values():
-            self.columns["id"] = own[0]
+        matching = [name for name in names if plain_name(name) == plain_name(file.options.id or "") and name.strip()]
+        if matching and matching[0] not in self.columns.values():
+            self.columns["id"] = matching[0]
 
     def convert(self, fields: Mapping[str, Any], line: int, columns: Mapping[str, str] | None = None) -> Row | None:
         """The row for an object; None if it has neither a partition nor an offset. Raises UserError."""
@@ -91,19 +91,19 @@ class Export:
         if not rows:
             return
         for group in groups:
-            own = rows if len(groups) == 1 else [row for row in rows if (row.group or None) == group]
+            group_rows = rows if len(groups) == 1 else [row for row in rows if (row.group or None) == group]
             if group not in self._clients:
                 self._clients[group] = file.client(Group(group) if group else None)
             batch = Batch(
                 lines
-                if own is rows
+                if group_rows is rows
                 else [line for line, row in zip(lines, rows, strict=True) if (row.group or None) == group],
-                topics=[row.topic for row in own],
-                partitions=[row.partition for row in own],
-                offsets=[row.offset for row in own],
-                values=[row.value for row in own],
-                keys=[row.key for row in own] if options.with_keys or options.id else [],
-                headers=[self._headers(row) for row in own] if options.id else [],
+                topics=[row.topic for row in group_rows],
+                partitions=[row.partition for row in group_rows],
+                offsets=[row.offset for row in group_rows],
+                values=[row.value for row in group_rows],
+                keys=[row.key for row in group_rows] if options.with_keys or options.id else [],
+                headers=[self._headers(row) for row in group_rows] if options.id else [],
             )
             if options.is_sent:
                 file.builder.sends.append(file.records(self._clients[group], batch, Status.CERTAIN))
@@ -249,8 +249,8 @@ def _rows_of_table(export: Export, header: tuple[int, str, list[str]], reader: A
         for cells in reader:
             if "".join(cells[len(names) :]).strip():
                 if names[last] != export.columns.get("value"):
-                    right = f"put cells with {shorten_value(delimiter)} in quotes"
-                    file.refuse(line, f"has {len(cells)} cells, and the header has {len(names)}; {right}")
+                    advice = f"put cells with {shorten_value(delimiter)} in quotes"
+                    file.refuse(line, f"has {len(cells)} cells, and the header has {len(names)}; {advice}")
                 cells[last:] = [delimiter.join(cells[last:])]
             if "".join(cells).strip() and [cell.strip() for cell in cells] != [name.strip() for name in names]:
                 fields = dict.fromkeys(names, "") | dict(zip(names, cells, strict=False))

@@ -162,8 +162,8 @@ class ToolFile:
 
     def _new_log(self, topic: str, partition: int, line: int) -> int:
         if not topic and len(self._topics) > 1:
-            right = f"name it, as in --topic {self.name}={self._topics[0]}"
-            self.refuse(line, f"does not say which topic it is of, and the other files have several; {right}")
+            advice = f"name it, as in --topic {self.name}={self._topics[0]}"
+            self.refuse(line, f"does not say which topic it is of, and the other files have several; {advice}")
         topic = topic or next(iter(self._topics), UNNAMED_TOPIC)
         log = self.builder.log(Log(topic if partition < 0 else f"{topic}-{partition}", topic))
         self.builder.used_logs.add(log)
@@ -228,8 +228,8 @@ class ToolFile:
         is_one = bool(topics) and batch.topics.count(topics[0]) == len(batch.topics)
         if is_one and 0 <= partition.min() <= partition.max() < BATCH_ROWS:
             logs = np.bincount(partition).astype(np.int32)
-            for each in np.flatnonzero(logs).tolist():
-                logs[each] = self.log(topics[0], each, line)
+            for log_code in np.flatnonzero(logs).tolist():
+                logs[log_code] = self.log(topics[0], log_code, line)
             return logs[partition]
         topics = list(dict.fromkeys(batch.topics))
         topic = np.fromiter(map({name: code for code, name in enumerate(topics)}.__getitem__, batch.topics), np.int64)

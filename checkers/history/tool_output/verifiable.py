@@ -139,8 +139,10 @@ class VerifiableReader:
             del events[number]
         batches = {main: self._batch(events, np.delete(lines, others))} if events else {}
         for name in (SUCCESS, RECORD, ERROR):
-            if own := [(event, line) for _, event, line in rest if event.name == name]:
-                batches[name] = self._batch([event for event, _ in own], int_column([line for _, line in own]))
+            if matching := [(event, line) for _, event, line in rest if event.name == name]:
+                batches[name] = self._batch(
+                    [event for event, _ in matching], int_column([line for _, line in matching])
+                )
         parts = {name: self._records(name, batch) for name, batch in batches.items()}
         values = batches[SUCCESS].values if SUCCESS in batches else []
         self._follow_runs(parts.get(SUCCESS), values, [(event, line) for _, event, line in rest])
@@ -217,7 +219,12 @@ class VerifiableReader:
     def _records(self, name: str, batch: Batch) -> Records:
         """The rows for events of one name."""
         file = self._file
-        status = file.status() if name == RECORD else Status.CERTAIN if name == SUCCESS else Status.UNCERTAIN
+        if name == RECORD:
+            status = file.status()
+        elif name == SUCCESS:
+            status = Status.CERTAIN
+        else:
+            status = Status.UNCERTAIN
         shares = name == RECORD and not self._owns_partitions
         rows = file.records(self._consumer if name == RECORD else self._producer, batch, status, shares=shares)
         if name == RECORD:

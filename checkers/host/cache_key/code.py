@@ -38,7 +38,8 @@ class Code:
 
     def cache_key(self, names: Iterable[str]) -> CacheKey:
         """The versions of modules, of libraries and of Python, by their names. One that is not known is empty."""
-        for name in (wanted := tuple(names)):
+        wanted = tuple(names)
+        for name in wanted:
             if name not in self._versions:
                 self._versions[name] = version_of(name)
         return CacheKey({name: self._versions[name] for name in wanted})
@@ -46,7 +47,7 @@ class Code:
     def changed(self, names: Iterable[str]) -> list[str]:
         """The modules whose files have been written to since. A process may have imported either version of them."""
         modules = filter(is_module, names)
-        return [name for name in modules if any(self._changes.get(p) != changed_at(p) for p in files_of(name))]
+        return [name for name in modules if any(self._changes.get(path) != changed_at(path) for path in files_of(name))]
 
 
 def imported_modules() -> list[str]:

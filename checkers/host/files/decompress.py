@@ -204,7 +204,8 @@ def counted_lines(chunks: Iterable[bytes], name: str) -> Iterator[tuple[bytes, i
         if size >= BLOCK_BYTES and b"\n" in chunk:
             end = chunk.rindex(b"\n") + 1
             block = b"".join([*parts[:-1], memoryview(chunk)[:end]])
-            yield block, (count := count_lines(block))
+            count = count_lines(block)
+            yield block, count
             lines += count
             parts = [chunk[end:]]
             size = len(chunk) - end

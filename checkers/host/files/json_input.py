@@ -31,11 +31,11 @@ class Node:
     file: str
     place: str = ""
 
-    def refuse(self, right: str) -> NoReturn:
+    def refuse(self, requirement: str) -> NoReturn:
         """Raise UserError with the place, the value, and what would be right."""
         if not self.place:
-            raise UserError(f"{self.file}: {right}")
-        raise UserError(f"{self.file}: {self.place} = {shorten_value(self.value)}: {right}")
+            raise UserError(f"{self.file}: {requirement}")
+        raise UserError(f"{self.file}: {self.place} = {shorten_value(self.value)}: {requirement}")
 
     def fields(self, required: Sequence[str], optional: Collection[str] = ()) -> dict[str, Node]:
         """The fields of an object, which must have all required fields and no unknown ones."""
@@ -76,7 +76,9 @@ class Node:
 
     def text(self) -> str:
         """A string of printable characters, spaces and newlines, which is safe to show on a terminal."""
-        if not isinstance(self.value, str) or not all(c.isprintable() or c == "\n" for c in self.value):
+        if not isinstance(self.value, str) or not all(
+            character.isprintable() or character == "\n" for character in self.value
+        ):
             self.refuse("must be a string of printable characters")
         return self.value
 

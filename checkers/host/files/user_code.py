@@ -101,8 +101,10 @@ _neighbours: set[str] = set()
 def user_code_location(error: BaseException) -> str | None:
     """The place in a user's file where their code failed, as "path, line 7, in step"; None if it failed elsewhere."""
     frames = traceback.extract_tb(error.__traceback__)
-    own = [frame for frame in frames if frame.filename in _user_files]
-    return f"{own[-1].filename}, line {own[-1].lineno}, in {own[-1].name}" if own else None
+    user_frames = [frame for frame in frames if frame.filename in _user_files]
+    return (
+        f"{user_frames[-1].filename}, line {user_frames[-1].lineno}, in {user_frames[-1].name}" if user_frames else None
+    )
 
 
 def line_in(path: Path, error: BaseException) -> str:

@@ -159,7 +159,9 @@ class Unrolling:
 
     def at(self, number: int, formula: z3.BoolRef) -> z3.BoolRef:
         """A formula over the unknown state, applied to the state after a number of steps."""
-        return z3.substitute(formula, *replacements(self.state, [c.value for c in self.state_after(number).cells]))
+        return z3.substitute(
+            formula, *replacements(self.state, [cell.value for cell in self.state_after(number).cells])
+        )
 
     def initial_fault(self) -> str | None:
         """The fault that an initial state may meet, or None. A value out of range counts as a fault."""
@@ -180,15 +182,15 @@ class Unrolling:
 
     def step(self, number: int) -> z3.BoolRef:
         """The condition that an action leads from the state after `number` steps to the next one."""
-        here = replacements(self.state, [c.value for c in self.state_after(number).cells])
+        here = replacements(self.state, [cell.value for cell in self.state_after(number).cells])
         ways = []
         for step in self.steps:
             cells = zip(self.state_after(number + 1).cells, step.after, strict=True)
             kept = [old == new for cell, value in cells for old, new in matching_terms(cell.value, value)]
             names = [
                 (old, z3.Const(f"{old}@{number}", old.sort()))
-                for _, v in step.parameters
-                for old, _ in matching_terms(v, v)
+                for _, value in step.parameters
+                for old, _ in matching_terms(value, value)
             ]
             inside = self.symbolic.ranges(self.state, step.after)
             ways.append(z3.substitute(z3.And(*step.in_range, step.enabled, inside, *kept), *here, *names))
@@ -208,7 +210,9 @@ class Unrolling:
             step.action.name: z3.And(*step.in_range, step.enabled, self.symbolic.ranges(self.state, step.after))
             for step in self.steps
         }
-        met = {m.name: self.symbolic.member_holds(m, self.state) for m in self.instance.reachable}
+        met = {
+            predicate.name: self.symbolic.member_holds(predicate, self.state) for predicate in self.instance.reachable
+        }
         needed = {name: term for name, term in (taken | met).items() if name.partition("(")[0] not in impossible}
         changes = (z3.And(taken[step.action.name], self.is_changed(step.after)) for step in self.steps)
         return needed | {CHANGE: z3.Or(*changes)}

@@ -124,7 +124,7 @@ def replay_model(
         if obligation.predicate is not None and is_met(instance, obligation.predicate, before):
             raise Disagreement(f"{obligation.section}: {obligation.name} holds in plain Python: {before}")
         return CounterexampleToInduction(instance, obligation.name, before)
-    action = next(a for a in instance.actions if a.name == obligation.step.action.name)
+    action = next(action for action in instance.actions if action.name == obligation.step.action.name)
     binding = tuple(plain_parameters(model, obligation.step.parameters).values())
     step = instance.step(action, binding)
     try:

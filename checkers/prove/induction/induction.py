@@ -72,7 +72,7 @@ class Invariant:
     @property
     def sections(self) -> tuple[str, ...]:
         """The parts of the proof, which are independent: the initial states, each action, and the safety properties."""
-        return (INITIAL, *(a.name for a in self.instance.actions), SAFETY)
+        return (INITIAL, *(action.name for action in self.instance.actions), SAFETY)
 
 
 @dataclass(frozen=True, slots=True)
@@ -117,7 +117,7 @@ class Induction:
         self.too_many_paths: TooManyPaths | None = None
         """The error if the conjuncts have too many paths."""
         try:
-            self.conjuncts = {p: self.symbolic.holds(p, self.state) for p in invariant.conjuncts}
+            self.conjuncts = {conjunct: self.symbolic.holds(conjunct, self.state) for conjunct in invariant.conjuncts}
         except TooManyPaths as error:
             self.too_many_paths = error
 
@@ -186,7 +186,7 @@ class Induction:
 
     def action_obligations(self, name: str) -> Iterator[Obligation]:
         """The obligations for an action: no faults, the ranges, every conjunct, and the step properties."""
-        action = next(a for a in self.invariant.instance.actions if a.name == name)
+        action = next(action for action in self.invariant.instance.actions if action.name == name)
         step = self.symbolic.step(action, self.state)
         before = (*self.state.in_range, *step.in_range)
         for fault in step.faults:
@@ -243,7 +243,11 @@ class Induction:
             short = (term for predicate, term in self.conjuncts.items() if predicate in self.short_conjuncts)
             rlimit = min(RLIMIT_FEW_HYPOTHESES, self.rlimit)
             self._shared = obligation.known, Hypotheses((*obligation.known, *short), rlimit, numbers)
-        own = (c for p, c in self.conjuncts.items() if p is obligation.predicate and p not in self.short_conjuncts)
+        own = (
+            conjunct
+            for predicate, conjunct in self.conjuncts.items()
+            if predicate is obligation.predicate and predicate not in self.short_conjuncts
+        )
         if self._shared[1].entail(obligation.goal, *own):
             return z3.unsat, ""
         return check_entailment((*obligation.known, *self.conjuncts.values()), obligation.goal, self.rlimit, numbers)

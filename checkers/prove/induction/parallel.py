@@ -64,7 +64,7 @@ def run_share(tasks: Sequence[Task]) -> list[SectionSummary]:
             section.name,
             section.obligations,
             section.paths,
-            tuple((f.goal, f.verdict, str(f)) for f in section.failures),
+            tuple((failure.goal, failure.verdict, str(failure)) for failure in section.failures),
         )
         for section in sections
     ]
@@ -109,6 +109,6 @@ def summarise(
     """The result of a proof, from the results of its sections."""
     done = list(summaries)
     failures = "\n".join(text for summary in done for _, _, text in summary.failures)
-    obligations = sum(s.obligations for s in done)
-    paths = sum(s.paths for s in done)
+    obligations = sum(section.obligations for section in done)
+    paths = sum(section.paths for section in done)
     return ProofResult(verdict_of(done), obligations, paths, now() - started, controls, failures)

@@ -178,9 +178,9 @@ def symbolic_members(ids: Sequence[SymbolicInt], topics: Sequence[str]) -> list[
     return [
         Member(
             name,  # type: ignore[arg-type]
-            Wishes({t: unknown_bool(f"member {m} wants {t}") for t in topics}),  # type: ignore[arg-type]
+            Wishes({topic: unknown_bool(f"member {number} wants {topic}") for topic in topics}),  # type: ignore[arg-type]
         )
-        for m, name in enumerate(ids)
+        for number, name in enumerate(ids)
     ]
 
 
@@ -223,12 +223,12 @@ def topic_is_right(
 def same_ranges(ranges: Sequence[tuple[Member, Any, Any]], others: Sequence[tuple[Member, Any, Any]]) -> SymbolicBool:
     """Every member has the same range in both assignments."""
     of = {id(member): (first, count) for member, first, count in others}
-    return all_of((first == of[id(m)][0]) & (count == of[id(m)][1]) for m, first, count in ranges)
+    return all_of((first == of[id(member)][0]) & (count == of[id(member)][1]) for member, first, count in ranges)
 
 
 def ranges_as_they_come(subscribers: Sequence[Member], partitions: Any) -> list[tuple[Member, Any, Any]]:
     """Broken on purpose: the members are not sorted."""
-    return [(m, *range_share(len(subscribers), partitions, i)) for i, m in enumerate(subscribers)]
+    return [(member, *range_share(len(subscribers), partitions, i)) for i, member in enumerate(subscribers)]
 
 
 def round_robin_of_few_members(turn: Turn, members: int) -> Claim:
@@ -236,14 +236,14 @@ def round_robin_of_few_members(turn: Turn, members: int) -> Claim:
 
     Each partition continues where the previous one ended. So this covers every step of every assignment.
     """
-    wanted = [unknown_bool(f"member {m} subscribes") for m in range(members)]
+    wanted = [unknown_bool(f"member {number} subscribes") for number in range(members)]
     start = SymbolicInt(z3.Int("start"))
 
     def next_subscriber() -> SymbolicBool:
         owner = turn(start, members, wanted)
-        holds = [any_of((owner == m) & wanted[m] for m in range(members))]
-        for m in range(members):
-            passed = wanted[m] & ((m - start) % members < (owner - start) % members)
+        holds = [any_of((owner == number) & wanted[number] for number in range(members))]
+        for index in range(members):
+            passed = wanted[index] & ((index - start) % members < (owner - start) % members)
             holds.append(negation(passed))
         return all_of(holds)
 

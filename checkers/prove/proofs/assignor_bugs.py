@@ -37,13 +37,13 @@ def keep_without_bound(self: ConstrainedAssignmentBuilder, member: str) -> None:
 def fill_all_but_the_last(self: ConstrainedAssignmentBuilder, free: list[TopicPartition]) -> None:
     """Forgets the last free partition."""
     for partition in free[:-1]:
-        self.give(partition, min(self.assigned, key=lambda m: len(self.assigned[m])))
+        self.give(partition, min(self.assigned, key=lambda member: len(self.assigned[member])))
 
 
 def fill_twice(self: ConstrainedAssignmentBuilder, free: list[TopicPartition]) -> None:
     """Gives every free partition to two members."""
     for partition in free:
-        for member in sorted(self.assigned, key=lambda m: len(self.assigned[m]))[:2]:
+        for member in sorted(self.assigned, key=lambda member: len(self.assigned[member]))[:2]:
             self.give(partition, member)
 
 

@@ -98,7 +98,7 @@ def prove_assignor(name: str, parts: Sequence[Part], more: Sequence[Part], *, de
 
     The negative controls are all injected bugs of the assignor.
     """
-    broken = [(m.instead.__name__, broken_claim(m)) for m in injected_bugs_of(name)]
+    broken = [(bug.instead.__name__, broken_claim(bug)) for bug in injected_bugs_of(name)]
     return prove_claims([part.claim(name) for part in (*parts, *(more if deep else ()))], broken)
 
 

@@ -43,9 +43,14 @@ def prove_committed_offsets(*, deep: bool) -> ProofResult:
     build = partial(committed_offsets_invariant, FIXED, SIZE_DEEP if deep else SIZE)
     tasks = [Task(build, section) for section in build().sections]
     ablations = [*BREAKS] if deep else ["unfenced_commit", "expiry_while_rebalancing", "late_unload"]
-    controls = [Task(partial(committed_offsets_invariant, a, SIZE), BREAKS[a][0], (BREAKS[a][1],)) for a in ablations]
+    controls = [
+        Task(partial(committed_offsets_invariant, ablation, SIZE), BREAKS[ablation][0], (BREAKS[ablation][1],))
+        for ablation in ablations
+    ]
     summaries = run_sections([*tasks, *controls])
-    control_results = tuple(control_of(a, s) for a, s in zip(ablations, summaries[len(tasks) :], strict=True))
+    control_results = tuple(
+        control_of(ablation, summary) for ablation, summary in zip(ablations, summaries[len(tasks) :], strict=True)
+    )
     return summarise(summaries[: len(tasks)], control_results, started)
 
 

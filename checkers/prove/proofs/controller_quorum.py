@@ -45,7 +45,9 @@ def prove_quorum(voters: int, log_size: int, log_size_deep: int, *, deep: bool) 
         for name, (section, goal) in BREAKS.items()
     ]
     summaries = run_sections([*tasks, *controls])
-    control_results = tuple(control_of(name, s) for name, s in zip(BREAKS, summaries[len(tasks) :], strict=True))
+    control_results = tuple(
+        control_of(name, summary) for name, summary in zip(BREAKS, summaries[len(tasks) :], strict=True)
+    )
     return summarise(summaries[: len(tasks)], control_results, started)
 
 

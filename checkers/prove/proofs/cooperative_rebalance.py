@@ -44,7 +44,9 @@ def prove_handovers(*, deep: bool) -> ProofResult:
         Task(partial(handover_invariant, name, 2, 1), section, (goal,)) for name, (section, goal) in BREAKS.items()
     ]
     summaries = run_sections([*tasks, *controls])
-    control_results = tuple(control_of(name, s) for name, s in zip(BREAKS, summaries[len(tasks) :], strict=True))
+    control_results = tuple(
+        control_of(name, summary) for name, summary in zip(BREAKS, summaries[len(tasks) :], strict=True)
+    )
     return summarise(summaries[: len(tasks)], control_results, started)
 
 

@@ -37,9 +37,14 @@ def prove_idempotent_producer(*, deep: bool) -> ProofResult:
     started = now()
     build = partial(producer_invariant, FIXED, REPLICAS_DEEP if deep else REPLICAS)
     tasks = [Task(build, section) for section in build().sections]
-    controls = [Task(partial(producer_invariant, a, REPLICAS), part, (goal,)) for a, (part, goal) in BREAKS.items()]
+    controls = [
+        Task(partial(producer_invariant, ablation, REPLICAS), part, (goal,))
+        for ablation, (part, goal) in BREAKS.items()
+    ]
     summaries = run_sections([*tasks, *controls])
-    control_results = tuple(control_of(a, s) for a, s in zip(BREAKS, summaries[len(tasks) :], strict=True))
+    control_results = tuple(
+        control_of(ablation, summary) for ablation, summary in zip(BREAKS, summaries[len(tasks) :], strict=True)
+    )
     return summarise(summaries[: len(tasks)], control_results, started)
 
 

@@ -132,44 +132,56 @@ def prove_search(steps: Steps | None = None) -> SearchProof:
     """Prove the search with the given steps. Raises Unproved if Z3 gives up."""
     low, high, slot, length, target = z3.Ints("low high slot length target")
     key = z3.Function("key", z3.IntSort(), z3.IntSort())
-    s = _Search(length, target, low, high, slot, key)
-    return SearchProof((*_outside_of_loop(s), *_step(s, steps or Steps())))
+    search = _Search(length, target, low, high, slot, key)
+    return SearchProof((*_outside_of_loop(search), *_step(search, steps or Steps())))
 
 
-def _outside_of_loop(s: _Search) -> Iterable[Obligation]:
+def _outside_of_loop(search: _Search) -> Iterable[Obligation]:
     """The claims for the time before the first step and after the last one."""
     zero = z3.IntVal(0)
-    index = [*s.index(), *s.rises(zero, s.slot)]
-    last = s.length - 1
+    index = [*search.index(), *search.rises(zero, search.slot)]
+    last = search.length - 1
     yield prove(
-        "no slot is right if the first key is past the target", [*index, s.key(0) > s.target], s.key(s.slot) > s.target
+        "no slot is right if the first key is past the target",
+        [*index, search.key(0) > search.target],
+        search.key(search.slot) > search.target,
     )
-    begin = z3.And(s.bounds(zero, last), s.keys(zero, last))
-    yield prove("the invariant holds at first", [*index, s.key(0) <= s.target], begin)
-    facts = [*s.index(), s.bounds(s.low, s.low), s.keys(s.low, s.low), *s.rises(s.low, s.slot)]
-    right = (s.key(s.slot) <= s.target) == (s.slot <= s.low)
-    yield prove("the slot at the end is the last one that is not past the target", facts, right)
+    begin = z3.And(search.bounds(zero, last), search.keys(zero, last))
+    yield prove("the invariant holds at first", [*index, search.key(0) <= search.target], begin)
+    facts = [
+        *search.index(),
+        search.bounds(search.low, search.low),
+        search.keys(search.low, search.low),
+        *search.rises(search.low, search.slot),
+    ]
+    is_correct = (search.key(search.slot) <= search.target) == (search.slot <= search.low)
+    yield prove("the slot at the end is the last one that is not past the target", facts, is_correct)
 
 
-def _step(s: _Search, steps: Steps) -> Iterable[Obligation]:
+def _step(search: _Search, steps: Steps) -> Iterable[Obligation]:
     """The claims for each step."""
     results = list[z3.ArithRef]()
-    low = SearchNumber(s.low, results)
-    high = SearchNumber(s.high, results)
+    low = SearchNumber(search.low, results)
+    high = SearchNumber(search.high, results)
     middle = _term(steps.middle(low, high))
-    loop = [*s.index(), s.bounds(s.low, s.high), s.keys(s.low, s.high), s.low < s.high]
-    inside = z3.And(middle.value > s.low, middle.value <= s.high)
+    loop = [
+        *search.index(),
+        search.bounds(search.low, search.high),
+        search.keys(search.low, search.high),
+        search.low < search.high,
+    ]
+    inside = z3.And(middle.value > search.low, middle.value <= search.high)
     yield prove("the middle is from low + 1 to high", loop, inside)
     ways = (
-        ("not past the target", _slots(steps.from_middle(middle, high)), s.key(middle.value) <= s.target),
-        ("past the target", _slots(steps.below_middle(low, middle)), s.key(middle.value) > s.target),
+        ("not past the target", _slots(steps.from_middle(middle, high)), search.key(middle.value) <= search.target),
+        ("past the target", _slots(steps.below_middle(low, middle)), search.key(middle.value) > search.target),
     )
     for name, (new_low, new_high), condition in ways:
-        given = [*loop, inside, condition, *s.rises(s.low, middle.value, s.slot)]
+        given = [*loop, inside, condition, *search.rises(search.low, middle.value, search.slot)]
         where = f"if the key in the middle is {name}"
-        kept = z3.And(s.bounds(new_low.value, new_high.value), s.keys(new_low.value, new_high.value))
+        kept = z3.And(search.bounds(new_low.value, new_high.value), search.keys(new_low.value, new_high.value))
         yield prove(f"{where}, the invariant is kept", given, kept)
-        halved = 2 * (new_high.value - new_low.value) <= s.high - s.low
+        halved = 2 * (new_high.value - new_low.value) <= search.high - search.low
         yield prove(f"{where}, the distance is halved", given, halved)
     within = z3.And(*(z3.And(result >= INT32_MIN, result <= INT32_MAX) for result in results))
     yield prove("no result leaves 32 bits", loop, within)
@@ -223,12 +235,19 @@ def prove_index_search(*, deep: bool) -> ProofResult:
     try:
         obligations = prove_search().obligations
         controls = tuple(
-            NegativeControl(name, claim in [o.claim for o in prove_search(steps).obligations if not o.is_proved], claim)
+            NegativeControl(
+                name,
+                claim
+                in [obligation.claim for obligation in prove_search(steps).obligations if not obligation.is_proved],
+                claim,
+            )
             for name, (steps, claim) in BROKEN.items()
         )
     except Unproved as error:
         return ProofResult("unknown", 0, 0, now() - started, (), str(error))
-    false = [f"{o.claim}: {o.counterexample}" for o in obligations if not o.is_proved]
+    false = [
+        f"{obligation.claim}: {obligation.counterexample}" for obligation in obligations if not obligation.is_proved
+    ]
     return ProofResult(
         "violated" if false else "holds", len(obligations), 1, now() - started, controls, "\n".join(false)
     )

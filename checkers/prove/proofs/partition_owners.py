@@ -39,9 +39,14 @@ def prove_owners(*, deep: bool) -> ProofResult:
     build = partial(ownership_invariant, FIXED, MEMBERS, PARTITIONS)
     tasks = [Task(build, section) for section in build().sections]
     ablations = [*BREAKS] if deep else ["untaken_partitions_not_named", "old_assignment_applied"]
-    controls = [Task(partial(ownership_invariant, a, 2, 1), BREAKS[a][0], (BREAKS[a][1],)) for a in ablations]
+    controls = [
+        Task(partial(ownership_invariant, ablation, 2, 1), BREAKS[ablation][0], (BREAKS[ablation][1],))
+        for ablation in ablations
+    ]
     summaries = run_sections([*tasks, *controls])
-    control_results = tuple(control_of(a, s) for a, s in zip(ablations, summaries[len(tasks) :], strict=True))
+    control_results = tuple(
+        control_of(ablation, summary) for ablation, summary in zip(ablations, summaries[len(tasks) :], strict=True)
+    )
     return summarise(summaries[: len(tasks)], control_results, started)
 
 

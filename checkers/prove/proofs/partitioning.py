@@ -158,7 +158,10 @@ def bounded_loads_step(
             loads[before] < capacity,
             *(loads[n] >= capacity for n in around[: around.index(before)] if n != nodes),
         ]
-        kept = [*first, *(grown[n] + (n == after) <= loads[n] + (n == before) for n in range(nodes))]
+        kept = [
+            *first,
+            *(grown[number] + (number == after) <= loads[number] + (number == before) for number in range(nodes)),
+        ]
         return around.index(after) <= around.index(before) and all_of(kept)
 
     return Claim(f"{nodes} nodes, from {home}", check, assumed)
@@ -224,18 +227,18 @@ def sticky_claims() -> list[Claim]:
         return over, all_of([after.produced_bytes == (0 if over else turn + size), after.batch_bytes == batch])
 
     def check() -> SymbolicBool:
-        over, right = append_record(switch)
+        over, is_correct = append_record(switch)
         bytes_so_far = turn + size
         if over:
-            return all_of([right, bytes_so_far >= batch, bytes_so_far <= 2 * batch - 1 + largest])
-        return all_of([right, bytes_so_far < 2 * batch])
+            return all_of([is_correct, bytes_so_far >= batch, bytes_so_far <= 2 * batch - 1 + largest])
+        return all_of([is_correct, bytes_so_far < 2 * batch])
 
     def check_without_delay() -> SymbolicBool:
-        over, right = append_record(may_switch=True)
+        over, is_correct = append_record(may_switch=True)
         bytes_so_far = turn + size
         if over:
-            return all_of([right, bytes_so_far >= batch, bytes_so_far < batch + largest])
-        return all_of([right, bytes_so_far < batch])
+            return all_of([is_correct, bytes_so_far >= batch, bytes_so_far < batch + largest])
+        return all_of([is_correct, bytes_so_far < batch])
 
     return [
         Claim("the batch may delay the switch", check, sizes),

@@ -54,7 +54,9 @@ def index_claims(brokers: int, index: Index) -> list[Claim]:
 
     def no_broker_twice() -> SymbolicBool:
         here, there = (index(PARTITION, number, brokers, rounds) for number in (one, other))
-        return all_of([here != there, *(r >= 0 for r in (here, there)), *(r < brokers for r in (here, there))])
+        return all_of(
+            [here != there, *(broker >= 0 for broker in (here, there)), *(broker < brokers for broker in (here, there))]
+        )
 
     def leaders_in_turn() -> SymbolicBool:
         here, there = (index(PARTITION + k, 0, brokers, rounds) for k in (one, other))
@@ -123,14 +125,14 @@ def partition_over_racks(racks: Racks) -> Claim:
     """One partition of `place_one_over_racks`, with any number, start, shift and replication factor."""
     known = racks_of(racks)
     partition, divided = any_partition(len(known))
-    at: Any = (partition, Rounds(START, SHIFT))  # type: ignore[arg-type]
+    placement: Any = (partition, Rounds(START, SHIFT))  # type: ignore[arg-type]
 
     def check() -> bool:
         brokers = replica_placement.alternate_racks(known)
         if sorted(brokers) != sorted(known):
             return False
         for factor in range(1, len(known) + 1):
-            replicas = replica_placement.place_one_over_racks(brokers, known, factor, at)
+            replicas = replica_placement.place_one_over_racks(brokers, known, factor, placement)
             if len(replicas) != factor or not is_spread_over_racks(replicas, known):
                 return False
         return True
@@ -154,9 +156,9 @@ def all_over_racks(racks: Racks) -> Claim:
     return Claim(f"partitions over racks of {racks}", check, between(0, [START, SHIFT], len(known) - 1))
 
 
-def over_racks_without_regard(brokers: Any, _racks: Any, factor: int, at: Any) -> list[int]:
+def over_racks_without_regard(brokers: Any, _racks: Any, factor: int, placement: Any) -> list[int]:
     """Broken: racks are ignored."""
-    return replica_placement.place_one_in_rounds(brokers, factor, at)
+    return replica_placement.place_one_in_rounds(brokers, factor, placement)
 
 
 # -------------------------------------------------------------------------------------------------------------- striped
@@ -178,7 +180,7 @@ def striped_claim(racks: Racks, partitions: int, fenced: int = 0) -> Claim:
     With one rack, the leaders also differ by one at most after any number of partitions.
     """
     known = racks_of(racks)
-    brokers = [UsableBroker(b, rack, i < fenced) for i, (b, rack) in enumerate(known.items())]
+    brokers = [UsableBroker(broker, rack, i < fenced) for i, (broker, rack) in enumerate(known.items())]
     leading = [broker.id for broker in brokers if not broker.fenced]
 
     def is_right(replicas: list[int], factor: int) -> bool:
@@ -231,8 +233,8 @@ def with_replacement(place: str, instead: Callable[..., Any], claim: Claim) -> C
 def prove_rounds(*, deep: bool) -> ProofResult:
     """Any start, shift, first partition and number of partitions, for some numbers of brokers."""
     sizes: Sequence[int] = range(2, 17) if deep else range(2, 7)
-    claims = [claim for n in sizes for claim in index_claims(n, replica_placement.replica_index)]
-    claims += [rounds_claim(n) for n in range(2, 6 if deep else 4)]
+    claims = [claim for size in sizes for claim in index_claims(size, replica_placement.replica_index)]
+    claims += [rounds_claim(number) for number in range(2, 6 if deep else 4)]
     controls = [
         ("followers are counted from the leader on", index_claims(3, index_off_by_one)[0]),
         ("so in the code", with_replacement("replica_index", index_off_by_one, rounds_claim(3))),

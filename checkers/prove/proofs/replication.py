@@ -49,7 +49,8 @@ def anyone_becomes_leader(s: State, leader: int, epoch: int) -> bool:
 UNNAMED_LEADERS = replace(
     replication_induction.SPEC,
     actions=tuple(
-        anyone_becomes_leader if a is replication.become_leader else a for a in replication_induction.SPEC.actions
+        anyone_becomes_leader if action is replication.become_leader else action
+        for action in replication_induction.SPEC.actions
     ),
 )
 
@@ -157,7 +158,9 @@ def prove_replication(log_size: int, *, deep: bool) -> ProofResult:
     sections = sorted(build().sections, key=lambda name: name in (INITIAL, SAFETY))
     tasks = [Task(build, section) for section in reversed(sections)]
     summaries = run_sections([*tasks, *(control.task for control in breaks)])
-    controls = tuple(control_of(control.variant, s) for control, s in zip(breaks, summaries[len(tasks) :], strict=True))
+    controls = tuple(
+        control_of(control.variant, summary) for control, summary in zip(breaks, summaries[len(tasks) :], strict=True)
+    )
     return summarise(summaries[: len(tasks)], controls, started)
 
 

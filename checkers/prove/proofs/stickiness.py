@@ -26,10 +26,10 @@ from logproof.model.group.assignors.sticky_constrained import keep_limit
 
 Room = Callable[[Any, Any, Any], Any]
 
-QUOTA, LONGER, OWNED, SURE, OVER, TAKEN = (SymbolicInt(t) for t in z3.Ints("quota longer owned sure over taken"))
+QUOTA, LONGER, OWNED, SURE, OVER, TAKEN = (SymbolicInt(term) for term in z3.Ints("quota longer owned sure over taken"))
 """SURE is the sum of min(owned, quota) over the members so far, OVER how many own more, and TAKEN how many kept one
 more."""
-KNOWN = tuple((n >= 0).term for n in (QUOTA, LONGER, OWNED, SURE, OVER, TAKEN))
+KNOWN = tuple((number >= 0).term for number in (QUOTA, LONGER, OWNED, SURE, OVER, TAKEN))
 
 
 def keeping_claims(room: Room) -> list[Claim]:
@@ -52,7 +52,7 @@ def keeping_claims(room: Room) -> list[Claim]:
 
 def bound_claims() -> list[Claim]:
     """What members can keep in any assignment with the same loads."""
-    kept, all_kept, used = (SymbolicInt(t) for t in z3.Ints("kept all_kept used"))
+    kept, all_kept, used = (SymbolicInt(term) for term in z3.Ints("kept all_kept used"))
     is_longer = SymbolicBool(z3.Bool("is_longer"))
     load = z3.If(is_longer.term, QUOTA.term + 1, QUOTA.term)
 

@@ -71,7 +71,11 @@ class UnknownGroup:
 
     @property
     def all_partitions(self) -> tuple[TopicPartition, ...]:
-        return tuple(TopicPartition(t, p) for t, n in zip(self.topics, self.partitions, strict=True) for p in range(n))
+        return tuple(
+            TopicPartition(topic, partition)
+            for topic, count in zip(self.topics, self.partitions, strict=True)
+            for partition in range(count)
+        )
 
     @property
     def generations(self) -> list[SymbolicInt]:
@@ -84,7 +88,7 @@ class UnknownGroup:
 
     def assumptions(self) -> tuple[z3.BoolRef, ...]:
         """The assumptions about everything unknown."""
-        wanting = [z3.Or(*(self.wish(m, t).term for t in self.topics)) for m in range(self.members)]
+        wanting = [z3.Or(*(self.wish(member, topic).term for topic in self.topics)) for member in range(self.members)]
         return (*([] if self.idle else wanting), *self._former_assumptions())
 
     def _former_assumptions(self) -> list[z3.BoolRef]:
@@ -93,13 +97,20 @@ class UnknownGroup:
         if self.former is FormerOwners.NOTHING:
             return []
         if self.former is FormerOwners.ONE:
-            return list(between(-1, [owner(p) for p in everything], self.members - 1))
-        known = [g.term >= NO_GENERATION for g in self.generations]
+            return list(between(-1, [owner(partition) for partition in everything], self.members - 1))
+        known = [generation.term >= NO_GENERATION for generation in self.generations]
         if self.former is FormerOwners.ORDERLY:
-            known += [z3.Implies(claim(m, p).term, self.wish(m, p.topic).term) for m in everyone for p in everything]
-            for m, n in combinations(everyone, 2):
-                alike = (self.generations[m] == self.generations[n]).term
-                known += [z3.Not(z3.And(claim(m, p).term, claim(n, p).term, alike)) for p in everything]
+            known += [
+                z3.Implies(claim(member, partition).term, self.wish(member, partition.topic).term)
+                for member in everyone
+                for partition in everything
+            ]
+            for m, other in combinations(everyone, 2):
+                alike = (self.generations[m] == self.generations[other]).term
+                known += [
+                    z3.Not(z3.And(claim(m, partition).term, claim(other, partition).term, alike))
+                    for partition in everything
+                ]
         return known
 
     def group(self) -> Group:
@@ -109,22 +120,28 @@ class UnknownGroup:
             for i, (name, count) in enumerate(zip(self.topics, self.partitions, strict=True))
         )
         owner_of = cache(partial(former_owner, self.members))
-        return Group(tuple(self._member(m, owner_of) for m in range(self.members)), topics)
+        return Group(tuple(self._member(member, owner_of) for member in range(self.members)), topics)
 
     def _racks_of(self, topic: str, count: int) -> tuple[tuple[str, ...], ...]:
-        return tuple(RACKS[choose_below(f"racks of {topic}-{p}", 3)] for p in range(count)) if self.racks else ()
+        return (
+            tuple(RACKS[choose_below(f"racks of {topic}-{partition}", 3)] for partition in range(count))
+            if self.racks
+            else ()
+        )
 
-    def _member(self, m: int, owner_of: Callable[[TopicPartition], int | None]) -> Member:
+    def _member(self, member: int, owner_of: Callable[[TopicPartition], int | None]) -> Member:
         says: dict[FormerOwners, Callable[[TopicPartition], bool]] = {
             FormerOwners.NOTHING: lambda _: False,
-            FormerOwners.ONE: lambda p: owner_of(p) == m,
+            FormerOwners.ONE: lambda partition: owner_of(partition) == member,
         }
-        owned: Any = SymbolicSubset(self.all_partitions, says.get(self.former, lambda p: bool(claim(m, p))))
-        wishes: Any = SymbolicSubset(self.topics, lambda topic: bool(self.wish(m, topic)))
-        generation: Any = 1 if self.former in says else self.generations[m]
-        instance = LETTERS[-1 - m] if self.instances and unknown_bool(f"{LETTERS[m]} is static") else None
-        rack = ("x", "y", None)[choose_below(f"rack of {LETTERS[m]}", 3)] if self.racks else None
-        return Member(LETTERS[m], wishes, owned, generation, instance, rack)
+        owned: Any = SymbolicSubset(
+            self.all_partitions, says.get(self.former, lambda partition: bool(claim(member, partition)))
+        )
+        wishes: Any = SymbolicSubset(self.topics, lambda topic: bool(self.wish(member, topic)))
+        generation: Any = 1 if self.former in says else self.generations[member]
+        instance = LETTERS[-1 - member] if self.instances and unknown_bool(f"{LETTERS[member]} is static") else None
+        rack = ("x", "y", None)[choose_below(f"rack of {LETTERS[member]}", 3)] if self.racks else None
+        return Member(LETTERS[member], wishes, owned, generation, instance, rack)
 
 
 @cache
@@ -146,7 +163,7 @@ def was_owner(member: int, partition: TopicPartition) -> SymbolicBool:
 
 def former_owner(members: int, partition: TopicPartition) -> int | None:
     """The former owner of a partition, or None. There is a path for each possible owner."""
-    return next((m for m in range(members) if was_owner(m, partition)), None)
+    return next((member for member in range(members) if was_owner(member, partition)), None)
 
 
 def choose_below(name: str, count: int) -> int:

@@ -155,9 +155,9 @@ def if_term(condition: z3.BoolRef, then: Term, otherwise: Term) -> Term:
 def count_true(truths: Sequence[z3.BoolRef]) -> Term:
     """The number of conditions that are true."""
     if not are_bits():
-        return z3.Sum(*(z3.If(t, 1, 0) for t in truths))
+        return z3.Sum(*(z3.If(truth, 1, 0) for truth in truths))
     one, zero = with_common_width(constant(1), z3.BitVecVal(0, bits_for(len(truths))))
-    return z3.Sum(*(z3.If(t, one, zero) for t in truths))
+    return z3.Sum(*(z3.If(truth, one, zero) for truth in truths))
 
 
 def lowest_of(term: Term) -> int:

@@ -137,7 +137,7 @@ def merge_equal_messages(record: SymbolicRecord, bag: BagSlots) -> None:
 
 def canonical_values(state: SymbolicState, values: Sequence[Any], bags: Sequence[BagSlots]) -> tuple[Any, ...]:
     """The values of a state's cells after the unused slots are blanked and the messages are sorted."""
-    before = [c.value for c in state.cells]
+    before = [cell.value for cell in state.cells]
     for cell, value in zip(state.cells, values, strict=True):
         cell.value = value
     make_blank(state.record)
@@ -145,7 +145,7 @@ def canonical_values(state: SymbolicState, values: Sequence[Any], bags: Sequence
         sort_messages(state.record, bag)
         if is_set(state.record, bag):
             merge_equal_messages(state.record, bag)
-    after = tuple(c.value for c in state.cells)
+    after = tuple(cell.value for cell in state.cells)
     for cell, value in zip(state.cells, before, strict=True):
         cell.value = value
     return after

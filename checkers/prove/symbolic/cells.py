@@ -142,4 +142,6 @@ def refuse_unknown_field(struct: Struct, name: str) -> Any:
     """Raise SpecError for a field that does not exist."""
     if name.startswith("__"):
         raise AttributeError(name)
-    raise SpecError(f"{struct.name} has no field {name!r}; it has {', '.join(n for n, _ in struct.fields)}")
+    raise SpecError(
+        f"{struct.name} has no field {name!r}; it has {', '.join(field_name for field_name, _ in struct.fields)}"
+    )

@@ -90,7 +90,7 @@ class SymbolicInstance:
         """
         self.instance = instance
         self.numbers = numbers
-        declared = {b.name: b for b in instance.spec.bounds}
+        declared = {bound.name: bound for bound in instance.spec.bounds}
         for name in unbounded:
             if name not in declared:
                 raise SpecError(f"{instance.spec.name} has no bound {name!r}; it has {', '.join(declared) or 'none'}")
@@ -122,7 +122,7 @@ class SymbolicInstance:
         if scalar.is_bool:
             return SymbolicBool(z3.Bool(name))
         if scalar.kind == "set":
-            members = tuple(z3.Bool(f"{name}.{m}") for m in range(scalar.high.bit_length()))
+            members = tuple(z3.Bool(f"{name}.{member}") for member in range(scalar.high.bit_length()))
             return SymbolicSet(members, z3.Bool(f"{name}.none") if scalar.optional else None)
         with arithmetic.using_sort(self.numbers):
             return SymbolicInt(arithmetic.unknown(name, scalar.low, scalar.high))
@@ -131,7 +131,7 @@ class SymbolicInstance:
         """An unknown state. Its constants have the paths of its fields as names."""
         record = SymbolicRecord(self.instance.struct, UnknownValues(self, suffix))
         cells = tuple(cells_of(record))
-        limits = (t for c in cells for t in self.limits(c.declared, c.scalar, c.value))
+        limits = (limit for cell in cells for limit in self.limits(cell.declared, cell.scalar, cell.value))
         return SymbolicState(record, cells, (*self.open_bounds, *limits, *canonical_conditions(record, self._bags)))
 
     def limits(self, declared: Any, scalar: Scalar, value: Any) -> Iterator[z3.BoolRef]:
@@ -141,7 +141,7 @@ class SymbolicInstance:
     def ranges(self, state: SymbolicState, values: Sequence[Any]) -> z3.BoolRef:
         """The condition that new values for the cells of a state are in their declared ranges."""
         cells = zip(state.cells, values, strict=True)
-        return and_(*(t for c, v in cells for t in self.limits(c.declared, c.scalar, v)))
+        return and_(*(limit for cell, value in cells for limit in self.limits(cell.declared, cell.scalar, value)))
 
     # ----------------------------------------------------------------------------------------------- running
 
@@ -152,9 +152,9 @@ class SymbolicInstance:
         function = by_positions(self.rebind(action.source), self._copy_of)
         with arithmetic.using_sort(self.numbers):
             outcomes = self._run(paths, function, state.record, *(value for _, value in parameters))
-            fired = [done for o in outcomes for done in paths_that_return(o)]
-            enabled = simplify(or_(*(and_(*o.condition) for o in fired)))
-            unchanged = tuple(c.value for c in state.cells)
+            fired = [done for outcome in outcomes for done in paths_that_return(outcome)]
+            enabled = simplify(or_(*(and_(*outcome.condition) for outcome in fired)))
+            unchanged = tuple(cell.value for cell in state.cells)
             after = canonical_values(state, Paths.merge(fired).written, self._bags) if fired else unchanged
         self.paths_run += paths.paths_run
         return SymbolicStep(action, parameters, limits, enabled, after, tuple(paths.faults), paths.paths_run)
@@ -164,8 +164,10 @@ class SymbolicInstance:
         scalars = dict(action.parameters)
         domains = getattr(action.source, "domains", {})
         refuse_open_sizes(domains.items(), self.bounds)
-        named = tuple((name, self.value(f"param!{action.name}.{name}", s)) for name, s in scalars.items())
-        return named, tuple(t for name, value in named for t in self.limits(domains[name], scalars[name], value))
+        named = tuple((name, self.value(f"param!{action.name}.{name}", scalar)) for name, scalar in scalars.items())
+        return named, tuple(
+            limit for name, value in named for limit in self.limits(domains[name], scalars[name], value)
+        )
 
     def array_parameters(self, action: BoundAction) -> tuple[tuple[tuple[str, Any], ...], tuple[z3.BoolRef, ...]]:
         """Unknown values for the parameters of an `initial` that takes an array, and the conditions on them."""
@@ -180,22 +182,28 @@ class SymbolicInstance:
     def initial(self, state: SymbolicState) -> InitialStates:
         """All initial states at once. Raises SpecError if there is none."""
         action = self.instance.initial
-        before = [c.value for c in state.cells]
+        before = [cell.value for cell in state.cells]
         for cell in state.cells:
             cell.value = self.default(cell)
         parameters, limits = self.array_parameters(action) if action.arrays else self.parameters(action)
         paths = Paths(state.cells, (*self.open_bounds, *limits))
         with arithmetic.using_sort(self.numbers):
             try:
-                outcomes = self._run(paths, self.rebind(action.source), state.record, *(v for _, v in parameters))
+                outcomes = self._run(
+                    paths, self.rebind(action.source), state.record, *(value for _, value in parameters)
+                )
             finally:
                 for cell, value in zip(state.cells, before, strict=True):
                     cell.value = value
-            completed = [done for o in outcomes for done in ((o,) if o.returned is None else paths_that_return(o))]
-            accepted = simplify(or_(*(and_(*o.condition) for o in completed)))
+            completed = [
+                done
+                for outcome in outcomes
+                for done in ((outcome,) if outcome.returned is None else paths_that_return(outcome))
+            ]
+            accepted = simplify(or_(*(and_(*outcome.condition) for outcome in completed)))
             if not paths.faults:
                 self.refuse_without_initial_state(*self.open_bounds, *limits, accepted)
-            values = Paths.merge(completed).written if completed else tuple(self.default(c) for c in state.cells)
+            values = Paths.merge(completed).written if completed else tuple(self.default(cell) for cell in state.cells)
             written = canonical_values(state, values, self._bags)
         self.paths_run += paths.paths_run
         return InitialStates(limits, accepted, written, tuple(paths.faults))
@@ -211,7 +219,8 @@ class SymbolicInstance:
         if not isinstance(cell.value, Column):
             return value
         return Column(
-            cell.value.sample, tuple(z3.K(z3.IntSort(), t) for _, t in merging.matching_terms(cell.value.sample, value))
+            cell.value.sample,
+            tuple(z3.K(z3.IntSort(), term) for _, term in merging.matching_terms(cell.value.sample, value)),
         )
 
     def holds(self, predicate: Callable[..., Any], *states: SymbolicState) -> z3.BoolRef:
@@ -226,10 +235,12 @@ class SymbolicInstance:
 
     def member_holds(self, member: Member, *states: SymbolicState) -> z3.BoolRef:
         """A predicate as a term, for one of the values for which it is declared."""
-        cells = tuple(c for s in states for c in s.cells)
-        paths = Paths(cells, (*self.open_bounds, *quantifier_free(t for s in states for t in s.in_range)))
+        cells = tuple(cell for state in states for cell in state.cells)
+        paths = Paths(cells, (*self.open_bounds, *quantifier_free(term for state in states for term in state.in_range)))
         with arithmetic.using_sort(self.numbers):
-            outcomes = self._run(paths, self.rebind(member.source), *(s.record for s in states), *member.binding)
+            outcomes = self._run(
+                paths, self.rebind(member.source), *(state.record for state in states), *member.binding
+            )
             returned = [bool_term(Paths.merge(outcomes).returned)] if outcomes else []
         self.paths_run += paths.paths_run
         return simplify(and_(*returned, *(fault.denial for fault in paths.faults)))
@@ -255,7 +266,11 @@ class SymbolicInstance:
             self._language.translate_function(function)
             rebind_names(function, self._rebound, self._replace_value)
             scope = self._rebound[function].__globals__
-            builtin = {f.__name__: instead for f, instead in self._replacements.items() if f.__module__ == "builtins"}
+            builtin = {
+                function.__name__: instead
+                for function, instead in self._replacements.items()
+                if function.__module__ == "builtins"
+            }
             scope |= {name: instead for name, instead in builtin.items() if name not in function.__globals__}
         return self._rebound[function]
 
@@ -365,7 +380,7 @@ class UnknownValues:
     def column(self, path: str, scalar: Scalar) -> Column:
         """One Z3 array for each term of the values, named after the path."""
         sample = self.symbolic.value(path + self.suffix, scalar)
-        arrays = tuple(z3.Array(str(t), z3.IntSort(), t.sort()) for t in merging.terms_of(sample))
+        arrays = tuple(z3.Array(str(term), z3.IntSort(), term.sort()) for term in merging.terms_of(sample))
         return Column(sample, arrays)
 
     def limits(self, declared: Any, scalar: Scalar, value: Any) -> Iterator[z3.BoolRef]:
@@ -382,7 +397,7 @@ def quantifier_free(conditions: Iterable[z3.BoolRef]) -> Iterator[z3.BoolRef]:
 
     They are enough to decide which paths are possible: an omitted condition can only keep more paths.
     """
-    return (c for c in conditions if not z3.is_quantifier(c))
+    return (condition for condition in conditions if not z3.is_quantifier(condition))
 
 
 def paths_that_return(outcome: PathResult) -> Iterator[PathResult]:

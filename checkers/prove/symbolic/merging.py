@@ -27,12 +27,14 @@ class Column:
 
     def at(self, index: z3.ArithRef) -> Any:
         """The value at an index."""
-        return value_from_terms(self.sample, tuple(z3.simplify(a[index]) for a in self.arrays))
+        return value_from_terms(self.sample, tuple(z3.simplify(array[index]) for array in self.arrays))
 
     def with_at(self, index: z3.ArithRef, value: Any) -> Column:
         """The column with another value at one index."""
         terms = (new for _, new in matching_terms(self.sample, value))
-        return Column(self.sample, tuple(z3.Store(a, index, t) for a, t in zip(self.arrays, terms, strict=True)))
+        return Column(
+            self.sample, tuple(z3.Store(array, index, term) for array, term in zip(self.arrays, terms, strict=True))
+        )
 
 
 def terms_of(value: Any) -> tuple[Any, ...]:

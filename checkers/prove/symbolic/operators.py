@@ -25,12 +25,12 @@ Elements = Sequence[tuple[z3.BoolRef, Any]]
 
 def all_of(values: Any) -> SymbolicBool:
     """Whether all values are true. Unlike Python's `all`, it evaluates every value."""
-    return SymbolicBool(simplify(and_(*(bool_term(v) for v in values))))
+    return SymbolicBool(simplify(and_(*(bool_term(value) for value in values))))
 
 
 def any_of(values: Any) -> SymbolicBool:
     """Whether any value is true. Unlike Python's `any`, it evaluates every value."""
-    return SymbolicBool(simplify(or_(*(bool_term(v) for v in values))))
+    return SymbolicBool(simplify(or_(*(bool_term(value) for value in values))))
 
 
 def total(elements: Elements) -> Any:

@@ -34,8 +34,8 @@ PENDING_MAX = 1024
 CONDITIONS_MAX = 4096
 """The maximum number of conditions on one path, for an endless loop that does not fork."""
 OURS = tuple(
-    f"logproof.checkers.prove.symbolic.{n}"
-    for n in [
+    f"logproof.checkers.prove.symbolic.{name}"
+    for name in [
         "arithmetic",
         "cells",
         "instance",
@@ -256,7 +256,7 @@ class Paths:
         merged = self.merge(outcomes)
         self._apply(merged)
         if len(outcomes) > 1 or self.faults:
-            reached = simplify(or_(*(and_(*o.condition) for o in outcomes)))
+            reached = simplify(or_(*(and_(*outcome.condition) for outcome in outcomes)))
             if not known_truth(reached):
                 self._assume(reached)
         return merged.returned

@@ -58,7 +58,9 @@ _rounds: list[QuantifierRound] = []
 @lru_cache(maxsize=4096)
 def loop_offsets(code: CodeType) -> frozenset[int]:
     """The positions in the bytecode where a generator expression asks for the next element of one of its loops."""
-    return frozenset(i.offset for i in dis.get_instructions(code) if i.opname == "FOR_ITER")
+    return frozenset(
+        instruction.offset for instruction in dis.get_instructions(code) if instruction.opname == "FOR_ITER"
+    )
 
 
 class SymbolicRange:
@@ -66,7 +68,7 @@ class SymbolicRange:
 
     def __init__(self, *ends: Any) -> None:
         """Takes (end), (start, end) or, only with known values, (start, end, step)."""
-        self.known = range(*ends) if all(isinstance(e, int) for e in ends) else None
+        self.known = range(*ends) if all(isinstance(end, int) for end in ends) else None
         self.start, self.end = (0, ends[0]) if len(ends) == 1 else ends[:2]
         if self.known is None and len(ends) == 3:
             raise SpecError("a range with a step must have a known start and end")
@@ -155,7 +157,8 @@ class SymbolicIterator:
     def any_element(self, current: QuantifierRound) -> Any:
         """One element. Other paths take the other elements."""
         if self.known is not None:
-            current.loops.append((index := current.paths.choose(len(self.known)), len(current.paths.faults)))
+            index = current.paths.choose(len(self.known))
+            current.loops.append((index, len(current.paths.faults)))
             return self.known[index]
         assert self.span is not None
         value = self.span.choose_element(current.paths) if are_bits() else SymbolicInt(current.paths.fresh())
@@ -209,9 +212,9 @@ def elements(paths: Paths, values: Any) -> list[tuple[z3.BoolRef, Any]]:
         values = (value for value in values)
     expression = GeneratorExpression(paths, values)
     before = len(paths.faults)
-    found = [(and_(*o.condition), value) for o in expression.outcomes() for value in o.returned[1]]
+    guarded = [(and_(*outcome.condition), value) for outcome in expression.outcomes() for value in outcome.returned[1]]
     if not any(iteration.bound for iteration in expression.rounds):
-        return found
+        return guarded
     del paths.faults[before:]
     return [(truth(value=True), value) for value in values]
 
@@ -258,21 +261,23 @@ class GeneratorExpression:
 
         Runs without a quantifier are in the order of their elements. For the others, the loops' values tell the order.
         """
-        found = []
+        reachable_faults = []
         faults = self.paths.faults
         rounds = self.rounds
         for number, iteration in enumerate(rounds):
             after = rounds[number + 1].first_fault if number + 1 < len(rounds) else len(faults)
-            for at in range(iteration.first_fault, after):
-                place = [value for value, before in iteration.loops if before <= at]
+            for index in range(iteration.first_fault, after):
+                place = [value for value, before in iteration.loops if before <= index]
                 earlier = (
                     negate(rounds[k].precedes(decides, place) if rounds[k].bound else decides)
                     for k, decides in deciding
                     if rounds[k].bound or k < number
                 )
-                condition = simplify(and_(faults[at].condition, *earlier))
-                found.append(Fault(condition, faults[at].message, (*iteration.bound, *faults[at].bound)))
-        return found
+                condition = simplify(and_(faults[index].condition, *earlier))
+                reachable_faults.append(
+                    Fault(condition, faults[index].message, (*iteration.bound, *faults[index].bound))
+                )
+        return reachable_faults
 
 
 def exists(bound: list[z3.ArithRef], condition: z3.BoolRef) -> z3.BoolRef:

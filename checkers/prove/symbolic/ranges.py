@@ -45,7 +45,9 @@ def limits(declared: Any, scalar: Scalar, value: Any, bounds: Bounds) -> Iterato
     elif isinstance(value, SymbolicSet):
         none = value.is_none()
         yield z3.Implies(none, not_(or_(*value.terms))) if scalar.optional else not_(none)
-        yield from (not_(t) for m, t in enumerate(value.terms) if scalar.has_gaps and not scalar.allows(1 << m))
+        yield from (
+            not_(term) for member, term in enumerate(value.terms) if scalar.has_gaps and not scalar.allows(1 << member)
+        )
     elif isinstance(value, SymbolicInt | int) and not isinstance(value, bool):
         yield bool_term(value >= lowest(declared, scalar, bounds))
         yield bool_term(value <= highest(declared, scalar, bounds))

@@ -109,7 +109,7 @@ class SymbolicArray(Aggregate):
         """The element at an index in range. `known` is the index if it is known."""
         if known is not None:
             return read(self.elements[known])
-        return merge_alternatives([((index == i).term, read(e)) for i, e in enumerate(self.elements)])
+        return merge_alternatives([((index == i).term, read(element)) for i, element in enumerate(self.elements)])
 
     def put(self, index: Any, known: int | None, copies: Any, condition: z3.BoolRef | None = None) -> None:
         """Write the element at an index in range. With a condition, write only where that holds."""
@@ -190,13 +190,17 @@ class View(Aggregate):
     def __init__(self, alternatives: tuple[tuple[z3.BoolRef, Any], ...]) -> None:
         """Alternatives that are views themselves are replaced by their own alternatives."""
         object.__setattr__(
-            self, "_alternatives", tuple(pair for c, a in alternatives for pair in flatten_alternatives(c, a))
+            self,
+            "_alternatives",
+            tuple(
+                pair for condition, alternative in alternatives for pair in flatten_alternatives(condition, alternative)
+            ),
         )
 
     def __getattr__(self, name: str) -> Any:
         if is_of_content(self._alternatives[0][1], name):
             return getattr(self[0], name)
-        return merge_alternatives([(c, getattr(r, name)) for c, r in self._alternatives])
+        return merge_alternatives([(condition, getattr(record, name)) for condition, record in self._alternatives])
 
     def __setattr__(self, name: str, value: Any) -> None:
         if is_of_content(self._alternatives[0][1], name):
@@ -211,13 +215,15 @@ class View(Aggregate):
             )
 
     def __contains__(self, value: Any) -> bool:
-        return bool(SymbolicBool(or_(*(and_(c, items.has_element(value)) for c, items in self._alternatives))))
+        return bool(
+            SymbolicBool(or_(*(and_(condition, items.has_element(value)) for condition, items in self._alternatives)))
+        )
 
     def __getitem__(self, index: Any) -> Any:
         if counts_from_end(index):
             index += length_of(self)
         known = check_index(index, length_of(self))
-        return merge_alternatives([(c, items.at(index, known)) for c, items in self._alternatives])
+        return merge_alternatives([(condition, items.at(index, known)) for condition, items in self._alternatives])
 
     def __setitem__(self, index: Any, value: Any) -> None:
         if counts_from_end(index):
@@ -299,7 +305,7 @@ def stands_for(optional: SymbolicMaybe, other: Any) -> z3.BoolRef:
 def flatten_alternatives(condition: z3.BoolRef, alternative: Any) -> Iterator[tuple[z3.BoolRef, Any]]:
     """The alternatives of a view, or the value itself, under a condition."""
     if isinstance(alternative, View):
-        yield from ((and_(condition, c), a) for c, a in alternative._alternatives)
+        yield from ((and_(condition, inner_condition), inner) for inner_condition, inner in alternative._alternatives)
     else:
         yield condition, alternative
 
@@ -309,7 +315,8 @@ def build(shape: Shape, declared: Any, factory: ValueFactory, path: str) -> Any:
     if isinstance(shape, Scalar):
         return Cell(path, shape, declared, factory.value(path, shape))
     if isinstance(shape, Struct):
-        kind = SymbolicMaybe if shape.is_optional else SymbolicSequence if shape.is_counted else SymbolicRecord
+        plain_kind = SymbolicSequence if shape.is_counted else SymbolicRecord
+        kind = SymbolicMaybe if shape.is_optional else plain_kind
         return kind(shape, factory, path, declared)
     length = factory.length(declared)
     if isinstance(length, SymbolicInt):
@@ -370,9 +377,11 @@ def copy_value(value: Any) -> Any:
     if isinstance(value, Row):
         return [getattr(value, name) for name in value._table.columns]
     if isinstance(value, View):
-        lists = [(c, copy_value(r)) for c, r in value._alternatives]
+        lists = [(condition, copy_value(record)) for condition, record in value._alternatives]
         first = lists[0][1]
-        return type(first)(merge_alternatives([(c, values[k]) for c, values in lists]) for k in range(len(first)))
+        return type(first)(
+            merge_alternatives([(condition, values[k]) for condition, values in lists]) for k in range(len(first))
+        )
     return value
 
 

@@ -75,7 +75,12 @@ def compare(operator: str, left: Any, right: Any) -> z3.BoolRef:
 
 def ite(condition: z3.BoolRef, then: Any, otherwise: Any) -> Any:
     """See `z3.If`, for two bools, two integers, or two bit-vectors of one width."""
-    kind = z3.BoolRef if isinstance(then, z3.BoolRef) else z3.BitVecRef if z3.is_bv(then) else z3.ArithRef
+    if isinstance(then, z3.BoolRef):
+        kind = z3.BoolRef
+    elif z3.is_bv(then):
+        kind = z3.BitVecRef
+    else:
+        kind = z3.ArithRef
     return kind(z3.Z3_mk_ite(then.ctx.ref(), condition.ast, then.ast, otherwise.ast), then.ctx)
 
 

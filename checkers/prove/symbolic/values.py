@@ -223,7 +223,7 @@ class SymbolicSet:
             raise SpecError(f"{mask} is not the bit mask of a set with members from 0 to {len(self.terms) - 1}")
         if mask == NONE:
             return SymbolicSet(tuple(truth(value=False) for _ in self.terms), truth(value=True))
-        return SymbolicSet(tuple(truth(bool(mask >> m & 1)) for m in range(len(self.terms))))
+        return SymbolicSet(tuple(truth(bool(mask >> member & 1)) for member in range(len(self.terms))))
 
     def __eq__(self, other: object) -> SymbolicBool:  # type: ignore[override]
         if isinstance(other, SymbolicInt):
@@ -248,7 +248,7 @@ class SymbolicSet:
         if self.absent is None and right.absent is None:
             return self._each(right, or_)
         none = simplify(or_(self.is_none(), right.is_none()))
-        return SymbolicSet(tuple(and_(not_(none), t) for t in self._each(right, or_).terms), none)
+        return SymbolicSet(tuple(and_(not_(none), term) for term in self._each(right, or_).terms), none)
 
     __ror__ = __or__
 
@@ -291,16 +291,16 @@ class SymbolicSet:
 
     def has(self, member: object) -> z3.BoolRef:
         """The condition that the set contains a member."""
-        is_member = or_(*(and_(equals(member, m), t) for m, t in enumerate(self.terms)))
+        is_member = or_(*(and_(equals(member, index), term) for index, term in enumerate(self.terms)))
         return is_member if self.absent is None else or_(and_(self.absent, bool_term(member >= 0)), is_member)  # type: ignore[operator]
 
     def with_member(self, member: object, *, there: bool) -> SymbolicSet:
         """The set after a member was added or removed."""
-        marks = [(t, equals(member, m)) for m, t in enumerate(self.terms)]
+        marks = [(term, equals(member, index)) for index, term in enumerate(self.terms)]
         if there:
             present = not_(self.is_none())
-            return SymbolicSet(tuple(simplify(and_(present, or_(t, here))) for t, here in marks), self.absent)
-        return SymbolicSet(tuple(simplify(and_(t, not_(here))) for t, here in marks), self.absent)
+            return SymbolicSet(tuple(simplify(and_(present, or_(term, here))) for term, here in marks), self.absent)
+        return SymbolicSet(tuple(simplify(and_(term, not_(here))) for term, here in marks), self.absent)
 
 
 class SetComplement:

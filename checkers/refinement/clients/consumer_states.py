@@ -52,8 +52,11 @@ def batches_in(data: bytes) -> list[tuple[BatchHeader, list[ConsumedRecord]]]:
     """The batches of a response, with their records."""
     decoded = ((header, checked_records(header, batch, ITEMS_MAX)) for header, batch in split_batches(data))
     return [
-        (h, [ConsumedRecord(record.offset, record.value, record.key, h.leader_epoch) for record in batch_records])
-        for h, batch_records in decoded
+        (
+            header,
+            [ConsumedRecord(record.offset, record.value, record.key, header.leader_epoch) for record in batch_records],
+        )
+        for header, batch_records in decoded
     ]
 
 
@@ -76,7 +79,7 @@ class ConsumerStates(PositionObserver, Journal):
 
     def __init__(self, events: Sized = ()) -> None:
         Journal.__init__(self, consumer_oracle(), events)
-        self.columns = [self.oracle.places["positions", p, "stage"] for p in range(POSITIONS)]
+        self.columns = [self.oracle.places["positions", position, "stage"] for position in range(POSITIONS)]
         self.numbers: dict[int, int] = {}
         """The number that each partition has in the spec. That of the oldest partition is used again."""
         self.due: dict[int, list[ConsumedRecord]] = {}
@@ -160,10 +163,10 @@ class ConsumerStates(PositionObserver, Journal):
     def hand_over(self, position: Position, count: int, taken: Sequence[ConsumedRecord]) -> None:
         """The application has asked for so many records. If it has got others than are next, they count as too many."""
         due = self.due[position.partition]
-        right = due[:count]
+        expected = due[:count]
         self.due[position.partition] = due[count:]
-        end, epoch = (right[-1].offset + 1, right[-1].leader_epoch) if right else (0, NONE)
-        self.write("hand_over", position, len(right) if list(taken) == right else len(due) + 1, end, epoch)
+        end, epoch = (expected[-1].offset + 1, expected[-1].leader_epoch) if expected else (0, NONE)
+        self.write("hand_over", position, len(expected) if list(taken) == expected else len(due) + 1, end, epoch)
 
     def full_row(self, _reported: Array) -> None:
         """Each step writes the whole position."""

@@ -43,7 +43,7 @@ class ProducerStates(ProducerObserver, Journal):
         Journal.__init__(self, producer_oracle(), events)
         self.producer = producer
         producer.observer = self
-        self.columns = [self.oracle.places["partitions", p, "epoch"] for p in range(PARTITIONS)]
+        self.columns = [self.oracle.places["partitions", partition, "epoch"] for partition in range(PARTITIONS)]
         self.numbers: dict[int, int] = {}
         """The number that each partition has in the spec."""
         self.in_flight = defaultdict[int, list[ProducerBatch]](list)

@@ -58,8 +58,8 @@ class ClassicGroupStates(GroupStates):
         self.all = (1 << oracle.instance.bounds["partitions"]) - 1
         self.unassigned = place["unassigned",]
         self.assignments = place["group", "assignment", 0]
-        self.consumers = [place["consumers", m, "state"] for m in range(self.count)]
-        self.responses = [place["responses", m, "kind"] for m in range(self.count)]
+        self.consumers = [place["consumers", member, "state"] for member in range(self.count)]
+        self.responses = [place["responses", member, "kind"] for member in range(self.count)]
 
     # -- the coordinator
 
@@ -80,9 +80,9 @@ class ClassicGroupStates(GroupStates):
         members = [group.members.get(number, NOBODY) for number in range(self.count)]
         leader = NONE if group.leader is None else group.leader
         return (
-            3 + 4 * self.count, group.generation, leader, set_of(group.members), *(m.owned for m in members),
-            *(max(m.generation, 0) for m in members), *(m.assignment for m in members),
-            *(0 if m.instance is None else m.instance + 1 for m in members),
+            3 + 4 * self.count, group.generation, leader, set_of(group.members), *(member.owned for member in members),
+            *(max(member.generation, 0) for member in members), *(member.assignment for member in members),
+            *(0 if member.instance is None else member.instance + 1 for member in members),
         )  # fmt: skip
 
     def group_parts(self, group: Generations) -> tuple[Part, Part]:
@@ -93,14 +93,24 @@ class ClassicGroupStates(GroupStates):
         """What goes to the log."""
         return self.log, *self.metadata(group)
 
-    def response_parts(self, requested: MemberRequests, kind: int, group: Generations) -> list[Part]:
+    def response_parts(self, requests: MemberRequests, kind: int, group: Generations) -> list[Part]:
         """The responses to members whose consumers wait for them."""
         stage = Stage.JOINING if kind == state.JOINED else Stage.SYNCING
-        waiting = {id_of(c) for c in self.consumers_now() if isinstance(c, ClassicMember) and c.stage is stage}
+        waiting = {
+            id_of(consumer)
+            for consumer in self.consumers_now()
+            if isinstance(consumer, ClassicMember) and consumer.stage is stage
+        }
         return [
-            (self.responses[m], 3, kind, group.generation, group.members[m].assignment if kind == state.ASSIGNED else 0)
-            for m, request_id in requested
-            if request_id is not None and m in waiting
+            (
+                self.responses[member],
+                3,
+                kind,
+                group.generation,
+                group.members[member].assignment if kind == state.ASSIGNED else 0,
+            )
+            for member, request_id in requests
+            if request_id is not None and member in waiting
         ]
 
     def handle_join(self, group: Generations, member: int) -> None:
@@ -108,20 +118,20 @@ class ClassicGroupStates(GroupStates):
         parts = *self.group_parts(group), (self.responses[member], -3)
         self.coordinate("coordinator_handle_join", (member,), *parts)
 
-    def respond_to_join(self, group: Generations, member: int, requested: RequestId) -> None:
+    def respond_to_join(self, group: Generations, member: int, join_request: RequestId) -> None:
         """A member was told the present generation again."""
-        parts = self.response_parts([(member, requested)], state.JOINED, group)
+        parts = self.response_parts([(member, join_request)], state.JOINED, group)
         self.coordinate("coordinator_handle_join", (member,), *parts)
 
-    def replace_member(self, group: Generations, old: int, new: int, requested: RequestId | None) -> None:
+    def replace_member(self, group: Generations, old: int, new: int, join_request: RequestId | None) -> None:
         """A static member has another member id."""
-        responses = self.response_parts([(new, requested)], state.JOINED, group)
-        logged = [self.log_part(group)] if requested is not None else []
+        responses = self.response_parts([(new, join_request)], state.JOINED, group)
+        logged = [self.log_part(group)] if join_request is not None else []
         self.coordinate("coordinator_replace_member", (new, old), *self.group_parts(group), *logged, *responses)
 
-    def complete_join(self, group: Generations, requested: MemberRequests) -> None:
+    def complete_join(self, group: Generations, requests: MemberRequests) -> None:
         """The next generation has begun."""
-        responses = self.response_parts(requested, state.JOINED, group)
+        responses = self.response_parts(requests, state.JOINED, group)
         logged = [self.log_part(group)] if group.is_empty else []
         leader = NONE if group.leader is None else group.leader
         self.coordinate("coordinator_complete_join", (leader,), *self.group_parts(group), *logged, *responses)
@@ -138,16 +148,18 @@ class ClassicGroupStates(GroupStates):
         if known != self.all:
             self.coordinate("leader_omit", (self.all & ~known,), (self.unassigned, 1, known))
         for partition in partitions_of(known):
-            owner = next((number for number, m in group.members.items() if m.assignment >> partition & 1), NONE)
+            owner = next(
+                (number for number, member in group.members.items() if member.assignment >> partition & 1), NONE
+            )
             parts = [(self.unassigned, 1, known >> partition + 1 << partition + 1)]
             if owner != NONE:
                 assigned[owner] |= 1 << partition
                 parts.append((self.assignments + owner, 1, assigned[owner]))
             self.coordinate("leader_assign", (partition, owner), *parts)
 
-    def handle_sync(self, group: Generations, member: int, requested: MemberRequests) -> None:
+    def handle_sync(self, group: Generations, member: int, requests: MemberRequests) -> None:
         """A member has asked for its assignment."""
-        responses = self.response_parts(requested, state.ASSIGNED, group)
+        responses = self.response_parts(requests, state.ASSIGNED, group)
         logged = [self.log_part(group)] if member == group.leader and group.is_written else []
         self.coordinate("coordinator_handle_sync", (member,), self.head_part(group), *logged, *responses)
 

@@ -71,10 +71,10 @@ def snapshot_of(group: Generations) -> Snapshot:
     """The group as it is now."""
     members = tuple(
         Member(
-            *(n, m.instance, claims_of(group, m.owned, m.generation), m.assignment),
-            *(m.join is not None, m.sync is not None and not group.is_written),
+            *(number, member.instance, claims_of(group, member.owned, member.generation), member.assignment),
+            *(member.join is not None, member.sync is not None and not group.is_written),
         )
-        for n, m in group.members.items()
+        for number, member in group.members.items()
     )
     now = state.STABLE if group.is_written else STATES[group.state]
     return Snapshot(now, group.generation, group.last_generation, group.leader, members)
@@ -85,11 +85,11 @@ class Translation:
 
     def __init__(self, before: Snapshot, step: Step, after: Snapshot) -> None:
         members = *before.members, *after.members
-        self.ids = Ids((*(m.number for m in members), *step.arguments, before.leader, after.leader))
-        self.instances = Ids((*(m.instance for m in members), step.instance))
-        self.claims = Ids((*(m.claims for m in members), step.claims))
+        self.ids = Ids((*(member.number for member in members), *step.arguments, before.leader, after.leader))
+        self.instances = Ids((*(member.instance for member in members), step.instance))
+        self.claims = Ids((*(member.claims for member in members), step.claims))
         given = (assignment for number, assignment in step.assignments if number in self.ids.numbers)
-        self.assignments = Ids((0, *(m.assignment for m in members), *given))
+        self.assignments = Ids((0, *(member.assignment for member in members), *given))
         self.instance = SPEC.at(max(self.ids.bound, self.instances.bound), OPAQUE_BITS)
 
     def state_of(self, group: Snapshot) -> Any:
@@ -99,62 +99,67 @@ class Translation:
         s.state = group.state
         s.last_generation = group.last_generation
         s.group.generation, s.group.leader = group.generation, self.ids[group.leader]
-        s.group.members = self.ids.set_of(m.number for m in group.members)
-        s.awaiting_join = self.ids.set_of(m.number for m in group.members if m.awaits_join)
-        s.awaiting_sync = self.ids.set_of(m.number for m in group.members if m.awaits_sync)
+        s.group.members = self.ids.set_of(member.number for member in group.members)
+        s.awaiting_join = self.ids.set_of(member.number for member in group.members if member.awaits_join)
+        s.awaiting_sync = self.ids.set_of(member.number for member in group.members if member.awaits_sync)
         for member in group.members:
-            m = self.ids[member.number]
-            s.group.claims[m], s.group.assignment[m] = self.claims[member.claims], self.assignments[member.assignment]
-            s.group.instance_ids[m] = self.instances.or_zero(member.instance)
+            index = self.ids[member.number]
+            s.group.claims[index], s.group.assignment[index] = (
+                self.claims[member.claims],
+                self.assignments[member.assignment],
+            )
+            s.group.instance_ids[index] = self.instances.or_zero(member.instance)
             if member.awaits_join or member.awaits_sync:
-                s.consumers[m].state = state.JOINING if member.awaits_join else state.SYNCING
+                s.consumers[index].state = state.JOINING if member.awaits_join else state.SYNCING
         return s
 
     def send(self, s: Any, step: Step) -> None:
         """Let the consumer of a step be one that has sent its request. A member keeps its instance id."""
         if step.action == "coordinator_complete_join":
             return
-        m = self.ids[step.arguments[0]]
-        consumer = s.consumers[m]
+        index = self.ids[step.arguments[0]]
+        consumer = s.consumers[index]
         if step.action == "coordinator_expel":
             consumer.state = state.ABSENT
         elif step.action == "coordinator_handle_sync":
             consumer.state = state.SYNCING
             consumer.generation = step.generation
-            if m == s.group.leader and s.state == state.COMPLETING_REBALANCE:
+            if index == s.group.leader and s.state == state.COMPLETING_REBALANCE:
                 for number, assignment in step.assignments:
                     if number in self.ids.numbers and s.group.members >> self.ids[number] & 1:
                         s.group.assignment[self.ids[number]] = self.assignments[assignment]
         else:
             consumer.state = state.JOINING
             consumer.owned = self.claims[step.claims]
-            is_known = s.group.members >> m & 1
-            consumer.instance_id = s.group.instance_ids[m] if is_known else self.instances.or_zero(step.instance)
+            is_known = s.group.members >> index & 1
+            consumer.instance_id = s.group.instance_ids[index] if is_known else self.instances.or_zero(step.instance)
 
     def response(self, s: Any, kind: int, members: Iterable[int]) -> None:
         """Write down what the coordinator has told members."""
-        for m in map(self.ids.__getitem__, members):
-            s.responses[m].kind, s.responses[m].generation = kind, s.group.generation
-            s.responses[m].assignment = s.group.assignment[m] if kind == state.ASSIGNED else 0
+        for index in map(self.ids.__getitem__, members):
+            s.responses[index].kind, s.responses[index].generation = kind, s.group.generation
+            s.responses[index].assignment = s.group.assignment[index] if kind == state.ASSIGNED else 0
 
 
 def check_step(before: Snapshot, step: Step, after: Snapshot) -> None:
     """Raises Refused or TooLarge."""
     states = Translation(before, step, after)
-    right = states.state_of(before)
+    expected = states.state_of(before)
     reached = states.state_of(after)
-    states.send(right, step)
+    states.send(expected, step)
     if step.changes_protocol and before.state == state.STABLE:  # the spec has one assignor, and no vote for another
-        states.instance.rebind(coordinator.prepare_rebalance)(right)
-    SPEC.take(states.instance, right, step.action, *(states.ids[argument] for argument in step.arguments))
+        states.instance.rebind(coordinator.prepare_rebalance)(expected)
+    SPEC.take(states.instance, expected, step.action, *(states.ids[argument] for argument in step.arguments))
     if step.action != "coordinator_handle_sync":
         states.response(reached, state.JOINED, step.responded_to)
     else:  # while the assignments are on their way to the log, the others count as complete already
         is_first = before.state != state.STABLE
-        states.response(reached, state.ASSIGNED, (m for m in step.responded_to if is_first or m in step.arguments))
+        states.response(
+            reached, state.ASSIGNED, (member for member in step.responded_to if is_first or member in step.arguments)
+        )
     if step.action == "coordinator_replace_member":  # the observer is not told that the old member is fenced
-        states.instance.rebind(state.drop_response)(right, states.ids[step.arguments[1]])
-    SPEC.compare(states.instance, reached, right)
+        states.instance.rebind(state.drop_response)(expected, states.ids[step.arguments[1]])
+    SPEC.compare(states.instance, reached, expected)
 
 
 def check_commit(group: Snapshot, member: int, generation: int) -> None:

@@ -58,10 +58,10 @@ class ConsumerGroupStates(GroupStates):
         self.initial = self.initial.copy()
         self.initial[self.epoch_column] = FIRST_EPOCH
         count = oracle.instance.bounds["members"]
-        self.members = [place["members", m, "epoch"] for m in range(count)]
-        self.consumers = [place["consumers", m, "is_running"] for m in range(count)]
-        self.heartbeats = [place["heartbeats", m, "is_sent"] for m in range(count)]
-        self.responses = [place["responses", m, "kind"] for m in range(count)]
+        self.members = [place["members", member, "epoch"] for member in range(count)]
+        self.consumers = [place["consumers", member, "is_running"] for member in range(count)]
+        self.heartbeats = [place["heartbeats", member, "is_sent"] for member in range(count)]
+        self.responses = [place["responses", member, "kind"] for member in range(count)]
 
     # -- the coordinator
 
@@ -97,19 +97,19 @@ class ConsumerGroupStates(GroupStates):
         Each epoch that the last heartbeat has begun without a new member is for a subscription or for the topics.
         """
         everything = (1 << self.partitions) - 1
-        own = [member.topics for member in group.members.values()]
-        names = {name for topics in own for name in (group.settings.topics if topics is None else topics)}
+        subscriptions = [member.topics for member in group.members.values()]
+        names = {name for topics in subscriptions for name in (group.settings.topics if topics is None else topics)}
         unassigned = set_of(partition for name in names for partition in group.topics.get(name, ()))
         begun = sum(record.key.kind is Kind.GROUP_EPOCH for record in group.outbox.records)
         begun -= sum(step[0] == self.oracle.numbers["coordinator_add_member"] for step in self.new_steps)
         for epoch in range(group.epoch - begun + 1, group.epoch + 1):
             parts = (self.epoch_column, 1, epoch), (self.target + self.partitions, 1, everything)
-            if any(topics is not None for topics in own):
+            if any(topics is not None for topics in subscriptions):
                 self.coordinate("coordinator_begin_epoch", (), *parts)
             else:
                 self.coordinate("coordinator_notice_topics", (unassigned,), *parts)
         if omitted := everything & ~unassigned:
-            gone = ((self.target + p, 1, NONE) for p in partitions_of(omitted & self.ever_assigned))
+            gone = ((self.target + partition, 1, NONE) for partition in partitions_of(omitted & self.ever_assigned))
             self.coordinate("coordinator_omit", (omitted,), (self.target + self.partitions, 1, unassigned), *gone)
         self.ever_assigned |= unassigned
         for member, target in group.target.items():
@@ -208,6 +208,9 @@ class ConsumerGroupStates(GroupStates):
     def row_of(self, group: ConsumerGroup) -> Array:
         """A group without consumers and messages."""
         row = self.oracle.initial.copy()
-        for column, _, *values in self.group_part(group), *(self.member_part(group, m) for m in group.members):
+        for column, _, *values in (
+            self.group_part(group),
+            *(self.member_part(group, member) for member in group.members),
+        ):
             row[column : column + len(values)] = values
         return row

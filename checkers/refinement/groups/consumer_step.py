@@ -63,10 +63,10 @@ def snapshot_of(group: ConsumerGroup) -> Snapshot:
     """The group as it is now."""
     members = tuple(
         Member(
-            *(number, m.instance, m.epoch, m.previous_epoch, m.assigned, m.pending_revocation),
-            *(group.target.get(number, 0), tuple(m.since.items())),
+            *(number, member.instance, member.epoch, member.previous_epoch, member.assigned, member.pending_revocation),
+            *(group.target.get(number, 0), tuple(member.since.items())),
         )
-        for number, m in group.members.items()
+        for number, member in group.members.items()
     )
     return Snapshot(group.epoch or FIRST_EPOCH, group.target_epoch == group.epoch, members)
 
@@ -79,9 +79,9 @@ class Translation:
         used = step.owned
         for member in members:
             used |= member.assigned | member.pending_revocation | member.target
-        self.ids = Ids((*(m.number for m in members), *step.arguments))
+        self.ids = Ids((*(member.number for member in members), *step.arguments))
         self.partitions = Ids(partitions_of(used))
-        self.instances = Ids((*(m.instance for m in members), step.instance))
+        self.instances = Ids((*(member.instance for member in members), step.instance))
         self.instance = SPEC.at(max(self.ids.bound, self.instances.bound), self.partitions.bound)
 
     def set_of(self, partitions: PartitionSet) -> int:
@@ -91,32 +91,35 @@ class Translation:
     def state_of(self, group: Snapshot) -> Any:
         """A group without consumers."""
         s: Any = self.instance.struct.default()
-        s.epoch, s.joined = group.epoch, self.ids.set_of(m.number for m in group.members)
-        s.away = self.ids.set_of(m.number for m in group.members if m.epoch == LEAVES_FOR_A_WHILE)
+        s.epoch, s.joined = group.epoch, self.ids.set_of(member.number for member in group.members)
+        s.away = self.ids.set_of(member.number for member in group.members if member.epoch == LEAVES_FOR_A_WHILE)
         s.unassigned = 0 if group.is_assigned else (1 << self.partitions.bound) - 1
         for member in group.members:
-            m = s.members[self.ids[member.number]]
-            m.epoch = max(member.epoch, 0)
-            m.previous_epoch = max(member.previous_epoch, 0)
-            m.assigned, m.pending_revocation = self.set_of(member.assigned), self.set_of(member.pending_revocation)
-            m.instance_id = self.instances.or_zero(member.instance)
+            spec_member = s.members[self.ids[member.number]]
+            spec_member.epoch = max(member.epoch, 0)
+            spec_member.previous_epoch = max(member.previous_epoch, 0)
+            spec_member.assigned, spec_member.pending_revocation = (
+                self.set_of(member.assigned),
+                self.set_of(member.pending_revocation),
+            )
+            spec_member.instance_id = self.instances.or_zero(member.instance)
             for partition, epoch in member.since:
                 if (member.assigned | member.pending_revocation) >> partition & 1:
-                    m.assignment_epochs[self.partitions[partition]] = epoch
+                    spec_member.assignment_epochs[self.partitions[partition]] = epoch
             for partition in partitions_of(member.target):
                 s.target[self.partitions[partition]] = self.ids[member.number]
         return s
 
     def send(self, s: Any, step: Step) -> None:
         """Let a heartbeat be on its way."""
-        m = self.ids[step.arguments[0]]
-        heartbeat = s.heartbeats[m]
+        index = self.ids[step.arguments[0]]
+        heartbeat = s.heartbeats[index]
         heartbeat.is_sent = True
         heartbeat.epoch = step.epoch
         heartbeat.owned = self.set_of(step.owned)
-        s.consumers[m].instance_id = self.instances.or_zero(step.instance)
+        s.consumers[index].instance_id = self.instances.or_zero(step.instance)
         if step.epoch == JOINS:  # a consumer that comes back keeps its member id; the spec would give it another one
-            s.away &= ~(1 << m)
+            s.away &= ~(1 << index)
 
     def assign(self, s: Any, after: Snapshot) -> None:
         """Let the assignor choose what it has chosen, after an epoch for each change of subscriptions or topics."""
@@ -132,26 +135,26 @@ class Translation:
 def check_step(before: Snapshot, step: Step, after: Snapshot) -> None:
     """Raises Refused or TooLarge."""
     states = Translation(before, step, after)
-    right = states.state_of(before)
+    expected = states.state_of(before)
     reached = states.state_of(after)
     if step.epoch is not None:
-        states.send(right, step)
+        states.send(expected, step)
     if step.action == ASSIGN:
-        states.assign(right, after)
+        states.assign(expected, after)
     else:
-        SPEC.take(states.instance, right, step.action, *(states.ids[argument] for argument in step.arguments))
+        SPEC.take(states.instance, expected, step.action, *(states.ids[argument] for argument in step.arguments))
     if step.response != state.NOTHING:
-        m = states.ids[step.arguments[0]]
-        response = reached.responses[m]
-        member = reached.members[m]
+        index = states.ids[step.arguments[0]]
+        response = reached.responses[index]
+        member = reached.members[index]
         response.kind = step.response
         if step.response == state.ASSIGNED:
             response.epoch = member.epoch
             response.assigned = member.assigned
-    for member in (right.members[states.ids[m.number]] for m in after.members):
+    for member in (expected.members[states.ids[member.number]] for member in after.members):
         for partition in range(states.partitions.bound):  # the epoch of a partition that is gone means nothing
             member.assignment_epochs[partition] *= (member.assigned | member.pending_revocation) >> partition & 1
-    SPEC.compare(states.instance, reached, right)
+    SPEC.compare(states.instance, reached, expected)
 
 
 def check_commit(group: Snapshot, member: int, epoch: int, partitions: PartitionSet) -> None:
@@ -162,5 +165,8 @@ def check_commit(group: Snapshot, member: int, epoch: int, partitions: Partition
     s = states.state_of(group)
     may_commit = states.instance.rebind(coordinator.may_commit)
     epoch = epoch or 1  # to the spec, 0 is no epoch; but a static member that is back has had its partitions since 0
-    if not all(may_commit(s, states.ids[member], epoch, states.partitions[p]) for p in partitions_of(partitions)):
+    if not all(
+        may_commit(s, states.ids[member], epoch, states.partitions[partition])
+        for partition in partitions_of(partitions)
+    ):
         raise Refused(f"a commit is accepted from a member that has not had its partitions since epoch {epoch}")

@@ -155,27 +155,28 @@ class CoordinatorChecker(GroupObserver):
         """A member waits for the next generation."""
         self._step(group, self._join(group, "coordinator_handle_join", member, has_response=False))
 
-    def respond_to_join(self, group: Generations, member: int, requested: RequestId) -> None:
+    def respond_to_join(self, group: Generations, member: int, join_request: RequestId) -> None:
         """A member was told the present generation again."""
         self._step(group, self._join(group, "coordinator_handle_join", member, has_response=True))
 
-    def replace_member(self, group: Generations, old: int, new: int, requested: RequestId | None) -> None:
+    def replace_member(self, group: Generations, old: int, new: int, join_request: RequestId | None) -> None:
         """A static member has another member id."""
         assert isinstance(self._request, JoinGroupRequest)
-        step = self._join(group, "coordinator_replace_member", new, old, has_response=requested is not None)
+        step = self._join(group, "coordinator_replace_member", new, old, has_response=join_request is not None)
         self._step(group, step._replace(changes_protocol=self._request.changes_protocol))
 
-    def complete_join(self, group: Generations, requested: MemberRequests) -> None:
+    def complete_join(self, group: Generations, requests: MemberRequests) -> None:
         """The next generation has begun."""
         self._step(
-            group, classic_step.Step("coordinator_complete_join", (group.leader,), tuple(m for m, _ in requested))
+            group,
+            classic_step.Step("coordinator_complete_join", (group.leader,), tuple(member for member, _ in requests)),
         )
 
-    def handle_sync(self, group: Generations, member: int, requested: MemberRequests) -> None:
+    def handle_sync(self, group: Generations, member: int, requests: MemberRequests) -> None:
         """A member has asked for its assignment."""
         request = self._request
         assert isinstance(request, SyncGroupRequest)
-        step = classic_step.Step("coordinator_handle_sync", (member,), tuple(m for m, _ in requested))
+        step = classic_step.Step("coordinator_handle_sync", (member,), tuple(member for member, _ in requests))
         given = tuple((request.assignments or {}).items())
         self._step(group, step._replace(generation=request.generation, assignments=given))
 

@@ -62,13 +62,13 @@ class GroupFollower(GroupObserver):
         consumers = [
             client for client in system.clients.values() if isinstance(client, Consumer) and client.group is not None
         ]
-        own = [
+        members = [
             consumer
             for consumer in consumers
             if consumer.group and consumer.group.settings.group_id == self.settings.group_id
         ]
-        self.position_observers = {consumer.number: consumer.fetcher.observer for consumer in own}
-        self.journal.consumers_now = lambda: [consumer.member for consumer in own if consumer.member is not None]
+        self.position_observers = {consumer.number: consumer.fetcher.observer for consumer in members}
+        self.journal.consumers_now = lambda: [consumer.member for consumer in members if consumer.member is not None]
         self.journal.group_now = partial(active_group, system.cluster, self.settings.group_id)
 
     def end_journal(self, reason: str) -> None:

@@ -27,7 +27,9 @@ class Ids:
     """Numbers from 0 on for the few values that occur in a step. Raises TooLarge."""
 
     def __init__(self, values: Iterable[Any]) -> None:
-        self.numbers = {value: number for number, value in enumerate(sorted({v for v in values if v is not None}))}
+        self.numbers = {
+            value: number for number, value in enumerate(sorted({value for value in values if value is not None}))
+        }
         if len(self.numbers) > SIZES[-1]:
             raise TooLarge
         self.bound = next(size for size in SIZES if size >= len(self.numbers))
@@ -51,7 +53,9 @@ class SmallSpec:
         @cache
         def instance_at(members: int, partitions: int) -> Instance:
             sizes = {"members": members, "instances": members, "partitions": partitions, "max_disturbances": NO_LIMIT}
-            return Instance(spec, {b.name: b.default for b in spec.bounds} | bounds | sizes, variants(spec)[variant])
+            return Instance(
+                spec, {bound.name: bound.default for bound in spec.bounds} | bounds | sizes, variants(spec)[variant]
+            )
 
         @cache
         def fields_of(instance: Instance) -> list[tuple[Path, Scalar]]:
@@ -68,12 +72,12 @@ class SmallSpec:
         ):
             raise Refused(f"the spec does not allow {action} here")
 
-    def compare(self, instance: Instance, state: Any, right: Any) -> None:
+    def compare(self, instance: Instance, state: Any, expected: Any) -> None:
         """Raise Refused unless the coordinator's state is that of the spec."""
         differences = [
             f"{show_path(path)} is {shape.show(actual)}, where {shape.show(wanted)} would be right"
             for path, shape in self._fields_of(instance)
-            if (actual := value_at(state, path)) != (wanted := value_at(right, path))
+            if (actual := value_at(state, path)) != (wanted := value_at(expected, path))
         ]
         if differences:
             raise Refused("; ".join(differences))

@@ -39,10 +39,14 @@ class GroupProgress:
     def compare_offsets(self, committed: Groups, coordinator: Coordinator) -> None:
         for group_id, hosted in coordinator.groups.items():
             stored = of_kind(committed.of(group_id), Kind.OFFSET)
-            right = {partition: value.offset for partition, value in stored.items() if value.offset != NO_OFFSET}
-            served = {partition: at for partition, at, _ in hosted.offsets.committed.values() if at != NO_OFFSET}
-            if (right or served) and SERVED.fails_if(served != right):
-                self.report(SERVED, f"group {group_id} would serve the offsets {served}; its log has committed {right}")
+            expected = {partition: value.offset for partition, value in stored.items() if value.offset != NO_OFFSET}
+            served = {
+                partition: offset for partition, offset, _ in hosted.offsets.committed.values() if offset != NO_OFFSET
+            }
+            if (expected or served) and SERVED.fails_if(served != expected):
+                self.report(
+                    SERVED, f"group {group_id} would serve the offsets {served}; its log has committed {expected}"
+                )
 
     def compare_members(self, written: Groups, coordinator: Coordinator) -> None:
         """Members of KIP-848 are written with each change."""

@@ -73,19 +73,21 @@ class Groups(NamedTuple):
             staged = tuple(entry for entry in staged if all(entry[1:3] != other[:2] for other in written))
         else:
             ended = {
-                entry[1:3]: at for at, entry in enumerate(staged) if entry[0] == decoded.producer_id and decoded.commits
+                entry[1:3]: position
+                for position, entry in enumerate(staged)
+                if entry[0] == decoded.producer_id and decoded.commits
             }
-            written = [staged[at][1:] for at in ended.values()]
+            written = [staged[position][1:] for position in ended.values()]
             staged = tuple(
                 entry
-                for at, entry in enumerate(staged)
-                if entry[0] != decoded.producer_id and at > ended.get(entry[1:3], -1)
+                for position, entry in enumerate(staged)
+                if entry[0] != decoded.producer_id and position > ended.get(entry[1:3], -1)
             )
         values = dict(self.values)
         for group_id, key, value in written:
-            own = values[group_id] = {**values.get(group_id, {}), key: value}
+            group_values = values[group_id] = {**values.get(group_id, {}), key: value}
             if value is None:
-                del own[key]
+                del group_values[key]
         return Groups(values, staged)
 
     def of(self, group_id: str) -> Values:
@@ -100,8 +102,8 @@ def of_kind(values: Values, kind: Kind) -> dict[int, Any]:
 
 def offsets_in(values: Values, partitions: Iterable[int]) -> list[tuple[int, int, int, str]]:
     """The offsets of some partitions, with their leader epochs and their metadata."""
-    commits = ((p, values.get(Key(Kind.OFFSET, p), NO_COMMIT)) for p in partitions)
-    return [(p, offset.offset, offset.leader_epoch, offset.metadata) for p, offset in commits]
+    commits = ((partition, values.get(Key(Kind.OFFSET, partition), NO_COMMIT)) for partition in partitions)
+    return [(partition, offset.offset, offset.leader_epoch, offset.metadata) for partition, offset in commits]
 
 
 def offsets_of(message: protocol.OffsetCommitRequest | protocol.OffsetFetchResponse) -> list[tuple[int, int, int, str]]:
@@ -122,27 +124,28 @@ def is_in_log(group: Group, values: Values) -> bool:
     if isinstance(group, ConsumerGroup):
         epochs = values.get(Key(Kind.GROUP_EPOCH), 0), values.get(Key(Kind.TARGET_EPOCH), 0)
         members = {
-            n: (member.instance, member.topics, member.rebalance_timeout_ms)
-            for n, member in of_kind(values, Kind.MEMBER).items()
+            number: (member.instance, member.topics, member.rebalance_timeout_ms)
+            for number, member in of_kind(values, Kind.MEMBER).items()
         }
         assignments = {
-            n: (
+            number: (
                 member.epoch,
                 member.previous_epoch,
                 member.assigned,
                 member.pending_revocation,
                 tuple(member.since.items()),
             )
-            for n, member in group.members.items()
+            for number, member in group.members.items()
         }
         return (
             (group.epoch, group.target_epoch) == epochs
             and group.target == of_kind(values, Kind.TARGET)
             and {
-                n: (member.instance, member.topics, member.rebalance_timeout_ms) for n, member in group.members.items()
+                number: (member.instance, member.topics, member.rebalance_timeout_ms)
+                for number, member in group.members.items()
             }
             == members
-            and assignments == {n: current[:5] for n, current in of_kind(values, Kind.CURRENT).items()}
+            and assignments == {number: current[:5] for number, current in of_kind(values, Kind.CURRENT).items()}
         )
     stored = values.get(Key(Kind.CLASSIC_GROUP))
     if group.last_generation < values.get(Key(Kind.GENERATION), 0):
@@ -152,7 +155,7 @@ def is_in_log(group: Group, values: Values) -> bool:
     return (
         (group.generation, group.leader) == (stored.generation, stored.leader)
         and (group.state is State.STABLE or group.empty_ms == stored.empty_ms)
-        and {n: (member.instance, member.assignment, member.topics) for n, member in group.members.items()}
+        and {number: (member.instance, member.assignment, member.topics) for number, member in group.members.items()}
         == {member.member: (member.instance, member.assignment, member.topics) for member in stored.members}
     )
 
@@ -171,8 +174,12 @@ def has_timeouts(group: Group, values: Values) -> bool:
 
 def is_in_generation(group: Generations, member_id: int, instance: int | None, generation: int) -> bool:
     """Whether a consumer is a member of the present generation, and no other one has its instance id."""
-    rivals = (n for n, member in group.members.items() if instance is not None and member.instance == instance)
-    return member_id in group.members and generation == group.generation and all(n == member_id for n in rivals)
+    rivals = (
+        number for number, member in group.members.items() if instance is not None and member.instance == instance
+    )
+    return (
+        member_id in group.members and generation == group.generation and all(number == member_id for number in rivals)
+    )
 
 
 def may_commit(group: Group, request: protocol.OffsetCommitRequest) -> bool:
@@ -363,7 +370,9 @@ class GroupRules:
         """Offsets are those of a committed state that is not before an earlier response. Stable ones are final."""
         if response.error not in (Error.NONE, Error.UNSTABLE_OFFSET_COMMIT):
             return
-        partitions = [p for p in range(request.partitions.bit_length()) if request.partitions >> p & 1]
+        partitions = [
+            partition for partition in range(request.partitions.bit_length()) if request.partitions >> partition & 1
+        ]
         if response.error:
             partitions = [offset.partition for offset in response.offsets if offset.partition in partitions]
         reported = offsets_of(response)
@@ -383,7 +392,10 @@ class GroupRules:
         wanted = {(request.producer[0], request.group_id, offset[0], offset[1]) for offset in request.offsets}
         staged = (state.staged for state in self.groups.committed_since(log, since))
         if not response.error and STAGED.fails_if(
-            not any(wanted <= {(p, g, k.item, v.offset) for p, g, k, v in entries} for entries in staged)
+            not any(
+                wanted <= {(producer, group, key.item, value.offset) for producer, group, key, value in entries}
+                for entries in staged
+            )
         ):
             self.report(STAGED, "staged offsets are confirmed before they are committed")
 

@@ -31,8 +31,8 @@ class ReplicaLog(NamedTuple):
 
     def batch_at(self, offset: int) -> EncodedBatch | None:
         """The batch with an offset, as it was appended."""
-        at = bisect_right(self.whole.ends, offset)
-        return self.batches[self.whole.entries[2 * at]] if offset >= 0 and at < len(self.whole.ends) else None
+        index = bisect_right(self.whole.ends, offset)
+        return self.batches[self.whole.entries[2 * index]] if offset >= 0 and index < len(self.whole.ends) else None
 
     def batches_from(self, offset: int) -> list[EncodedBatch]:
         """The batches that end after an offset, as they were appended."""

@@ -126,7 +126,10 @@ class Producers(NamedTuple):
 
     def is_aborted(self, header: BatchHeader) -> bool:
         """Whether a batch has records of an aborted transaction."""
-        return any(p == header.producer_id and first <= header.base_offset < last for p, first, last in self.aborted)
+        return any(
+            producer == header.producer_id and first <= header.base_offset < last
+            for producer, first, last in self.aborted
+        )
 
 
 def commits(marker: EncodedBatch) -> bool:
@@ -376,7 +379,10 @@ class RecordRules:
         reported = result.aborted_transactions
         due = [aborted for aborted in producers.aborted if aborted[2] >= headers[0].base_offset]
         named = {
-            aborted: at for aborted in due for p, at in reported if p == aborted[0] and aborted[1] <= at < aborted[2]
+            aborted: first_offset
+            for aborted in due
+            for producer, first_offset in reported
+            if producer == aborted[0] and aborted[1] <= first_offset < aborted[2]
         }
         hidden = (
             named.get(aborted, header.next_offset) <= header.base_offset
@@ -387,11 +393,10 @@ class RecordRules:
             and aborted[1] <= header.base_offset < aborted[2]
         )
         if ABORTED.fails_if(len(named) != len(reported) or not all(hidden)):
-            right = [aborted[:2] for aborted in due if aborted[1] < headers[-1].next_offset]
+            expected = [aborted[:2] for aborted in due if aborted[1] < headers[-1].next_offset]
             span = f"offsets {headers[0].base_offset} to {headers[-1].next_offset - 1}"
-            problem = (
-                f"a fetch of {span} names the aborted (producer id, first offset) {list(reported)}; its log has {right}"
-            )
+            problem = f"a fetch of {span} names the aborted (producer id, first offset) {list(reported)}"
+            problem += f"; its log has {expected}"
             self.report(ABORTED, problem)
 
     def find_offsets(
@@ -405,13 +410,13 @@ class RecordRules:
             if (log := self.log_for(call.broker, query.partition, query.current_leader_epoch, result.error)) is None:
                 continue
             if isinstance(query, protocol.OffsetQuery):
-                right = offset_for_time(log.replica, query.timestamp) if log.replica.leads else None
-                if LISTED_OFFSETS.fails_if((result.offset, result.leader_epoch) != right):
+                expected = offset_for_time(log.replica, query.timestamp) if log.replica.leads else None
+                if LISTED_OFFSETS.fails_if((result.offset, result.leader_epoch) != expected):
                     problem = (
                         f"a broker lists offset {result.offset} of epoch {result.leader_epoch} "
                         f"for time {query.timestamp}"
                     )
-                    self.report(LISTED_OFFSETS, f"{problem}; its log has {right}")
+                    self.report(LISTED_OFFSETS, f"{problem}; its log has {expected}")
             elif EPOCH_ENDS.fails_if(not log.replica.leads or not is_end_of_epoch(log, query.leader_epoch, result)):
                 self.report(EPOCH_ENDS, f"a broker misstates where leader epoch {query.leader_epoch} ends: {result}")
 
@@ -451,8 +456,8 @@ class RecordRules:
             is_fresh = len(response.partitions) == 1
             starts = [
                 follower.log_start_offset
-                for n, follower in replica.followers.items()
-                if n not in {*fenced, call.broker}
+                for number, follower in replica.followers.items()
+                if number not in {*fenced, call.broker}
             ]
             lowest = min((replica.log.start_offset, *starts))
             if due[0].error:
@@ -588,10 +593,10 @@ def offset_for_time(leader: Replica, timestamp: int) -> tuple[int, int] | None:
     if timestamp == protocol.LATEST:
         return leader.high_watermark, NO_EPOCH
     stored = (
-        (r.offset, batch.header.leader_epoch)
+        (record.offset, batch.header.leader_epoch)
         for batch in log.batches
-        for r in records(batch.data)
-        if r.timestamp >= timestamp
+        for record in records(batch.data)
+        if record.timestamp >= timestamp
     )
     return next(
         (position for position in stored if log.start_offset <= position[0] < leader.high_watermark),
@@ -603,7 +608,7 @@ def is_end_of_epoch(log: ReplicaLog, epoch: int, result: FoundOffset) -> bool:
     """Whether a response names the last epoch up to the one that was asked for, and its end. In a gap, any may."""
     whole = log.whole
     count = bisect_right(whole.entries[1::2], epoch)
-    right = (whole.entries[2 * count - 1], whole.ends[count - 1]) if count else (NO_EPOCH, 0)
-    if whole.is_in_former_gap(right[1]):
+    expected = (whole.entries[2 * count - 1], whole.ends[count - 1]) if count else (NO_EPOCH, 0)
+    if whole.is_in_former_gap(expected[1]):
         return result.leader_epoch <= epoch and whole.is_in_former_gap(result.offset)
-    return (result.leader_epoch, result.offset) == right
+    return (result.leader_epoch, result.offset) == expected

@@ -146,7 +146,7 @@ class TopicRules:
     def are_brokers(self, replicas: Replicas) -> bool:
         """Whether a partition can have these replicas."""
         return bool(replicas) and sorted(replicas) == [
-            n for n in range(len(self.logs.cluster.brokers)) if n in replicas
+            number for number in range(len(self.logs.cluster.brokers)) if number in replicas
         ]
 
     def happen(self, *forms: Change, is_requested: bool = True) -> None:
@@ -164,9 +164,9 @@ class TopicRules:
         if claimed := next((form for form in forms if self.requested[form]), None):
             self.requested[claimed] -= 1
             return claimed
-        for at, (taken, others) in enumerate(self.claims):
+        for index, (taken, others) in enumerate(self.claims):
             if taken in forms and taken not in tried and (other := self.claim(others, tried.union(forms))):
-                self.claims[at] = other, others
+                self.claims[index] = other, others
                 return taken
         return None
 
@@ -209,7 +209,7 @@ class TopicRules:
         is_fixed = topic.replicas and not self.requested[change]
         if REQUESTED.fails_if(
             [(record.state.topic, record.state.index) for record in new]
-            != [(topic, len(existing) + n) for n in range(len(new))]
+            != [(topic, len(existing) + number) for number in range(len(new))]
         ):
             self.report(REQUESTED, "the partitions of a topic do not fit together")
         if PLACED.fails_if(
@@ -235,8 +235,10 @@ class TopicRules:
         is_enough = isr.issuperset(target) if len(target) < len(home) else not isr.isdisjoint(target)
         is_due = everyone == home == set(target) or (set(target) - home <= isr and is_enough)
         moving = (everyone, everyone - home, everyone - set(target))
-        right = (set(target), set[int](), set[int]()) if is_due else moving
-        if MOVED.fails_if(not self.are_brokers(new.replicas) or (set(new.replicas), new.adding, new.removing) != right):  # type: ignore[comparison-overlap]
+        expected = (set(target), set[int](), set[int]()) if is_due else moving
+        if MOVED.fails_if(
+            not self.are_brokers(new.replicas) or (set(new.replicas), new.adding, new.removing) != expected  # type: ignore[comparison-overlap]
+        ):
             self.report(MOVED, f"a partition with {old} and ISR {set(isr)} gets {new}")
         is_back = set(target) == home and bool(old.adding | old.removing)
         targets = (target, None) if is_back else (target,)
@@ -253,13 +255,15 @@ class TopicRules:
         self.offset, metadata = len(cluster.log), cluster.metadata
         if len(self.done) > count:
             actual = {
-                p: (state.topic, state.replicas, state.adding, state.removing, state.min_isr)
-                for p, state in metadata.partitions.items()
+                partition: (state.topic, state.replicas, state.adding, state.removing, state.min_isr)
+                for partition, state in metadata.partitions.items()
             }
             topics = {name: list(partitions) for name, partitions in metadata.topics.items()}
             if IN_LOG.fails_if((topics, actual) != (self.topics, dict(self.partitions()))):
                 self.report(IN_LOG, "the topics are others than the metadata log has")
-            elif IN_LOG.fails_if(any(cluster.partitions[p].state != state for p, state in metadata.partitions.items())):
+            elif IN_LOG.fails_if(
+                any(cluster.partitions[partition].state != state for partition, state in metadata.partitions.items())
+            ):
                 self.report(IN_LOG, "a partition is another than the metadata log has")
             elif ELR.fails_if(any(map(has_wrong_elr, metadata.partitions.values()))):
                 self.report(ELR, "a replica may be elected that may lack records")
@@ -348,11 +352,17 @@ class TopicRules:
             return
         self.described[call.broker], metadata = (broker.metadata_offset, response), broker.metadata
         reported = {
-            topic.name: [(p.partition, p.leader, p.replicas, p.isr) for p in topic.partitions]
+            topic.name: [
+                (partition.partition, partition.leader, partition.replicas, partition.isr)
+                for partition in topic.partitions
+            ]
             for topic in response.topics
         }
         read = {
-            name: [(p, (state := metadata.partitions[p]).current_leader, state.replicas, state.isr) for p in numbers]
+            name: [
+                (partition, (state := metadata.partitions[partition]).current_leader, state.replicas, state.isr)
+                for partition in numbers
+            ]
             for name, numbers in metadata.topics.items()
         }
         if DESCRIBED.fails_if(

@@ -97,8 +97,8 @@ class TransactionRules:
         request = call.request
         if log is None or response.error:
             return
-        own = (batch.header.next_offset for batch in call.written if has_record_of(request, batch))
-        states = self.transactions.committed_since(log, next(own, log.replica.epoch_start_offset))
+        end_offsets = (batch.header.next_offset for batch in call.written if has_record_of(request, batch))
+        states = self.transactions.committed_since(log, next(end_offsets, log.replica.epoch_start_offset))
         if CONFIRMED.fails_if(
             not any(confirms(state.get(request.transactional_id, DEAD), request, response) for state in states)
         ):

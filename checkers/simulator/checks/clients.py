@@ -109,7 +109,9 @@ class Clients(Check):
         """The history of the topics that remove no records. Unless consumers have read them all, another one does."""
         system = self.run.deployment
         ledger = self.run.ledger
-        keys = {p: ledger.keys[p] for p, topic in ledger.topics.items() if not topic.removes_records}
+        keys = {
+            partition: ledger.keys[partition] for partition, topic in ledger.topics.items() if not topic.removes_records
+        }
         read = {
             name
             for reader in self.readers
@@ -117,7 +119,7 @@ class Clients(Check):
             for name in reader.settings.topics
         }
         is_read = self.is_drained and all(topic.name in read for topic in ledger.topics.values())
-        unread = [p for p in keys if p in ledger.deleted or not is_read]
+        unread = [partition for partition in keys if partition in ledger.deleted or not is_read]
         seen = [*system.seen, *read_all(system, ledger, self.run.now, unread)]
         is_durable = all(settings.acks == ACKS_ALL for settings in system.system.producers) and not self.is_unclean
         yield Recorder(client_entries(seen, keys, is_durable=is_durable) if keys else ())
@@ -196,10 +198,10 @@ def acknowledged(seen: Sequence[Seen]) -> dict[int, tuple[Sent, int]]:
     sent = {ticket: item for item in seen if isinstance(item, Sent) for ticket in item.tickets}
     deliveries = (item.delivery for item in seen if isinstance(item, Delivered))
     return {
-        t: (sent[t], delivery.partition)
+        ticket: (sent[ticket], delivery.partition)
         for delivery in deliveries
         if delivery.outcome is SendOutcome.ACKNOWLEDGED
-        for t in delivery.tickets
+        for ticket in delivery.tickets
     }
 
 
@@ -208,7 +210,7 @@ def find_misplaced(run: Run) -> Iterator[Violation]:
     ledger = run.ledger
     homes = dict[tuple[str, int], int]()
     is_durable = all(producer.acks == ACKS_ALL for producer in run.system.producers)
-    values = {p: {record.value for record in ledger.records(p)} for p in ledger.topics}
+    values = {partition: {record.value for record in ledger.records(partition)} for partition in ledger.topics}
     for ticket, (sent, partition) in acknowledged(run.deployment.seen).items():
         if (
             is_durable
@@ -247,9 +249,9 @@ def find_missed(run: Run, received: Got, who: Consumer | GroupSettings, *, is_dr
         return replace(ledger.places[partition], group=whose.group, member=whose.member)
 
     values = {record.value for _, record in received}
-    offsets = {(p, record.offset) for p, record in received}
+    offsets = {(partition, record.offset) for partition, record in received}
     ends = dict(sorted(offsets))
-    for partition in (p for name in topics for p in cluster.metadata.topics.get(name, ())):
+    for partition in (partition for name in topics for partition in cluster.metadata.topics.get(name, ())):
         due = ledger.due(partition) if partition not in ledger.unclean else ()
         if not is_drained:
             due = [record for record in due if record.offset < ends.get(partition, 0)]
@@ -280,7 +282,9 @@ def find_disorder(run: Run, received: Got, place_of: Callable[[int], Place]) -> 
     last = dict[tuple[int, int, int | None], int]()
     is_exact = all(settings.enable_idempotence for settings in run.system.producers)
     ordered = ledger.exact if is_exact and known else ()
-    for partition, ticket in dict.fromkeys((p, int(record.value or b"")) for p, record in received if p in ordered):
+    for partition, ticket in dict.fromkeys(
+        (partition, int(record.value or b"")) for partition, record in received if partition in ordered
+    ):
         if ticket in known:
             line = partition, known[ticket][0].client, known[ticket][0].key
             if line in last and ORDERED.fails_if(last[line] > ticket):

@@ -84,7 +84,7 @@ def pending_in(
     """
     state = partition.state
     assert state.leader is not None
-    replicas = [partition.replicas[n] for n in sorted(state.replicas) if n not in missing]
+    replicas = [partition.replicas[number] for number in sorted(state.replicas) if number not in missing]
     log = partition.replicas[state.leader].log
     if ISR.fails_if(len(state.isr) != len(replicas)):
         return ISR.violated(f"the ISR stays {sorted(state.isr)}", place)
@@ -188,7 +188,9 @@ def group_pending(run: Run, group: GroupSettings, stalled: Collection[int]) -> V
     log = run.cluster.offsets_partition(group.group_id)
     if log is not None and log.id in stalled:
         return None
-    owners = {p: member for member in members_of(run.deployment, group) for p in partitions_of(member.owned)}
+    owners = {
+        partition: member for member in members_of(run.deployment, group) for partition in partitions_of(member.owned)
+    }
     wanted = list(partitions_of(all_of(subscribed(cluster.metadata.topics, group.topics))))
     for partition in wanted:
         if OWNER.fails_if(partition not in owners):

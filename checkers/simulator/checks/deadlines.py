@@ -38,7 +38,7 @@ DEADLINE = Property("TXN-6", "transactions_keep_their_deadline", "the timeout of
 
 def has_gone_back(events: Sequence[TimedEvent]) -> bool:
     """Whether the clocks of a run have jumped, or differ."""
-    return any(one[1] > two[1] for one, two in pairwise(events))
+    return any(one[1] > following[1] for one, following in pairwise(events))
 
 
 def mistimed_members(group: Group, now: int) -> Iterator[int]:

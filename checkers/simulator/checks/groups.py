@@ -143,7 +143,9 @@ class GroupRules(GroupObserver):
     def poll(self, consumer: GroupMember, records: object) -> None:
         """A position that waits for its first reset is none that could be committed."""
         del records
-        self.polled.update((consumer.client, p) for p, position in consumer.positions.items() if position.is_known)
+        self.polled.update(
+            (consumer.client, partition) for partition, position in consumer.positions.items() if position.is_known
+        )
         for partition in consumer.processed.keys() & consumer.positions.keys():
             if RESUMES.fails_if((consumer.client, partition) not in self.polled):
                 self.report(RESUMES, "it would commit before it knows where it begins", consumer.client, partition)
@@ -175,12 +177,10 @@ class GroupRules(GroupObserver):
                 if self.revoked.get(key, -1) < since != self.history.since[key]:
                     self.late_commits.add(partition)
 
-    def complete_join(self, group: Generations, requested: MemberRequests) -> None:
+    def complete_join(self, group: Generations, requests: MemberRequests) -> None:
         """A group may be larger than `group.max.size` only because of static members that are away."""
-        if MAX_SIZE.fails_if(len(requested) > group.settings.group_max_size):
-            self.report(
-                MAX_SIZE, f"{len(requested)} members have joined, and {group.settings.group_max_size} may", None
-            )
+        if MAX_SIZE.fails_if(len(requests) > group.settings.group_max_size):
+            self.report(MAX_SIZE, f"{len(requests)} members have joined, and {group.settings.group_max_size} may", None)
 
     def receive(self, consumer: GroupMember, number: int, request: Request, response: Response | None) -> None:
         """Some errors need a cause."""
@@ -216,8 +216,8 @@ class GroupRules(GroupObserver):
             if (consumer.client, partition) in self.without_position:
                 self.without_position.remove((consumer.client, partition))
                 if RESUMES.fails_if((begun := position.reached[1:]) != reported.get(partition)):
-                    right = reported.get(partition, response.error.name)
-                    problem = f"it begins at (offset, epoch) {begun}, and was told {right}"
+                    expected = reported.get(partition, response.error.name)
+                    problem = f"it begins at (offset, epoch) {begun}, and was told {expected}"
                     self.report(RESUMES, problem, consumer.client, partition)
 
     def expire(self, before_ms: int, partitions: Collection[int]) -> None:

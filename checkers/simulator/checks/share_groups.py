@@ -48,7 +48,12 @@ class ShareGroups(Check):
         cluster = self.run.cluster
         ledger = self.run.ledger
         topics = self.run.system.cluster.share.topics if self.run.system.cluster.share and not stalled else ()
-        for partition in (p for name in topics for p in cluster.metadata.topics.get(name, ()) if not ledger.is_lost(p)):
+        for partition in (
+            partition
+            for name in topics
+            for partition in cluster.metadata.topics.get(name, ())
+            if not ledger.is_lost(partition)
+        ):
             service = cluster.brokers[cluster.partitions[partition].state.leader or 0].shares
             for group_id in self.run.system.share_members:
                 share = service.shares.get((group_id, partition)) if service else None
@@ -68,7 +73,9 @@ def violation_at(ledger: Ledger, broken: Property, key: Key, offset: int, proble
 def find_violations(reported: Sequence[Shared], ledger: Ledger, *, is_drained: bool) -> Iterator[Violation]:
     """What members must not see. `is_drained` is whether the groups are done with all records."""
     violated = partial(violation_at, ledger)
-    values = {(p, record.offset): record.value for p in ledger.topics for record in ledger.records(p)}
+    values = {
+        (partition, record.offset): record.value for partition in ledger.topics for record in ledger.records(partition)
+    }
     accepted = set[tuple[Key, int]]()
     confirmed = dict[tuple[Key, int], list[tuple[int, int]]]()
     for place, (what, request, response, records, since) in enumerate(reported):

@@ -97,7 +97,7 @@ class WatchedQuorum(QuorumStates):
         quorum = self.quorum
         if action in ("leader_add_voter", "leader_remove_voter"):  # its time begins anew
             self.contacts.pop(quorum.nodes[CONTROLLER + arguments[0]].epoch, None)
-        for follower in [n for n, fetch in self.waiting.items() if not quorum.nodes[fetch.receiver].leads]:
+        for follower in [number for number, fetch in self.waiting.items() if not quorum.nodes[fetch.receiver].leads]:
             fetch = self.waiting.pop(follower)
             refusal = RefuseFetch(follower)
             is_refused = any(

@@ -182,8 +182,8 @@ class TransactionRules(TransactionObserver):
                 for stretch in self.stretches[partition.id]
                 if (stretch.marker_offset or end) >= end
             )
-            if STABLE.fails_if(leader.last_stable_offset != (right := min((end, *starts)))):
-                problem = f"broker {leader.number} has {leader.last_stable_offset}, where {right} would be right"
+            if STABLE.fails_if(leader.last_stable_offset != (expected := min((end, *starts)))):
+                problem = f"broker {leader.number} has {leader.last_stable_offset}, where {expected} would be right"
                 self.report(STABLE, problem, partition.id)
 
     # -- applications
@@ -205,7 +205,7 @@ class TransactionRules(TransactionObserver):
                 for other in self.attempts[: attempt.number]
                 if other.transaction.outcome is not SendOutcome.FAILED
             )
-            reached = {(p, records[-1].offset + 1) for other in earlier for p, records in other.inputs}
+            reached = {(partition, records[-1].offset + 1) for other in earlier for partition, records in other.inputs}
             for p, (first, *_) in attempt.inputs:
                 if first.offset and self.keeps_all(p) and CONTIGUOUS.fails_if((p, first.offset) not in reached):
                     self.report(CONTIGUOUS, f"transaction {attempt.number} has skipped to offset {first.offset}", p)
@@ -236,15 +236,24 @@ class TransactionRules(TransactionObserver):
         cluster = self.run.cluster
         ledger = self.run.ledger
         group = self.settings.group
-        still_open = [p for p, _ in self.open if not ledger.is_lost(p)]
+        still_open = [partition for partition, _ in self.open if not ledger.is_lost(partition)]
         if ENDS.fails_if(still_open or any(metadata.partitions for metadata in self.metadata.values())):
-            return ENDS.violated("a transaction stays open", *(ledger.places[p] for p in still_open[:1]))
+            return ENDS.violated(
+                "a transaction stays open", *(ledger.places[partition] for partition in still_open[:1])
+            )
         if OUTPUT_TOPIC not in cluster.metadata.topics:
             return None
-        are_known = not any(ledger.is_lost(p) for p, place in ledger.places.items() if p not in ledger.topics)
+        are_known = not any(
+            ledger.is_lost(partition) for partition, place in ledger.places.items() if partition not in ledger.topics
+        )
         coordinator = cluster.active_coordinator(group.group_id)
         offsets = coordinator.groups[group.group_id].offsets.committed if coordinator else {}
-        for p in (p for name in group.topics for p in cluster.metadata.topics.get(name, ()) if not ledger.is_lost(p)):
+        for p in (
+            partition
+            for name in group.topics
+            for partition in cluster.metadata.topics.get(name, ())
+            if not ledger.is_lost(partition)
+        ):
             due = [record.offset for record in ledger.due(p)]
             if are_known and (
                 PROCESSED.fails_if(left := [offset for offset in due if (p, offset) not in self.processed])
@@ -253,12 +262,17 @@ class TransactionRules(TransactionObserver):
             if due and (PROCESSED.fails_if(p not in offsets or not max(due) < offsets[p].offset <= ledger.ends[p])):
                 return PROCESSED.violated(f"the offset after {max(due)} is not committed", ledger.places[p])
         READ.count(len(self.due))
-        unread = ((p, offset) for p, due in self.due.items() for offset in due if not self.may_be_removed(p, offset))
+        unread = (
+            (partition, offset)
+            for partition, due in self.due.items()
+            for offset in due
+            if not self.may_be_removed(partition, offset)
+        )
         return next(
             (
-                READ.violated(f"offset {offset} is not read", ledger.places[p])
-                for p, offset in unread
-                if not ledger.is_lost(p)
+                READ.violated(f"offset {offset} is not read", ledger.places[partition])
+                for partition, offset in unread
+                if not ledger.is_lost(partition)
             ),
             None,
         )
@@ -293,10 +307,14 @@ class Transactions(Check):
         """The history of producers, processors and their reader, if no input can be lost or repeated."""
         ledger = self.run.ledger
         settings = self.rules.settings
-        inputs = {p: key for p, key in ledger.keys.items() if ledger.topics[p].name in settings.group.topics}
+        inputs = {
+            partition: key
+            for partition, key in ledger.keys.items()
+            if ledger.topics[partition].name in settings.group.topics
+        }
         is_whole = not (settings.output_topic.removes_records or ledger.unclean or ledger.deleted)
         is_exact = all(producer.enable_idempotence for producer in self.run.system.producers)
-        if is_whole and is_exact and not any(ledger.topics[p].removes_records for p in inputs):
+        if is_whole and is_exact and not any(ledger.topics[partition].removes_records for partition in inputs):
             yield Recorder(transaction_entries(self.run.deployment, ledger, inputs))
 
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:

@@ -38,8 +38,12 @@ class Network(Action):
 
     def apply(self, run: Run) -> bool:
         slow, lost, repeated = (max(round(share * FATES), share > 0) for share in (self.slow, self.lost, self.repeated))
-        odd = [*(LATENCY_MS_MAX * (n + 1) // slow for n in range(slow)), *[LOST] * lost, *[REPEATED] * repeated]
-        usual = (1 + n * self.latency_ms // max(FATES - len(odd), 1) for n in range(FATES))
+        odd = [
+            *(LATENCY_MS_MAX * (number + 1) // slow for number in range(slow)),
+            *[LOST] * lost,
+            *[REPEATED] * repeated,
+        ]
+        usual = (1 + number * self.latency_ms // max(FATES - len(odd), 1) for number in range(FATES))
         run.scheduler.fates = (*odd, *usual)[:FATES]
         run.scheduler.timeout_ms = self.timeout_ms
         return True

@@ -144,5 +144,5 @@ class ChangeVoters(Action):
         leaders = believed_leaders(run)
         change = quorum_events.AddVoter if self.adds else quorum_events.RemoveVoter
         voters = nodes_among(run, self.target, Role.CONTROLLERS)
-        requested = [change(run.choices.pick(leaders, "leader"), voter) for voter in voters if leaders]
-        return any(list(map(run.scheduler.perform, requested)))
+        changes = [change(run.choices.pick(leaders, "leader"), voter) for voter in voters if leaders]
+        return any(list(map(run.scheduler.perform, changes)))

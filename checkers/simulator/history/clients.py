@@ -58,7 +58,10 @@ class Operation:
         elif outcomes == {SendOutcome.ACKNOWLEDGED} and is_durable:
             type_ = "ok"
         reported = self.offsets if is_durable else {}
-        value: list[Json] = [["send", self.keys[t], [reported[t], t] if t in reported else t] for t in self.outcomes]
+        value: list[Json] = [
+            ["send", self.keys[ticket], [reported[ticket], ticket] if ticket in reported else ticket]
+            for ticket in self.outcomes
+        ]
         return Event(type_, self.process, "send", value, ", ".join(dict.fromkeys(self.errors)) or None)
 
 
@@ -74,7 +77,12 @@ def client_entries(
     operations: dict[int, Operation] = {}
     polls = (*others, *(Records(item.partition, item.records) for item in seen if isinstance(item, Polled)))
     homes = {int(record.value or b""): partition for partition, received in polls for record in received}
-    homes |= {t: item.delivery.partition for item in seen if isinstance(item, Delivered) for t in item.delivery.tickets}
+    homes |= {
+        ticket: item.delivery.partition
+        for item in seen
+        if isinstance(item, Delivered)
+        for ticket in item.delivery.tickets
+    }
     for place, item in enumerate(seen):
         process = processes.setdefault(item.client, item.client)
         if isinstance(item, Polled):
@@ -85,10 +93,18 @@ def client_entries(
             yield item.since - 0.5, item.since_ms, Event("invoke", process, "poll", [["poll"]])
             yield place, item.now, Event("ok", process, "poll", [["poll", {keys[item.partition]: records}]])
         elif isinstance(item, Sent):
-            named = {t: keys[home] for t in item.tickets if (home := homes.get(t, 0 if len(keys) == 1 else -1)) in keys}
+            named = {
+                ticket: keys[home]
+                for ticket in item.tickets
+                if (home := homes.get(ticket, 0 if len(keys) == 1 else -1)) in keys
+            }
             if named:
                 operations[item.client] = Operation(process, named)
-                yield place, item.now, Event("invoke", process, "send", [["send", key, t] for t, key in named.items()])
+                yield (
+                    place,
+                    item.now,
+                    Event("invoke", process, "send", [["send", key, ticket] for ticket, key in named.items()]),
+                )
         elif item.delivery.partition in keys and operations[item.client].learn(item):
             done = operations.pop(item.client).completion(is_durable=is_durable)
             if done.type == "info":

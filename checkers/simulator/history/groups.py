@@ -85,13 +85,29 @@ class GroupHistory(GroupObserver):
     def produce(self, partition: Partition, batch: EncodedBatch) -> None:
         """Records are written down before anybody reads them."""
         if partition.id in self.exact and partition.state.topic.name in self.settings.topics:
-            self.unwritten += ((partition.id, at) for at in range(batch.header.base_offset, batch.header.next_offset))
+            self.unwritten += (
+                (partition.id, offset) for offset in range(batch.header.base_offset, batch.header.next_offset)
+            )
 
     def write_records(self) -> None:
         """Write down the records that were produced since the last time."""
         if self.unwritten:
-            self.add(Event("invoke", PRODUCER, "send", [["send", self.keys[p], at] for p, at in self.unwritten]))
-            self.add(Event("ok", PRODUCER, "send", [["send", self.keys[p], [at, at]] for p, at in self.unwritten]))
+            self.add(
+                Event(
+                    "invoke",
+                    PRODUCER,
+                    "send",
+                    [["send", self.keys[partition], offset] for partition, offset in self.unwritten],
+                )
+            )
+            self.add(
+                Event(
+                    "ok",
+                    PRODUCER,
+                    "send",
+                    [["send", self.keys[partition], [offset, offset]] for partition, offset in self.unwritten],
+                )
+            )
             self.unwritten.clear()
 
     def poll(self, consumer: GroupMember, records: list[Records]) -> None:
@@ -170,9 +186,11 @@ class GroupHistory(GroupObserver):
                 commits[self.since[client, committed.partition]][self.keys[committed.partition]] = committed.offset
             self.pending[client, number] = [
                 self.add(
-                    Event("invoke", self.next_process(client), "commit", offsets, None, self.identity_of(consumer, n))
+                    Event(
+                        "invoke", self.next_process(client), "commit", offsets, None, self.identity_of(consumer, number)
+                    )
                 )
-                for n, offsets in commits.items()
+                for number, offsets in commits.items()
             ]
         elif isinstance(request, OffsetFetchRequest) and (requested := request.partitions & set_of(self.exact)):
             group = {"group": self.settings.group_id}

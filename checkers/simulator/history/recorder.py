@@ -53,7 +53,9 @@ class Recorder:
 
     def as_lines(self) -> bytes:
         """The file that `logproof check` reads."""
-        return b"".join(line_of(event, n, now * NANOSECONDS_PER_MS) for n, (now, event) in enumerate(self.events()))
+        return b"".join(
+            line_of(event, number, now * NANOSECONDS_PER_MS) for number, (now, event) in enumerate(self.events())
+        )
 
 
 def build_history(objects: Iterable[dict[str, Json]], source: str) -> History:

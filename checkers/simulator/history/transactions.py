@@ -28,12 +28,13 @@ def event_of(attempt: Attempt, process: int, keys: Mapping[int, str], *, is_end:
     offsets = attempt.transaction.offsets
     assert offsets is not None
     polled: Json = {
-        keys[p]: [[record.offset, int(record.value or b"")] for record in records] for p, records in attempt.inputs
+        keys[partition]: [[record.offset, int(record.value or b"")] for record in records]
+        for partition, records in attempt.inputs
     }
     value: list[Json] = [
         ["poll", polled] if is_end else ["poll"],
-        *(["send", keys[p], output.decode()] for p, output in transaction.records),
-        ["commit", {keys[p]: offset for p, offset, _ in offsets.offsets}],
+        *(["send", keys[partition], output.decode()] for partition, output in transaction.records),
+        ["commit", {keys[partition]: offset for partition, offset, _ in offsets.offsets}],
     ]
     fields = {"group": offsets.group_id, "transactional_id": attempt.transactional_id, **COMMITTED}
     fields |= dict(zip(("producer_id", "producer_epoch"), transaction.producer, strict=True))
@@ -75,7 +76,7 @@ def transaction_entries(system: Deployment, ledger: Ledger, keys: Mapping[int, s
     """
     supervisor = system.supervisor
     assert supervisor is not None
-    last = max((reported.now for reported in supervisor.reported), default=0)
+    last = max((report.now for report in supervisor.reported), default=0)
     inputs = (records for attempt in supervisor.attempts for records in attempt.inputs)
     yield from client_entries([*system.seen, *read_all(system, ledger, last)], keys, others=inputs)
     names = {number: str(place) for number, place in ledger.places.items()}

@@ -202,7 +202,9 @@ def draw_group_faults(swarm: Swarm, system: System) -> Iterator[Action]:
     choices = swarm.choices
     first = CLIENT + len(system.producers)
     for group in system.cluster.groups:
-        members = tuple(first + n for n, consumer in enumerate(system.consumers) if consumer.group_id == group.group_id)
+        members = tuple(
+            first + number for number, consumer in enumerate(system.consumers) if consumer.group_id == group.group_id
+        )
         limit_ms = group.max_poll_interval_ms
         slow = swarm.every(300, 6000)
         yield CloseConsumer(AnyOf(*members), range(100, 501), when=swarm.every(100, 1500))

@@ -217,7 +217,7 @@ def add_group(choices: Choices, system: System, bugs: Bugs, members_max: int) ->
     """
     cluster = system.cluster
     name = f"g{len(cluster.groups) + 1}" if cluster.groups else "g"
-    group = draw_group(choices, name, tuple(t.name for t in cluster.topics), bugs)
+    group = draw_group(choices, name, tuple(topic.name for topic in cluster.topics), bugs)
     members = choices.between(2, members_max, "members")
     is_modern = group.protocol is Protocol.CONSUMER
     is_static = choices.flag("static members")
@@ -230,7 +230,9 @@ def add_group(choices: Choices, system: System, bugs: Bugs, members_max: int) ->
     consumer = ConsumerSettings(
         reset, None, group.request_timeout_ms, 10, 1000, 300, group_id=name, switches=bugs.consumer
     )
-    consumers = [replace(consumer, group_instance_id=max(n, least) if is_static else None) for n in range(members)]
+    consumers = [
+        replace(consumer, group_instance_id=max(number, least) if is_static else None) for number in range(members)
+    ]
     if len(group.topics) > 1 and group.group_max_size >= members and not (is_static and least):
         subscriptions = None, None, *((topic,) for topic in group.topics)
         consumers[1:] = (

@@ -100,7 +100,9 @@ def trace_as_json(checker: SpecChecker) -> dict[str, object]:
     for step in oracle.steps(checker.states.journal):
         before = row.copy()
         step.apply(row)
-        changed = {names[at]: (int(before[at]), int(row[at])) for at in np.flatnonzero(row != before).tolist()}
+        changed = {
+            names[column]: (int(before[column]), int(row[column])) for column in np.flatnonzero(row != before).tolist()
+        }
         parameters = dict(oracle.instance.step(step.action, step.binding).parameters)
         steps.append({"action": step.action.name, "parameters": parameters, "changed": changed})
     return {"subject": oracle.instance.spec.name, "bounds": oracle.instance.bounds, "initial": initial, "steps": steps}
@@ -138,9 +140,9 @@ def check_saved_trace(node: Node) -> CheckedTrace:
         if isinstance(after, str):
             problem = after
         else:
-            right = changes(fields_of(instance, state), fields_of(instance, after))
+            expected = changes(fields_of(instance, state), fields_of(instance, after))
             state = after
-            problem = describe_difference(reported.changed, right, subject.history)
+            problem = describe_difference(reported.changed, expected, subject.history)
         if problem:
             break
     guard = ""
@@ -177,13 +179,15 @@ def take(instance: Instance, state: Record, step: Step) -> Record | str:
     return FOUND[NOT_ALLOWED] if after is None else after
 
 
-def describe_difference(reported: Mapping[str, Change], right: Mapping[str, Change], history: tuple[str, ...]) -> str:
+def describe_difference(
+    reported: Mapping[str, Change], expected: Mapping[str, Change], history: tuple[str, ...]
+) -> str:
     """The fields that a step has changed in another way than the spec; nothing if there are none."""
     differences = []
-    for path in {**right, **reported}:
-        if reported.get(path) != right.get(path) and path.partition("[")[0].partition(".")[0] not in history:
-            actual = reported[path][1] if path in reported else right[path][0]
-            wanted = right[path][1] if path in right else reported[path][0]
+    for path in {**expected, **reported}:
+        if reported.get(path) != expected.get(path) and path.partition("[")[0].partition(".")[0] not in history:
+            actual = reported[path][1] if path in reported else expected[path][0]
+            wanted = expected[path][1] if path in expected else reported[path][0]
             differences.append(f"{path} is {actual}, where {wanted} would be right")
     return f"the result differs: {'; '.join(differences)}" if differences else ""
 

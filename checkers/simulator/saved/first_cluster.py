@@ -59,7 +59,9 @@ def translate(fields: Mapping[str, Node], *, is_quorum: bool) -> Plan:
 def system_of(settings: Node, clients: Node | None) -> System:
     """The description of the cluster and its clients."""
     given = settings.mapping()
-    replicas, least, is_unclean = (read(given[n], type(v)) if n in given else v for n, v in OF_TOPICS.items())
+    replicas, least, is_unclean = (
+        read(given[name], type(value)) if name in given else value for name, value in OF_TOPICS.items()
+    )
     if not 1 <= replicas <= REPLICAS_MAX:
         settings.refuse(f"replicas must be from 1 to {REPLICAS_MAX}")
     topic = {"replication_factor": replicas, "min_insync_replicas": least, "replicas": list(range(replicas))}
@@ -122,7 +124,9 @@ def client_event_of(run: Run, name: str, numbers: list[int]) -> Iterator[Event]:
         yield client_events.Disconnect(client.number, numbers[1])
     elif name == "take_leader":
         knows = (
-            n for n, replica in run.cluster.partitions[0].replicas.items() if replica.state.leader_epoch >= numbers[2]
+            number
+            for number, replica in run.cluster.partitions[0].replicas.items()
+            if replica.state.leader_epoch >= numbers[2]
         )
         yield client_events.Wake(client.number)
         yield from respond_at_once(client, MetadataRequest, next(knows, 0))
@@ -134,8 +138,8 @@ def client_event_of(run: Run, name: str, numbers: list[int]) -> Iterator[Event]:
 def respond_at_once(client: NetworkClient, kind: type, broker: int) -> Iterator[Event]:
     """Let a broker respond to a request that the first clients did not need to send."""
     for number in [
-        n
-        for n, exchange in client.exchanges.items()
+        number
+        for number, exchange in client.exchanges.items()
         if isinstance(exchange.request, kind) and exchange.done is not None
     ]:
         yield client_events.HandleRequest(client.number, number, broker)

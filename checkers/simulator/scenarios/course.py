@@ -48,7 +48,7 @@ class RebalanceResult:
 
     def uncommitted_ms(self) -> int:
         """The longest time for which no consumer could commit anything."""
-        times = [self.start_ms, *(at for at in self.readers.commits if at > self.start_ms), self.end_ms]
+        times = [self.start_ms, *(commit for commit in self.readers.commits if commit > self.start_ms), self.end_ms]
         return max(b - a for a, b in pairwise(times))
 
     def last_change(self) -> int:

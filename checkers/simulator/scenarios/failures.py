@@ -176,7 +176,9 @@ def outcome_of(promised: list[int], log: list[int]) -> FailureResult:
     harmed: dict[Harm, list[int]] = {
         "lost": [number for number in promised if not copies[number]],
         "repeated": [number for number in promised if copies[number] > 1],
-        "reordered": sorted(n for n, latest in zip(first, accumulate(first, max), strict=True) if n < latest),
+        "reordered": sorted(
+            number for number, latest in zip(first, accumulate(first, max), strict=True) if number < latest
+        ),
     }
     return FailureResult(len(promised), harmed)
 

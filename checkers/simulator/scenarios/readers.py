@@ -72,18 +72,18 @@ class Reading:
         """What happens from `start` to `end`, without gaps. A consumer that reads polls every `poll_ms`."""
         pieces = list[Stretch]()
         for since, last, client in self.polls:
-            at = pieces[-1].end if pieces else start
+            time_ms = pieces[-1].end if pieces else start
             until = min(last + poll_ms, end)
-            if until <= at or since >= end:
+            if until <= time_ms or since >= end:
                 continue
-            if since - at > poll_ms:
-                pieces += self.still(at, since)
-            elif pieces and since > at:
+            if since - time_ms > poll_ms:
+                pieces += self.still(time_ms, since)
+            elif pieces and since > time_ms:
                 pieces[-1] = pieces[-1]._replace(end=since)
             pieces.append(Stretch(pieces[-1].end if pieces else start, until, client, is_read=True))
-        at = pieces[-1].end if pieces else start
-        if end - at > poll_ms or not pieces:
-            pieces += self.still(at, end)
+        time_ms = pieces[-1].end if pieces else start
+        if end - time_ms > poll_ms or not pieces:
+            pieces += self.still(time_ms, end)
         else:
             pieces[-1] = pieces[-1]._replace(end=end)
         for (client, is_read), same in groupby(pieces, lambda piece: (piece.client, piece.is_read)):
@@ -92,7 +92,12 @@ class Reading:
 
     def still(self, start: int, end: int) -> Iterator[Stretch]:
         """Who owns the partition while nobody reads it."""
-        changes = {at for span in self.owners for at in (span.start, span.end) if at is not None and start < at < end}
+        changes = {
+            time_ms
+            for span in self.owners
+            for time_ms in (span.start, span.end)
+            if time_ms is not None and start < time_ms < end
+        }
         for since, until in pairwise(sorted({start, end, *changes})):
             yield Stretch(since, until, self.owner_at(since), is_read=False)
 

@@ -193,5 +193,7 @@ def name_processes(history: GroupHistory, notes: Recorder) -> Recorder:
         name = "the coordinator removes offsets" if client == COORDINATOR else f"{name_of(client)} {doing}"
         uses[name] += 1
         names[process] = name if uses[name] == 1 else f"{name} #{uses[name]}"
-    found = (*history.recorder.events(), *notes.events())
-    return Recorder((now, now, replace(event, process=names.get(event.process, event.process))) for now, event in found)
+    all_events = (*history.recorder.events(), *notes.events())
+    return Recorder(
+        (now, now, replace(event, process=names.get(event.process, event.process))) for now, event in all_events
+    )

@@ -98,7 +98,9 @@ class Narrator:
                 change for change in changes_between(self.before, states) if not self.is_detail(*change[:2], states)
             )
             self.lines[-1] = replace(
-                self.lines[-1], changes=tuple((n, f"{s}: {text}") for n, s, text in changes), states=states
+                self.lines[-1],
+                changes=tuple((node, f"{subject}: {text}") for node, subject, text in changes),
+                states=states,
             )
         self.before = states
         self.has_settled = False

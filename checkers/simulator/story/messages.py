@@ -59,7 +59,9 @@ def describe_response(run: Run, request: Request, response: Response) -> str:
         ]
     elif isinstance(response, protocol.ProduceResponse | protocol.FetchResponse | protocol.OffsetsResponse):
         pairs = zip(partitions_in(request), response.partitions, strict=False)
-        fields = [f"{name_partition(run, p)}: {', '.join(fields_of(run, part)) or 'ok'}" for p, part in pairs]
+        fields = [
+            f"{name_partition(run, partition)}: {', '.join(fields_of(run, part)) or 'ok'}" for partition, part in pairs
+        ]
         if response.error:
             fields.append(response.error.name)
     else:

@@ -133,8 +133,8 @@ class Search:
             runs_max = min(max(SHRINKING_STEPS // len(last.steps), SHRINKING_RUNS_MIN), RUNS_MAX)
             self.report(shrink(Fuzzer(FUZZER, self.attempt), failure, runs_max), last)
         if len(seeds) >= SEEDS and len(self.schedules) == 1:
-            right = "only sleeps above 0, connections and executors take a time that varies"
-            warnings.warn(f"interleave: all {len(seeds)} seeds gave the same schedule; {right}", stacklevel=1)
+            advice = "only sleeps above 0, connections and executors take a time that varies"
+            warnings.warn(f"interleave: all {len(seeds)} seeds gave the same schedule; {advice}", stacklevel=1)
 
     def attempt(self, choices: Choices) -> Outcome:
         """A run of the shrinker. One without a verdict must not hide the failure."""

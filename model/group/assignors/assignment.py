@@ -32,7 +32,7 @@ class Topic:
 
     def each_partition(self) -> Iterator[TopicPartition]:
         """The partitions of the topic, in order."""
-        return (TopicPartition(self.name, p) for p in range(self.partitions))
+        return (TopicPartition(self.name, number) for number in range(self.partitions))
 
     def racks_of(self, partition: int) -> frozenset[str]:
         """The racks that have a replica of a partition."""
@@ -65,7 +65,7 @@ class Group:
     topics: tuple[Topic, ...]
 
     def __post_init__(self) -> None:
-        for names in ([m.id for m in self.members], [t.name for t in self.topics]):
+        for names in ([member.id for member in self.members], [topic.name for topic in self.topics]):
             if len(set(names)) < len(names):
                 doubled = sorted(name for name in names if names.count(name) > 1)
                 raise ValueError(f"{doubled[0]!r} appears twice; a group has each member and each topic once")
@@ -73,7 +73,12 @@ class Group:
     def subscribed_topics(self) -> tuple[Topic, ...]:
         """The topics that have a subscriber and at least one partition, ordered by name."""
         wanted = {name for member in self.members for name in member.topics}
-        return tuple(sorted((t for t in self.topics if t.name in wanted and t.partitions), key=lambda t: t.name))
+        return tuple(
+            sorted(
+                (topic for topic in self.topics if topic.name in wanted and topic.partitions),
+                key=lambda topic: topic.name,
+            )
+        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,4 +111,4 @@ class AssignorFault(Exception):
 
 def join_order(members: Iterable[Member]) -> list[Member]:
     """Sort members for range and round robin: static ones by instance id, then dynamic ones by member id."""
-    return sorted(members, key=lambda m: (0, m.instance) if m.instance is not None else (1, m.id))
+    return sorted(members, key=lambda member: (0, member.instance) if member.instance is not None else (1, member.id))

@@ -30,7 +30,9 @@ def run_assignor(
     would take an empty subscription for that of the others.
     """
     names = {name_of(member.member): member for member in members}
-    places = {p: TopicPartition(name, index) for name, ids in topics.items() for index, p in enumerate(ids)}
+    places = {
+        partition: TopicPartition(name, index) for name, ids in topics.items() for index, partition in enumerate(ids)
+    }
     if not places:
         return {member.member: 0 for member in names.values()}
     group = Group(

@@ -122,5 +122,9 @@ def _with_owned_in_hash_order(member: Member, uuids: dict[str, int]) -> Member:
     for partition in member.owned:
         by_topic.setdefault(partition.topic, []).append(partition.partition)
     topics = hash_order(by_topic, lambda name: uuid_hash(uuids[name]))
-    owned = tuple(TopicPartition(t, p) for t in topics for p in hash_order_of_copy(by_topic[t], lambda p: p))
+    owned = tuple(
+        TopicPartition(topic, partition)
+        for topic in topics
+        for partition in hash_order_of_copy(by_topic[topic], lambda partition: partition)
+    )
     return Member(member.id, member.topics, owned, member.generation, member.instance, member.rack)

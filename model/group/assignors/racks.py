@@ -33,9 +33,16 @@ class Racks:
         members = {member.id: member.rack for member in group.members if member.rack}
         if not members:
             return Racks({}, {}, {})
-        partitions = {p: t.racks_of(p.partition) for t in group.subscribed_topics() for p in t.each_partition()}
+        partitions = {
+            partition: topic.racks_of(partition.partition)
+            for topic in group.subscribed_topics()
+            for partition in topic.each_partition()
+        }
         living = Counter(members.values())
-        near = {p: sum(count for rack, count in living.items() if rack in racks) for p, racks in partitions.items()}
+        near = {
+            partition: sum(count for rack, count in living.items() if rack in racks)
+            for partition, racks in partitions.items()
+        }
         if racks_matter(members.values(), partitions.values()):
             return Racks(members, partitions, near)
         return Racks({}, {}, near)
@@ -47,10 +54,10 @@ class Racks:
 
     def sort_by_members_near(self, partitions: Sequence[TopicPartition]) -> list[TopicPartition]:
         """Sort partitions by the number of members in their racks. The sort is stable."""
-        return sorted(partitions, key=lambda p: self.members_near.get(p, 0))
+        return sorted(partitions, key=lambda partition: self.members_near.get(partition, 0))
 
     def next_member_near(self, partition: TopicPartition, members: Sequence[str], start: int) -> int | None:
         """The index of the next member in a rack of the partition, searched cyclically from `start`, or None."""
         racks = self.of_partition.get(partition, frozenset())
         turns = ((start + i) % len(members) for i in range(len(members)))
-        return next((i for i in turns if self.of_member.get(members[i]) in racks), None)
+        return next((index for index in turns if self.of_member.get(members[index]) in racks), None)

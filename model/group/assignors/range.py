@@ -61,7 +61,7 @@ def assign_without_racks(group: Group) -> Assignment:
     owned: dict[str, list[TopicPartition]] = {member.id: [] for member in group.members}
     for topic in group.subscribed_topics():
         for member, first, count in topic_ranges(subscribers(group, topic), topic.partitions):
-            owned[member.id] += (TopicPartition(topic.name, p) for p in range(first, first + count))
+            owned[member.id] += (TopicPartition(topic.name, number) for number in range(first, first + count))
     return Assignment.of(owned)
 
 
@@ -75,7 +75,7 @@ def assign_range(group: Group) -> Assignment:
     for share in shares:
         share.take_in_order(within_racks=False)
         for member, partitions in share.assigned.items():
-            owned[member] += (TopicPartition(share.topic.name, p) for p in partitions)
+            owned[member] += (TopicPartition(share.topic.name, partition) for partition in partitions)
     return Assignment.of(owned)
 
 
@@ -102,7 +102,7 @@ class TopicShares:
     def of(topic: Topic, members: Sequence[Member]) -> TopicShares:
         """All partitions of a topic, unassigned."""
         racks = {member.id: member.rack or None for member in join_order(members)}
-        replicas = [topic.racks_of(p) for p in range(topic.partitions)]
+        replicas = [topic.racks_of(number) for number in range(topic.partitions)]
         matter = racks_matter([rack for rack in racks.values() if rack], replicas)
         quota, extra_shares = divmod(topic.partitions, len(racks))
         left = list(range(topic.partitions))
@@ -127,7 +127,7 @@ class TopicShares:
         self.assigned[member] += chosen
         if len(self.assigned[member]) > self.quota:
             self.extra_shares -= 1
-        self.unassigned = [p for p in self.unassigned if p not in chosen]
+        self.unassigned = [number for number in self.unassigned if number not in chosen]
 
     def take_in_order(self, *, within_racks: bool) -> None:
         """Let each subscriber take the first remaining partitions, up to its share.
@@ -135,7 +135,7 @@ class TopicShares:
         If `within_racks` is set, it takes only those that are near.
         """
         for member in self.racks:
-            offered = [p for p in self.unassigned if not within_racks or self.is_near(member, p)]
+            offered = [number for number in self.unassigned if not within_racks or self.is_near(member, number)]
             chosen = offered[: self.room(member)]
             if chosen:
                 self.take(member, chosen)
@@ -155,9 +155,9 @@ def assign_within_racks(shares: Sequence[TopicShares]) -> None:
 
 def assign_aligned(together: Sequence[TopicShares], partitions: int) -> None:
     """Assign each partition number, in all topics at once, to the first member that is near and has room in each."""
-    for p in range(partitions):
+    for number in range(partitions):
         for member in together[0].racks:
-            if all(share.is_near(member, p) and share.room(member) > 0 for share in together):
+            if all(share.is_near(member, number) and share.room(member) > 0 for share in together):
                 for share in together:
-                    share.take(member, [p])
+                    share.take(member, [number])
                 break

@@ -54,7 +54,9 @@ def assign_cooperative_sticky(group: Group) -> Assignment:
 def without_partitions(target: dict[str, list[TopicPartition]], partitions: Iterable[TopicPartition]) -> Assignment:
     """The assignment without some partitions."""
     gone = set(partitions)
-    return Assignment.of({member: [p for p in owned if p not in gone] for member, owned in target.items()})
+    return Assignment.of(
+        {member: [partition for partition in owned if partition not in gone] for member, owned in target.items()}
+    )
 
 
 def moving_partitions(members: Iterable[Member], target: dict[str, list[TopicPartition]]) -> set[TopicPartition]:

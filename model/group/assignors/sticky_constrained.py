@@ -30,7 +30,7 @@ class ConstrainedAssignmentBuilder:
     def __init__(self, group: Group, racks: Racks, claims: Claims) -> None:
         self.racks = racks
         self.claims = claims
-        self.partitions = [p for topic in group.subscribed_topics() for p in topic.each_partition()]
+        self.partitions = [partition for topic in group.subscribed_topics() for partition in topic.each_partition()]
         members = len(group.members)
         self.quota = len(self.partitions) // members
         self.max_quota = -(-len(self.partitions) // members)
@@ -48,10 +48,10 @@ class ConstrainedAssignmentBuilder:
         """The partitions of each member."""
         for member in hash_order(self.claims.owned, string_hash):
             self.keep(member)
-        kept = {p for partitions in self.assigned.values() for p in partitions}
+        kept = {partition for partitions in self.assigned.values() for partition in partitions}
         self.below.sort()
         self.at_quota.sort()
-        free = self.racks.sort_by_members_near([p for p in self.partitions if p not in kept])
+        free = self.racks.sort_by_members_near([partition for partition in self.partitions if partition not in kept])
         if self.racks.of_member:
             free = self.fill_within_racks(free)
         self.fill(free)
@@ -59,16 +59,18 @@ class ConstrainedAssignmentBuilder:
 
     def keep(self, member: str) -> None:
         """Let a member keep what it owns, up to its share."""
-        own: list[TopicPartition] = []
-        for partition in sorted(self.claims.owned[member], key=lambda p: (p.partition, p.topic)):
+        kept: list[TopicPartition] = []
+        for partition in sorted(
+            self.claims.owned[member], key=lambda partition: (partition.partition, partition.topic)
+        ):
             if self.racks.is_mismatch(member, partition):
                 self.given_up[partition] = member
             elif partition not in self.claims.disputed:
-                own.append(partition)
-        room = keep_limit(len(own), self.quota, self.above_expected - self.above)
-        self.assigned[member] += own[:room]
-        self.given_up.update(dict.fromkeys(own[room:], member))
-        if len(own) < self.quota:
+                kept.append(partition)
+        room = keep_limit(len(kept), self.quota, self.above_expected - self.above)
+        self.assigned[member] += kept[:room]
+        self.given_up.update(dict.fromkeys(kept[room:], member))
+        if len(kept) < self.quota:
             self.below.append(member)
         elif room > self.quota:
             self.count_above()

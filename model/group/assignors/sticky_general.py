@@ -25,26 +25,28 @@ class GeneralAssignmentBuilder:
         self.group = group
         self.racks = racks
         self.sizes = {topic.name: topic.partitions for topic in group.subscribed_topics()}
-        self.wanted = {m.id: [name for name in m.topics if name in self.sizes] for m in group.members}
-        self.subscribers = {t: [m for m, topics in self.wanted.items() if t in topics] for t in self.sizes}
+        self.wanted = {member.id: [name for name in member.topics if name in self.sizes] for member in group.members}
+        self.subscribers = {
+            topic: [member for member, topics in self.wanted.items() if topic in topics] for topic in self.sizes
+        }
         self.assigned = {member: list(owned) for member, owned in claims.owned.items()}
-        self.owner = {p: member for member, owned in self.assigned.items() for p in owned}
+        self.owner = {partition: member for member, owned in self.assigned.items() for partition in owned}
         self.former = former_owners(group, claims.newest_generation)
         self.movements = Movements()
         self.partitions = [
-            TopicPartition(topic, p)
-            for topic in sorted(self.sizes, key=lambda t: (len(self.subscribers[t]), t))
-            for p in range(self.sizes[topic])
+            TopicPartition(topic, number)
+            for topic in sorted(self.sizes, key=lambda topic: (len(self.subscribers[topic]), topic))
+            for number in range(self.sizes[topic])
         ]
 
     def assign(self) -> dict[str, list[TopicPartition]]:
         """The partitions of each member."""
         dropped = self.drop_unwanted()
-        kept = {p for owned in self.assigned.values() for p in owned}
-        free = [p for p in self.partitions if p not in kept]
+        kept = {partition for owned in self.assigned.values() for partition in owned}
+        free = [partition for partition in self.partitions if partition not in kept]
         fresh = not self.assigned[self.members_by_load()[-1]]
         self.place(free)
-        fixed = {m: self.assigned.pop(m) for m in self.wanted if not self.can_take_part(m)}
+        fixed = {member: self.assigned.pop(member) for member in self.wanted if not self.can_take_part(member)}
         self.even_out(free, dropped=dropped, fresh=fresh)
         return {**self.assigned, **fixed}
 
@@ -52,7 +54,11 @@ class GeneralAssignmentBuilder:
         """Free the partitions that members no longer subscribe to or are not near. Returns whether there were any."""
         dropped = False
         for member, owned in self.assigned.items():
-            kept = [p for p in owned if p.topic in self.wanted[member] and not self.racks.is_mismatch(member, p)]
+            kept = [
+                partition
+                for partition in owned
+                if partition.topic in self.wanted[member] and not self.racks.is_mismatch(member, partition)
+            ]
             dropped = dropped or len(kept) < len(owned)
             owned[:] = kept
         return dropped
@@ -74,7 +80,7 @@ class GeneralAssignmentBuilder:
     def place(self, free: Sequence[TopicPartition]) -> None:
         """Assign each free partition to the subscriber with the fewest partitions, if possible to a near one."""
         if self.racks.of_member:
-            free = [p for p in free if not self.place_one(p, near=True)]
+            free = [partition for partition in free if not self.place_one(partition, near=True)]
         for partition in free:
             self.place_one(partition, near=False)
 
@@ -97,7 +103,7 @@ class GeneralAssignmentBuilder:
     def can_take_part(self, member: str) -> bool:
         """Whether a member could have more partitions, or could give one to another member."""
         owned = self.assigned[member]
-        return len(owned) < self.capacity(member) or any(self.is_shared(p.topic) for p in owned)
+        return len(owned) < self.capacity(member) or any(self.is_shared(partition.topic) for partition in owned)
 
     def even_out(self, free: Sequence[TopicPartition], *, dropped: bool, fresh: bool) -> None:
         """Move partitions while this improves the balance.
@@ -106,8 +112,8 @@ class GeneralAssignmentBuilder:
         """
         before = {member: list(owned) for member, owned in self.assigned.items()}
         if not dropped:
-            self.move_all([p for p in free if self.is_shared(p.topic)])
-        moved = self.move_all([p for p in self.partitions if self.is_shared(p.topic)])
+            self.move_all([partition for partition in free if self.is_shared(partition.topic)])
+        moved = self.move_all([partition for partition in self.partitions if self.is_shared(partition.topic)])
         if not fresh and moved and unevenness(self.assigned) >= unevenness(before):
             self.assigned = before
 
@@ -129,11 +135,13 @@ class GeneralAssignmentBuilder:
         order = self.members_by_load()
         if self.load(order[0]) >= self.load(order[-1]) - 1:
             return True
-        owner = {p: member for member, owned in self.assigned.items() for p in owned}
+        owner = {partition: member for member, owned in self.assigned.items() for partition in owned}
         for member in order:
             if self.load(member) == self.capacity(member):
                 continue
-            for partition in (TopicPartition(t, p) for t in self.wanted[member] for p in range(self.sizes[t])):
+            for partition in (
+                TopicPartition(topic, number) for topic in self.wanted[member] for number in range(self.sizes[topic])
+            ):
                 if self.load(member) + 1 < self.load(owner[partition]):
                     return False
         return True
@@ -146,7 +154,9 @@ class GeneralAssignmentBuilder:
             self.move(partition, former)
             return True
         if any(self.load(owner) > self.load(member) + 1 for member in self.subscribers[partition.topic]):
-            self.move(partition, next(m for m in self.members_by_load() if partition.topic in self.wanted[m]))
+            self.move(
+                partition, next(member for member in self.members_by_load() if partition.topic in self.wanted[member])
+            )
             return True
         return False
 

@@ -35,8 +35,8 @@ def assign_same_subscriptions(group: Group, topics: list[Topic]) -> dict[str, li
 
     Free partitions are assigned in the order of the topics.
     """
-    owned_before = {p for member in group.members for p in member.owned}
-    free = [p for topic in topics for p in topic.each_partition() if p not in owned_before]
+    owned_before = {partition for member in group.members for partition in member.owned}
+    free = [partition for topic in topics for partition in topic.each_partition() if partition not in owned_before]
     total = sum(topic.partitions for topic in topics)
     wanted = {topic.name for topic in topics}
     assigned: dict[str, list[TopicPartition]] = {}
@@ -44,12 +44,12 @@ def assign_same_subscriptions(group: Group, topics: list[Topic]) -> dict[str, li
     for position, member in enumerate(group.members):
         _, room[member.id] = range_share(len(group.members), total, position)
         assigned[member.id] = []
-        for name in dict.fromkeys(p.topic for p in member.owned if p.topic in wanted):
-            own = [p for p in member.owned if p.topic == name]
-            kept = own[: room[member.id]]
+        for name in dict.fromkeys(partition.topic for partition in member.owned if partition.topic in wanted):
+            owned = [partition for partition in member.owned if partition.topic == name]
+            kept = owned[: room[member.id]]
             assigned[member.id] += kept
             room[member.id] -= len(kept)
-            free += own[len(kept) :]
+            free += owned[len(kept) :]
     for name, places in room.items():
         assigned[name] += free[:places]
         del free[:places]

@@ -36,15 +36,15 @@ class HeterogeneousAssignmentBuilder:
     def assign(self) -> dict[str, list[TopicPartition]]:
         """The partitions of each member."""
         self.keep()
-        topics = sorted((t for t in self.group.topics if t.name in self.owners), key=self.placement_order)
+        topics = sorted((topic for topic in self.group.topics if topic.name in self.owners), key=self.placement_order)
         for topic in topics:
             self.place(topic)
         self.even_out([topic for topic in topics if len(self.subscribers[topic.name]) > 1])
         assigned: dict[str, list[TopicPartition]] = {member.id: [] for member in self.group.members}
         for topic in topics:
-            for p, owner in enumerate(self.owners[topic.name]):
+            for partition, owner in enumerate(self.owners[topic.name]):
                 assert owner is not None
-                assigned[self.group.members[owner].id].append(TopicPartition(topic.name, p))
+                assigned[self.group.members[owner].id].append(TopicPartition(topic.name, partition))
         return assigned
 
     def placement_order(self, topic: Topic) -> tuple[Fraction, int, tuple[int, int]]:
@@ -62,7 +62,7 @@ class HeterogeneousAssignmentBuilder:
 
     def place(self, topic: Topic) -> None:
         """Assign the free partitions of a topic to its least loaded subscribers in turn."""
-        free = [p for p, owner in enumerate(self.owners[topic.name]) if owner is None]
+        free = [partition for partition, owner in enumerate(self.owners[topic.name]) if owner is None]
         if free:
             low = LeastLoaded.of(self.subscribers_by_load(topic), self.loads)
             for partition in free:
@@ -70,7 +70,7 @@ class HeterogeneousAssignmentBuilder:
 
     def subscribers_by_load(self, topic: Topic) -> list[int]:
         """The subscribers of a topic, least loaded first."""
-        return sorted(self.subscribers[topic.name], key=lambda i: (self.loads[i], i))
+        return sorted(self.subscribers[topic.name], key=lambda member: (self.loads[member], member))
 
     def give(self, topic: Topic, partition: int, member: int) -> None:
         """Make a member the owner of a partition."""

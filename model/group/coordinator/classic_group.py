@@ -226,7 +226,7 @@ class ClassicGroup(Generations):
             self.write()
             self.outbox.continuation = partial(self.take_assignments, self.generation)
             self.observer.assign_partitions(self)
-        waiting = [(number, m.sync) for number, m in self.members.items() if m.sync is not None]
+        waiting = [(number, member.sync) for number, member in self.members.items() if member.sync is not None]
         newest = waiting if request.member_id == self.leader else [(request.member_id, request_id)]
         if self.is_written or not was_waiting:
             self.observer.handle_sync(self, request.member_id, newest if self.is_written else [])

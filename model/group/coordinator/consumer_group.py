@@ -305,14 +305,16 @@ class ConsumerGroup:
         switches = self.settings.switches
         since = {} if switches.assignment_epoch_ignored else member.since
         is_older = epoch < member.epoch and not switches.commit_needs_current_epoch
-        is_allowed = is_older and all(held >> p & 1 and since.get(p, 0) <= epoch for p, _, _ in request.offsets)
+        is_allowed = is_older and all(
+            held >> partition & 1 and since.get(partition, 0) <= epoch for partition, _, _ in request.offsets
+        )
         return None if is_allowed else Error.STALE_MEMBER_EPOCH
 
     # -- time
 
     def next_deadline(self) -> int:
         """When `check_time` has something to do next."""
-        return min((min(m.session_end, m.revocation_end) for m in self.members.values()), default=NEVER)
+        return min((min(member.session_end, member.revocation_end) for member in self.members.values()), default=NEVER)
 
     def check_time(self, now: int) -> None:
         """Remove members that have been silent, or have not given up partitions, for too long."""

@@ -147,13 +147,15 @@ class HostedGroup:
 
     def delete_offsets(self, request_id: RequestId, request: OffsetDeleteRequest, staged: PartitionSet) -> None:
         """Delete offsets, unless a member has subscribed to the topic of one."""
-        own = (
+        subscriptions = (
             self.settings.topics if member.topics is None else member.topics for member in self.group.members.values()
         )
-        is_read = request.partitions & all_of(subscribed(self.topics, (name for names in own for name in names)))
+        is_read = request.partitions & all_of(
+            subscribed(self.topics, (name for names in subscriptions for name in names))
+        )
         error = Error.GROUP_SUBSCRIBED_TO_TOPIC if is_read else Error.NONE
         if not error:
-            tombstones = self.offsets.tombstones(lambda p: request.partitions >> p & 1, staged)
+            tombstones = self.offsets.tombstones(lambda partition: request.partitions >> partition & 1, staged)
             self.outbox.records += tombstones
             self.observer.delete_offsets([record.key.item for record in tombstones])
         self.outbox.responses.append((request_id, OffsetDeleteResponse(error)))

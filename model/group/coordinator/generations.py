@@ -77,19 +77,19 @@ class ClassicGroupObserver:
     def handle_join(self, group: Generations, member: int) -> None:
         """A member waits for the next generation."""
 
-    def respond_to_join(self, group: Generations, member: int, requested: RequestId) -> None:
+    def respond_to_join(self, group: Generations, member: int, join_request: RequestId) -> None:
         """A member was told the present generation again."""
 
-    def replace_member(self, group: Generations, old: int, new: int, requested: RequestId | None) -> None:
+    def replace_member(self, group: Generations, old: int, new: int, join_request: RequestId | None) -> None:
         """A static member has another member id. If a request is given, it gets the old assignment."""
 
-    def complete_join(self, group: Generations, requested: MemberRequests) -> None:
+    def complete_join(self, group: Generations, requests: MemberRequests) -> None:
         """The next generation has begun."""
 
     def assign_partitions(self, group: Generations) -> None:
         """The leader has assigned the partitions."""
 
-    def handle_sync(self, group: Generations, member: int, requested: MemberRequests) -> None:
+    def handle_sync(self, group: Generations, member: int, requests: MemberRequests) -> None:
         """A member has asked for its assignment. It gets it if the leader has assigned the partitions."""
 
     def expel(self, group: Generations, member: int) -> None:
@@ -170,7 +170,9 @@ class Generations:
 
     def complete_join(self, now: int) -> None:
         """Begin the next generation with those that have joined, and with static members, which may be restarting."""
-        for number in [n for n, m in self.members.items() if m.join is None and m.instance is None]:
+        for number in [
+            number for number, member in self.members.items() if member.join is None and member.instance is None
+        ]:
             del self.members[number]
             self.observer.expel(self, number)
         joined = [number for number, member in self.members.items() if member.join is not None]
@@ -193,23 +195,25 @@ class Generations:
         if self.leader not in joined:
             self.leader = joined[0]
         self.state = State.COMPLETING_REBALANCE
-        requested = [(number, self.members[number].join) for number in joined]
-        for number, request_id in requested:
+        requests = [(number, self.members[number].join) for number in joined]
+        for number, request_id in requests:
             member = self.members[number]
             member.join = None
             member.must_sync = True
             self.renew_session(member, now)
             assert request_id is not None
             self.respond_with_generation(request_id, number)
-        self.observer.complete_join(self, requested)
+        self.observer.complete_join(self, requests)
 
     def respond_with_generation(self, request_id: RequestId, member_id: int) -> None:
         """Tell a member the current generation, and the leader all members."""
         members = None
         if member_id == self.leader:
             members = tuple(
-                ClaimingMember(number, m.instance, m.generation, m.owned, m.user_data, m.topics)
-                for number, m in sorted(self.members.items())
+                ClaimingMember(
+                    number, member.instance, member.generation, member.owned, member.user_data, member.topics
+                )
+                for number, member in sorted(self.members.items())
             )
         response = JoinGroupResponse(Error.NONE, member_id, self.generation, members)
         self.outbox.responses.append((request_id, response))
@@ -229,8 +233,16 @@ class Generations:
     def write(self) -> None:
         """Write the group to the log."""
         members = tuple(
-            ClassicMemberMetadata(number, m.instance, m.generation, m.owned, m.assignment, m.timeouts_ms, m.topics)
-            for number, m in sorted(self.members.items())
+            ClassicMemberMetadata(
+                number,
+                member.instance,
+                member.generation,
+                member.owned,
+                member.assignment,
+                member.timeouts_ms,
+                member.topics,
+            )
+            for number, member in sorted(self.members.items())
         )
         value = ClassicGroupMetadata(self.generation, self.leader, members, self.empty_ms)
         self.outbox.records.append(Record(Key(Kind.CLASSIC_GROUP), value))
@@ -250,7 +262,9 @@ class Generations:
 
     def next_deadline(self) -> int:
         """When `check_time` has something to do next."""
-        sessions = (m.session_end for m in self.members.values() if m.join is None and m.sync is None)
+        sessions = (
+            member.session_end for member in self.members.values() if member.join is None and member.sync is None
+        )
         return min(*sessions, *self.expected.values(), self.rebalance_end, NEVER)
 
     def check_time(self, now: int) -> None:
@@ -291,9 +305,14 @@ class Generations:
         self.generation, self.leader = value.generation, value.leader
         self.last_generation = max(self.last_generation, self.generation)
         self.empty_ms = 0 if self.settings.switches.empty_since_lost_on_load else value.empty_ms
-        for m in value.members:
-            self.members[m.member] = Member(
-                m.instance, m.generation, m.owned, m.assignment, timeouts_ms=m.timeouts_ms, topics=m.topics
+        for member in value.members:
+            self.members[member.member] = Member(
+                member.instance,
+                member.generation,
+                member.owned,
+                member.assignment,
+                timeouts_ms=member.timeouts_ms,
+                topics=member.topics,
             )
         self.state = State.STABLE if self.members else State.EMPTY
 

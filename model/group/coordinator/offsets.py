@@ -62,21 +62,29 @@ class Offsets:
 
     def fetch(self, partitions: PartitionSet) -> OffsetFetchResponse:
         """The committed offset of each partition, or `NO_OFFSET`."""
-        offsets = tuple(self.committed.get(p) or PartitionOffset(p, NO_OFFSET) for p in partitions_of(partitions))
+        offsets = tuple(
+            self.committed.get(partition) or PartitionOffset(partition, NO_OFFSET)
+            for partition in partitions_of(partitions)
+        )
         texts = tuple(self.metadata.get(commit.partition, "") for commit in offsets)
         return OffsetFetchResponse(Error.NONE, offsets, texts if any(texts) else ())
 
     def expired(self, before_ms: int, staged: PartitionSet = 0) -> tuple[Record, ...]:
         """The tombstones of the offsets that were committed before a time, unless transactions have staged others."""
-        return self.tombstones(lambda p: self.latest[p].committed_ms < before_ms and not staged >> p & 1)
+        return self.tombstones(
+            lambda partition: self.latest[partition].committed_ms < before_ms and not staged >> partition & 1
+        )
 
     def tombstones(self, is_gone: Callable[[int], object], staged: PartitionSet = 0) -> tuple[Record, ...]:
         """The tombstones of the offsets of some partitions, also of those that are only staged."""
         known = sorted({*self.latest, *partitions_of(staged)})
-        return tuple(Record(Key(Kind.OFFSET, p), None) for p in known if is_gone(p))
+        return tuple(Record(Key(Kind.OFFSET, partition), None) for partition in known if is_gone(partition))
 
 
 def commit_records(request: OffsetCommitRequest, now: int) -> list[Record]:
     """The records of a commit."""
     annotated = zip(request.offsets, request.metadata or repeat(""), strict=False)
-    return [Record(Key(Kind.OFFSET, p), CommittedOffset(at, now, epoch, text)) for (p, at, epoch), text in annotated]
+    return [
+        Record(Key(Kind.OFFSET, partition), CommittedOffset(offset, now, epoch, text))
+        for (partition, offset, epoch), text in annotated
+    ]

@@ -56,5 +56,8 @@ def next_assignment(
         member.epoch = target_epoch
         member.assigned = kept | new
         since = member.since
-        member.since = {p: since[p] if kept >> p & 1 else target_epoch for p in partitions_of(member.assigned)}
+        member.since = {
+            partition: since[partition] if kept >> partition & 1 else target_epoch
+            for partition in partitions_of(member.assigned)
+        }
     return before != (member.epoch, member.previous_epoch, member.assigned, member.pending_revocation)

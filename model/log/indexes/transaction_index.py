@@ -50,8 +50,8 @@ class TransactionIndex:
     def data(self) -> bytes:
         """All entries, encoded as in the file."""
         return b"".join(
-            ENTRY.pack(VERSION, e.producer_id, e.first_offset, e.last_offset, e.last_stable_offset)
-            for e in self._entries
+            ENTRY.pack(VERSION, entry.producer_id, entry.first_offset, entry.last_offset, entry.last_stable_offset)
+            for entry in self._entries
         )
 
     def load(self) -> None:

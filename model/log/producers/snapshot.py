@@ -96,7 +96,7 @@ def snapshot_path(directory: str, offset: int) -> str:
 
 def snapshot_offsets(disk: Disk, directory: str) -> list[int]:
     """The offsets of all snapshots, in order."""
-    return sorted(f.offset for f in log_files(disk, directory) if f.kind == SNAPSHOT and not f.stage)
+    return sorted(file.offset for file in log_files(disk, directory) if file.kind == SNAPSHOT and not file.stage)
 
 
 def write_snapshot(disk: Disk, directory: str, offset: int, states: ProducerStates, batches_max: int = 1) -> None:

@@ -239,7 +239,9 @@ class ProducerStates:
     def of(cls, entries: Iterable[ProducerEntry]) -> ProducerStates:
         """The state that consists of these entries."""
         by_id = {entry.producer_id: entry for entry in entries}
-        starts = sorted((e.transaction_start, id_) for id_, e in by_id.items() if e.transaction_start is not None)
+        starts = sorted(
+            (entry.transaction_start, id_) for id_, entry in by_id.items() if entry.transaction_start is not None
+        )
         return cls(by_id, dict(starts))
 
 

@@ -250,7 +250,7 @@ def _base_timestamp(batch: Batch) -> int:
 def _max_timestamp(batch: Batch) -> int:
     timestamps = [record.timestamp for record in batch.records]
     highest = max(timestamps, default=NO_TIMESTAMP) if batch.max_timestamp is None else batch.max_timestamp
-    if batch.timestamp_type is TimestampType.LOG_APPEND_TIME and any(t != highest for t in timestamps):
+    if batch.timestamp_type is TimestampType.LOG_APPEND_TIME and any(timestamp != highest for timestamp in timestamps):
         raise InvalidBatch(
             f"the timestamps of records are {timestamps}; they should all be {highest}, the time of the append"
         )

@@ -96,14 +96,14 @@ def _compress_lz4(data: bytes) -> bytes:
 def _decompress_snappy(data: bytes, memory: memoryview) -> int:
     if not data.startswith(XERIAL_MAGIC):
         return _decompress_snappy_block(data, memory, 0)
-    at = len(XERIAL)
+    position = len(XERIAL)
     filled = 0
-    while at < len(data):
-        start = at + 4
-        at = start + int.from_bytes(data[at:start], "big")
-        if at > len(data):
-            raise CompressionError(f"no snappy: a block ends at byte {at} of {len(data)}")
-        filled = _decompress_snappy_block(data[start:at], memory, filled)
+    while position < len(data):
+        start = position + 4
+        position = start + int.from_bytes(data[position:start], "big")
+        if position > len(data):
+            raise CompressionError(f"no snappy: a block ends at byte {position} of {len(data)}")
+        filled = _decompress_snappy_block(data[start:position], memory, filled)
     return filled
 
 

@@ -132,33 +132,33 @@ def _decode_leader_change(value: bytes) -> LeaderChange:
     version, leader_id = LEADER.unpack_from(value)
     if not VERSION <= version <= LEADER_CHANGE_VERSION_MAX:
         raise CorruptBatch("the version", version, f"{VERSION}..{LEADER_CHANGE_VERSION_MAX}", 0)
-    voters, at = _decode_voters(value, LEADER.size, version)
-    granting_voters, at = _decode_voters(value, at, version)
-    at = _skip_no_tagged_fields(value, at)
-    if at != len(value):
-        raise CorruptBatch("the end of the value", len(value), f"{at}", at)
+    voters, position = _decode_voters(value, LEADER.size, version)
+    granting_voters, position = _decode_voters(value, position, version)
+    position = _skip_no_tagged_fields(value, position)
+    if position != len(value):
+        raise CorruptBatch("the end of the value", len(value), f"{position}", position)
     return LeaderChange(leader_id, voters, granting_voters, version)
 
 
-def _decode_voters(value: bytes, at: int, version: int) -> tuple[tuple[Voter, ...], int]:
-    start = at
-    count, at = decode_unsigned(value, at)
+def _decode_voters(value: bytes, position: int, version: int) -> tuple[tuple[Voter, ...], int]:
+    start = position
+    count, position = decode_unsigned(value, position)
     width = VOTER_ID.size + (DIRECTORY_ID_BYTES if version else 0)
-    if not 1 <= count <= (len(value) - at) // (width + 1) + 1:
-        raise CorruptBatch("the number of voters + 1", count, f"1..{(len(value) - at) // (width + 1) + 1}", start)
+    if not 1 <= count <= (len(value) - position) // (width + 1) + 1:
+        raise CorruptBatch("the number of voters + 1", count, f"1..{(len(value) - position) // (width + 1) + 1}", start)
     voters = []
     for _ in range(count - 1):
-        if len(value) - at < width:
-            raise CorruptBatch("the end of the value", len(value), f"at least {at + width}", at)
-        (id_,) = VOTER_ID.unpack_from(value, at)
-        voters.append(Voter(id_, value[at + VOTER_ID.size : at + width] if version else None))
-        at = _skip_no_tagged_fields(value, at + width)
-    return tuple(voters), at
+        if len(value) - position < width:
+            raise CorruptBatch("the end of the value", len(value), f"at least {position + width}", position)
+        (id_,) = VOTER_ID.unpack_from(value, position)
+        voters.append(Voter(id_, value[position + VOTER_ID.size : position + width] if version else None))
+        position = _skip_no_tagged_fields(value, position + width)
+    return tuple(voters), position
 
 
-def _skip_no_tagged_fields(value: bytes, at: int) -> int:
+def _skip_no_tagged_fields(value: bytes, position: int) -> int:
     """The position after the tagged fields. Raises CorruptBatch if there are any."""
-    count, end = decode_unsigned(value, at)
+    count, end = decode_unsigned(value, position)
     if count:
-        raise CorruptBatch("the number of tagged fields", count, "0", at)
+        raise CorruptBatch("the number of tagged fields", count, "0", position)
     return end

@@ -146,27 +146,27 @@ def _encode_headers(headers: tuple[Header, ...]) -> bytes:
     return b"".join(parts)
 
 
-def decode_records(data: bytes, at: int, count: int, base: RecordBase) -> list[Record]:
-    """Decode the `count` records that fill `data` from byte `at` to its end. Raises CorruptBatch."""
-    room = min((len(data) - at) // RECORD_BYTES_MIN, base.items_max)
+def decode_records(data: bytes, position: int, count: int, base: RecordBase) -> list[Record]:
+    """Decode the `count` records that fill `data` from byte `position` to its end. Raises CorruptBatch."""
+    room = min((len(data) - position) // RECORD_BYTES_MIN, base.items_max)
     if count > room:
-        raise CorruptBatch("the number of records", count, f"at most {room}, for which there is room", at)
+        raise CorruptBatch("the number of records", count, f"at most {room}, for which there is room", position)
     decoded = list[Record]()
     headers_left = base.items_max - count
     while len(decoded) < count:
         if base.timestamp <= INT64_MAX - PLAIN_MAX:
-            at = _decode_plain_records(data, at, base, decoded, count)
+            position = _decode_plain_records(data, position, base, decoded, count)
         if len(decoded) < count:
-            record, at = _decode_record(data, at, base, decoded, headers_left)
+            record, position = _decode_record(data, position, base, decoded, headers_left)
             decoded.append(record)
             headers_left -= len(record.headers)
-    if at != len(data):
-        raise CorruptBatch("the number of bytes after the last record", len(data) - at, "0", at)
+    if position != len(data):
+        raise CorruptBatch("the number of bytes after the last record", len(data) - position, "0", position)
     return decoded
 
 
-def _decode_plain_records(data: bytes, at: int, base: RecordBase, decoded: list[Record], count: int) -> int:
-    """Append the records from byte `at` on to `decoded`, up to the first one that is not plain or not valid.
+def _decode_plain_records(data: bytes, position: int, base: RecordBase, decoded: list[Record], count: int) -> int:
+    """Append the records from byte `position` on to `decoded`, up to the first one that is not plain or not valid.
 
     Returns the position of that record. A plain record has no headers, a key shorter than 64 bytes, and deltas and
     lengths from 0 to PLAIN_MAX. So its varints have one or two bytes, and that of the key length has one. For speed,
@@ -178,55 +178,60 @@ def _decode_plain_records(data: bytes, at: int, base: RecordBase, decoded: list[
     last = base.last_offset
     try:
         for _ in range(count - len(decoded)):
-            length, p = data[at], at + 1
+            length, cursor = data[position], position + 1
             if length > 127:
-                length, p = length + (data[p] << 7) - 128, p + 1
-            end = p + (length >> 1)
-            timestamp, p = data[p + 1], p + 2
+                length, cursor = length + (data[cursor] << 7) - 128, cursor + 1
+            end = cursor + (length >> 1)
+            timestamp, cursor = data[cursor + 1], cursor + 2
             if timestamp > 127:
-                timestamp, p = timestamp + (data[p] << 7) - 128, p + 1
-            offset, p = data[p], p + 1
+                timestamp, cursor = timestamp + (data[cursor] << 7) - 128, cursor + 1
+            offset, cursor = data[cursor], cursor + 1
             if offset > 127:
-                offset, p = offset + (data[p] << 7) - 128, p + 1
-            key_length, p = data[p], p + 1
+                offset, cursor = offset + (data[cursor] << 7) - 128, cursor + 1
+            key_length, cursor = data[cursor], cursor + 1
             if key_length == 1:
                 key, key_length = None, 0
             else:
-                key, p = data[p : p + (key_length >> 1)], p + (key_length >> 1)
-            value_length, p = data[p], p + 1
+                key, cursor = data[cursor : cursor + (key_length >> 1)], cursor + (key_length >> 1)
+            value_length, cursor = data[cursor], cursor + 1
             if value_length > 127:
-                value_length, p = value_length + (data[p] << 7) - 128, p + 1
+                value_length, cursor = value_length + (data[cursor] << 7) - 128, cursor + 1
             if value_length == 1:
                 value, value_length = None, 0
             else:
-                value, p = data[p : p + (value_length >> 1)], p + (value_length >> 1)
-            unusual = (length | timestamp | offset | value_length) & ~(2 * PLAIN_MAX) | key_length & 0x81 | data[p]
+                value, cursor = data[cursor : cursor + (value_length >> 1)], cursor + (value_length >> 1)
+            unusual = (length | timestamp | offset | value_length) & ~(2 * PLAIN_MAX) | key_length & 0x81 | data[cursor]
             offset = base_offset + (offset >> 1)
-            if unusual or p + 1 != end or not previous < offset <= last:
+            if unusual or cursor + 1 != end or not previous < offset <= last:
                 break
             decoded.append(Record(offset, base_timestamp + (timestamp >> 1), key, value))
-            previous, at = offset, end
+            previous, position = offset, end
     except IndexError:
         pass
-    return at
+    return position
 
 
 def _decode_record(
-    data: bytes, at: int, base: RecordBase, decoded: list[Record], headers_max: int
+    data: bytes, position: int, base: RecordBase, decoded: list[Record], headers_max: int
 ) -> tuple[Record, int]:
-    """Decode the record at byte `at`, which follows those in `decoded`. Returns it and its end. Raises CorruptBatch."""
-    start = at
-    length, at = decode_varint(data, at)
-    end = at + length
-    if not RECORD_BYTES_MIN - 1 <= length <= len(data) - at:
-        raise CorruptBatch("the length of a record", length, f"{RECORD_BYTES_MIN - 1}..{len(data) - at}", start)
-    timestamp, at = _decode_timestamp(data, at + 1, base)
-    offset, at = _decode_offset(data, at, base, _previous_offset(decoded, base))
-    key, at = _decode_bytes(data, at, end)
-    value, at = _decode_bytes(data, at, end)
-    headers, at = _decode_headers(data, at, end, headers_max)
-    if at != end:
-        raise CorruptBatch("the length of a record", length, f"{length + at - end}, the length of its fields", start)
+    """Decode the record at byte `position`, which follows those in `decoded`.
+
+    Returns it and its end. Raises CorruptBatch.
+    """
+    start = position
+    length, position = decode_varint(data, position)
+    end = position + length
+    if not RECORD_BYTES_MIN - 1 <= length <= len(data) - position:
+        raise CorruptBatch("the length of a record", length, f"{RECORD_BYTES_MIN - 1}..{len(data) - position}", start)
+    timestamp, position = _decode_timestamp(data, position + 1, base)
+    offset, position = _decode_offset(data, position, base, _previous_offset(decoded, base))
+    key, position = _decode_bytes(data, position, end)
+    value, position = _decode_bytes(data, position, end)
+    headers, position = _decode_headers(data, position, end, headers_max)
+    if position != end:
+        raise CorruptBatch(
+            "the length of a record", length, f"{length + position - end}, the length of its fields", start
+        )
     return Record(offset, timestamp, key, value, headers), end
 
 
@@ -234,43 +239,43 @@ def _previous_offset(decoded: list[Record], base: RecordBase) -> int:
     return decoded[-1].offset if decoded else base.offset - 1
 
 
-def _decode_timestamp(data: bytes, at: int, base: RecordBase) -> tuple[int, int]:
-    delta, end = decode_varlong(data, at)
+def _decode_timestamp(data: bytes, position: int, base: RecordBase) -> tuple[int, int]:
+    delta, end = decode_varlong(data, position)
     timestamp = base.timestamp + delta
     if not INT64_MIN <= timestamp <= INT64_MAX:
-        raise CorruptBatch("the timestamp", timestamp, "-2^63..2^63-1", at)
+        raise CorruptBatch("the timestamp", timestamp, "-2^63..2^63-1", position)
     return timestamp, end
 
 
-def _decode_offset(data: bytes, at: int, base: RecordBase, previous: int) -> tuple[int, int]:
-    delta, end = decode_varint(data, at)
+def _decode_offset(data: bytes, position: int, base: RecordBase, previous: int) -> tuple[int, int]:
+    delta, end = decode_varint(data, position)
     offset = base.offset + delta
     if not previous < offset <= base.last_offset:
-        raise CorruptBatch("the offset of a record", offset, f"{previous + 1}..{base.last_offset}", at)
+        raise CorruptBatch("the offset of a record", offset, f"{previous + 1}..{base.last_offset}", position)
     return offset, end
 
 
-def _decode_bytes(data: bytes, at: int, end: int) -> tuple[bytes | None, int]:
-    length, start = decode_varint(data, at)
+def _decode_bytes(data: bytes, position: int, end: int) -> tuple[bytes | None, int]:
+    length, start = decode_varint(data, position)
     if length == -1:
         return None, start
     if not 0 <= length <= end - start:
-        raise CorruptBatch("the length of a field", length, f"-1..{end - start}", at)
+        raise CorruptBatch("the length of a field", length, f"-1..{end - start}", position)
     return data[start : start + length], start + length
 
 
-def _decode_headers(data: bytes, at: int, end: int, headers_max: int) -> tuple[tuple[Header, ...], int]:
-    start = at
-    count, at = decode_varint(data, at)
-    most = min((end - at) // 2, headers_max)
+def _decode_headers(data: bytes, position: int, end: int, headers_max: int) -> tuple[tuple[Header, ...], int]:
+    start = position
+    count, position = decode_varint(data, position)
+    most = min((end - position) // 2, headers_max)
     if not 0 <= count <= most:
         raise CorruptBatch("the number of headers", count, f"0..{max(0, most)}", start)
     headers = list[Header]()
     for _ in range(count):
-        start = at
-        key, at = _decode_bytes(data, at, end)
+        start = position
+        key, position = _decode_bytes(data, position, end)
         if key is None:
             raise CorruptBatch("the key of a header", "null", "a string", start)
-        value, at = _decode_bytes(data, at, end)
+        value, position = _decode_bytes(data, position, end)
         headers.append((key.decode(errors="surrogateescape"), value))
-    return tuple(headers), at
+    return tuple(headers), position

@@ -64,15 +64,15 @@ def decode_unsigned(data: Bytes, at: int, bits: int = 32) -> tuple[int, int]:
     raise CorruptBatch(f"the {_name(bits)}", actual, "a number whose last byte is below 80", at)
 
 
-def decode_varint(data: Bytes, at: int) -> tuple[int, int]:
-    """Decode the signed 32-bit integer at byte `at`. Returns it and its end. Raises CorruptBatch."""
-    number, end = decode_unsigned(data, at, 32)
+def decode_varint(data: Bytes, position: int) -> tuple[int, int]:
+    """Decode the signed 32-bit integer at byte `position`. Returns it and its end. Raises CorruptBatch."""
+    number, end = decode_unsigned(data, position, 32)
     return number >> 1 ^ -(number & 1), end
 
 
-def decode_varlong(data: Bytes, at: int) -> tuple[int, int]:
-    """Decode the signed 64-bit integer at byte `at`. Returns it and its end. Raises CorruptBatch."""
-    number, end = decode_unsigned(data, at, 64)
+def decode_varlong(data: Bytes, position: int) -> tuple[int, int]:
+    """Decode the signed 64-bit integer at byte `position`. Returns it and its end. Raises CorruptBatch."""
+    number, end = decode_unsigned(data, position, 64)
     return number >> 1 ^ -(number & 1), end
 
 

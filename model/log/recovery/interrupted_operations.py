@@ -42,7 +42,9 @@ def finish_interrupted_operations(disk: Disk, directory: str, config: LogConfig,
     `start_offset`.
     """
     files = log_files(disk, directory)
-    written = [n for n in disk.names(directory) if n.endswith((SNAPSHOT + TEMPORARY, OFFSET_INDEX + TEMPORARY))]
+    written = [
+        name for name in disk.names(directory) if name.endswith((SNAPSHOT + TEMPORARY, OFFSET_INDEX + TEMPORARY))
+    ]
     deleted = [file for file in files if file.stage == DELETED]
     cleaned = [file for file in files if file.stage == CLEANED]
     swapped = [file for file in files if file.stage == SWAP]
@@ -55,7 +57,9 @@ def finish_interrupted_operations(disk: Disk, directory: str, config: LogConfig,
     replaced = _finish(disk, directory, config, complete)
     present = {file.name for file in files if file.stage == "" and disk.exists(join_path(directory, file.name))}
     logs = {file.offset for file in log_files(disk, directory) if file.kind == LOG and file.stage == ""}
-    orphans = [f for f in files if f.name in present and f.kind in SEGMENT_KINDS and f.offset not in logs]
+    orphans = [
+        file for file in files if file.name in present and file.kind in SEGMENT_KINDS and file.offset not in logs
+    ]
     begun_to_go = {file.offset for file in deleted}
     for orphan in orphans:
         if orphan.offset not in begun_to_go:

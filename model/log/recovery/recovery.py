@@ -125,7 +125,7 @@ class LogLoader:
 
     def _find_segments(self) -> list[Segment]:
         """All existing segments, in order."""
-        offsets = sorted(f.offset for f in log_files(self._disk, self._directory) if f.kind == file_names.LOG)
+        offsets = sorted(file.offset for file in log_files(self._disk, self._directory) if file.kind == file_names.LOG)
         segments = [Segment(self._disk, self._directory, offset, self._config) for offset in offsets]
         for segment in segments:
             segment.load_size(self._now)
@@ -136,7 +136,7 @@ class LogLoader:
         unflushed = len(segments) if was_clean else floor(segments, self._recovery_point or 0)
         stale = [index for index in range(unflushed) if not indexes_are_right(segments[index])]
         self._last_entries = {
-            at: last_index_entries(segments[at]) for at in (*stale, *range(unflushed, len(segments) - 1))
+            index: last_index_entries(segments[index]) for index in (*stale, *range(unflushed, len(segments) - 1))
         }
         for index in stale:
             segments[index].clear_indexes()

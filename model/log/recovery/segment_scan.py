@@ -61,5 +61,5 @@ class SegmentScan:
         if header.last_offset >= self._limit:
             raise CorruptBatch("the last offset", header.last_offset, f"below {self._limit}", position, place)
         if self.offset < self._flushed_to < header.next_offset and header.base_offset != self._flushed_to:
-            right = f"{self.offset}, or the {self._flushed_to} at which the log ended once"
-            raise CorruptBatch("the base offset", header.base_offset, right, position, place)
+            expected = f"{self.offset}, or the {self._flushed_to} at which the log ended once"
+            raise CorruptBatch("the base offset", header.base_offset, expected, position, place)

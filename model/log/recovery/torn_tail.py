@@ -79,7 +79,7 @@ def describe_other_format(segment: Segment, position: int) -> str:
     beginning = segment.read(position, HEADER_BYTES)
     magic = beginning[MAGIC_AT] if len(beginning) > MAGIC_AT else MAGIC
     if magic == 1 or (
-        magic == 0 and any(is_old_message(segment, at) for at in (position, next_position(beginning, position)))
+        magic == 0 and any(is_old_message(segment, start) for start in (position, next_position(beginning, position)))
     ):
         return f"these are messages of format {magic}, from before Apache Kafka 0.11, which are not read here"
     if MAGIC < magic <= MAGIC_MAX:
@@ -132,11 +132,13 @@ def has_batch_after(segment: Segment, position: int, offset: int) -> bool:
     """Whether a complete batch of later records begins anywhere after a position."""
     for start in range(position + 1, segment.size_bytes, CHUNK_BYTES):
         chunk = segment.read(start, CHUNK_BYTES + HEADER_BYTES)
-        at = chunk.find(MAGIC, MAGIC_AT)
-        while at >= 0:
-            if is_batch(segment, start + at - MAGIC_AT, chunk[at - MAGIC_AT : at - MAGIC_AT + HEADER_BYTES], offset):
+        index = chunk.find(MAGIC, MAGIC_AT)
+        while index >= 0:
+            if is_batch(
+                segment, start + index - MAGIC_AT, chunk[index - MAGIC_AT : index - MAGIC_AT + HEADER_BYTES], offset
+            ):
                 return True
-            at = chunk.find(MAGIC, at + 1)
+            index = chunk.find(MAGIC, index + 1)
     return False
 
 

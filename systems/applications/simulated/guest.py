@@ -84,7 +84,8 @@ class Guest:
     def __init__(self, channel: Channel) -> None:
         self.channel = channel
         now, items = self.receive()
-        self.settings: dict[str, Any] = json.loads(items[0][2])
+        _, _, payload = items[0]
+        self.settings: dict[str, Any] = json.loads(payload)
         timing = choose_by_seed(self.settings["timing"])
         self.world = World(timing, self.settings["seed"], DELAY_MAX)
         self.world.now = now
@@ -192,10 +193,10 @@ class Guest:
 
     def die(self) -> NoReturn:
         """End like `kill -9`. The channel closes last, so the next process finds no lock of this one."""
-        own = self.channel.connection.fileno()
-        os.closerange(0, own)
-        os.closerange(own + 1, DESCRIPTORS_MAX)
-        os.close(own)
+        channel_descriptor = self.channel.connection.fileno()
+        os.closerange(0, channel_descriptor)
+        os.closerange(channel_descriptor + 1, DESCRIPTORS_MAX)
+        os.close(channel_descriptor)
         REAL_EXIT(0)
 
 

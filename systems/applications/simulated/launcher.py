@@ -25,8 +25,10 @@ END_SECONDS: Final = 2.0
 
 def split_command(command: Sequence[str]) -> tuple[list[str], int]:
     """The Python of a command with its options, and the index at which the program begins. Raises UserError."""
-    right = "give `python FILE`, `python -m MODULE` or a script of Python; any other command needs plain `logproof app`"
-    refusal = UserError(f"--simulate can't run {shlex.join(command)}: {right}")
+    advice = (
+        "give `python FILE`, `python -m MODULE` or a script of Python; any other command needs plain `logproof app`"
+    )
+    refusal = UserError(f"--simulate can't run {shlex.join(command)}: {advice}")
     if not PYTHON.fullmatch(Path(command[0]).name):
         with Path(shutil.which(command[0]) or command[0]).open("rb") as script:
             first_line = script.readline(1024).decode(errors="replace")

@@ -139,7 +139,8 @@ class SimulatedProcess:
         with suppress(OSError):
             self._channel.send_alone(Kind.PLACES)
             _, items = self._channel.receive()
-            return list(json.loads(items[0][2]))
+            _, _, payload = items[0]
+            return list(json.loads(payload))
         return []
 
     def _wake(self) -> None:

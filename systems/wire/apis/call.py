@@ -281,7 +281,9 @@ class Call:
     def as_topics(self, partitions: Iterable[PartitionId]) -> Iterator[Fields]:
         """Topics with the indexes of some partitions, as far as these exist."""
         known = self.metadata.partitions
-        places = sorted((known[p].topic.name, known[p].index) for p in partitions if p in known)
+        places = sorted(
+            (known[partition].topic.name, known[partition].index) for partition in partitions if partition in known
+        )
         for name, same in groupby(places, key=lambda place: place[0]):
             label = {"name": name, "topic_name": name, "topic_id": topic_id_of(self.metadata.topics[name])}
             yield label | {"partitions": [index for _, index in same]}
@@ -304,7 +306,8 @@ def by_topic(responses: Iterable[tuple[RequestedPartition, Fields]], key: str = 
         topic
         | {
             key: [
-                {"index": n.number, "partition": n.number, "partition_index": n.number} | fields for n, fields in same
+                {"index": requested.number, "partition": requested.number, "partition_index": requested.number} | fields
+                for requested, fields in same
             ]
         }
         for topic, same in groupby(responses, key=lambda response: response[0].topic)

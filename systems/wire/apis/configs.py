@@ -48,13 +48,13 @@ SECRET: Final = re.compile(r".*(password|jaas\.config|keystore\.key|certificates
 """The names of the settings that have the type PASSWORD."""
 
 
-def entry_of(call: Call, name: str, setting: Setting, own: str | None, of_broker: str) -> Fields:
+def entry_of(call: Call, name: str, setting: Setting, override: str | None, of_broker: str) -> Fields:
     """A setting, with all that it falls to."""
     given = call.settings.given.get(of_broker)
-    sources = (name, own, OF_THE_TOPIC), (of_broker, given, OF_THE_BROKER)
-    found = [source for source in (*sources, (of_broker, setting.default, DEFAULT)) if source[1] is not None]
-    synonyms = [{"name": key, "value": value, "source": source} for key, value, source in found if key]
-    _, value, source = found[0]
+    sources = (name, override, OF_THE_TOPIC), (of_broker, given, OF_THE_BROKER)
+    present = [source for source in (*sources, (of_broker, setting.default, DEFAULT)) if source[1] is not None]
+    synonyms = [{"name": key, "value": value, "source": source} for key, value, source in present if key]
+    _, value, source = present[0]
     entry = {"name": name, "value": value, "config_source": source, "config_type": setting.kind, "documentation": None}
     return entry | {"synonyms": synonyms if call.body.get("include_synonyms") else ()}
 
@@ -77,10 +77,10 @@ def entries_of(call: Call, kind: int, name: str) -> list[Fields]:
     if kind == BROKER and name:
         require(name == str(call.broker), ErrorCode.invalid_request, f"This is broker {call.broker}, not {name}.")
         listener = "{}://{host}:{port}".format(call.endpoints.security_protocol, **call.address(call.broker))
-        own = {"node.id": name, "broker.id": name, "log.dirs": LOG_DIR, "advertised.listeners": listener}
+        of_node = {"node.id": name, "broker.id": name, "log.dirs": LOG_DIR, "advertised.listeners": listener}
         fixed = (
             *(entry_of(call, key, setting, None, key) for key, setting in OF_BROKERS.items()),
-            *plain_entries(own, OF_THE_BROKER),
+            *plain_entries(of_node, OF_THE_BROKER),
         )
         entries = {entry["name"]: entry | {"read_only": True} for entry in fixed}
         layers = [("", OF_ALL_BROKERS), (name, OF_ONE_BROKER)]
@@ -139,22 +139,22 @@ async def alter_configs(call: Call) -> Fields:
             return
         old = call.config_of(name)
         defaults = call.settings.of_topics
-        own = applied(old if call.api == "IncrementalAlterConfigs" else {}, changes, defaults)
-        new = defaults | own
+        overrides = applied(old if call.api == "IncrementalAlterConfigs" else {}, changes, defaults)
+        new = defaults | overrides
         require(TOPIC_NAME.fullmatch(name), ErrorCode.invalid_topic_exception)
         if problem := config_error(new):
             raise Refusal(ErrorCode.invalid_config, problem)
         call.require_topic(name)
         if not call.body["validate_only"]:
             await call.send_to_controller(AlterConfigsRequest((topic_of(name, 0, 0, new),)))
-            call.registry.configs[TOPIC, name] = {key: value.strip() for key, value in own.items()}
+            call.registry.configs[TOPIC, name] = {key: value.strip() for key, value in overrides.items()}
             call.endpoints.cluster.warn_of(f"topic {name}: {text}" for text in warnings_about(new, defaults | old))
 
-    requested = (
+    results = (
         (resource, alter(resource["resource_type"], resource["resource_name"], resource["configs"]))
         for resource in resources
     )
-    return {"responses": [resource | await outcome_of(work) for resource, work in requested]}
+    return {"responses": [resource | await outcome_of(work) for resource, work in results]}
 
 
 def alter_without_effect(call: Call, kind: int, name: str, changes: list[Fields]) -> None:
@@ -174,7 +174,8 @@ def alter_without_effect(call: Call, kind: int, name: str, changes: list[Fields]
                 raise Refusal(ErrorCode.invalid_config, problem)
     if not call.body["validate_only"]:
         call.registry.configs[kind, name] = new
-        who = f"group {name}" if kind == GROUP else f"broker {name}" if name else "all brokers"
+        brokers = f"broker {name}" if name else "all brokers"
+        who = f"group {name}" if kind == GROUP else brokers
         changed = (
             key if SECRET.fullmatch(key) else f"{key}={value}" for key, value in new.items() if old.get(key) != value
         )

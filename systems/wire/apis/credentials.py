@@ -19,7 +19,8 @@ async def describe_credentials(call: Call) -> Fields:
     """Tell the mechanisms of users, and their iterations."""
     known = call.registry.credentials
     counts = Counter(
-        [user["name"] for user in call.body["users"] or ()] or [user for user, own in known.items() if own]
+        [user["name"] for user in call.body["users"] or ()]
+        or [user for user, credentials in known.items() if credentials]
     )
 
     def described(user: str) -> Fields:

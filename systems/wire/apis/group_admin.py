@@ -16,6 +16,8 @@ from logproof.systems.wire.apis.membership import exists
 from logproof.systems.wire.codec import ErrorCode, Fields
 
 CLIENT_HOST = "/127.0.0.1"
+CONSUMER_MEMBER = 1
+"""The type of a member that uses the protocol of KIP-848."""
 GROUP_OPERATIONS = 3400
 """All that an ACL could allow, as bits."""
 
@@ -36,7 +38,8 @@ def state_of(group: Group) -> str:
     if group.is_empty or group.target_epoch < group.epoch:
         return "Empty" if group.is_empty else "Assigning"
     is_stable = all(
-        member.epoch == group.epoch and member.assigned == group.target[n] for n, member in group.members.items()
+        member.epoch == group.epoch and member.assigned == group.target[number]
+        for number, member in group.members.items()
     )
     return "Stable" if is_stable else "Reconciling"
 
@@ -53,8 +56,8 @@ def summary_of(call: Call, group_id: str, group: Group) -> Fields:
 async def list_groups(call: Call) -> Fields:
     """The groups that this broker coordinates."""
     contexts = call.endpoints.cluster.model.brokers[call.broker].groups.contexts.values()
-    found = ((name, find(call, name)) for context in contexts for name in context.coordinator.groups)
-    groups = [summary_of(call, name, group) for name, group in found if not isinstance(group, ErrorCode)]
+    named_groups = ((name, find(call, name)) for context in contexts for name in context.coordinator.groups)
+    groups = [summary_of(call, name, group) for name, group in named_groups if not isinstance(group, ErrorCode)]
     for key, field in (("states_filter", "group_state"), ("types_filter", "group_type")):
         if wanted := [value.lower() for value in call.body.get(key, ())]:
             groups = [group for group in groups if group[field].lower() in wanted]
@@ -116,7 +119,7 @@ async def consumer_group_describe(call: Call) -> Fields:
             continue
         members = [
             member_of(call, group_id, number, member.instance)
-            | {"member_epoch": member.epoch, "member_type": 1}
+            | {"member_epoch": member.epoch, "member_type": CONSUMER_MEMBER}
             | {
                 name: {"topic_partitions": list(call.as_topics(partitions_of(partitions)))}
                 for name, partitions in (

@@ -88,7 +88,8 @@ def classic_group(call: Call, group_id: str) -> ClassicGroup | None:
 
 def offers_in(call: Call, group_id: str) -> dict[int, Offer]:
     """What each member of a classic group has joined with."""
-    members = group.members if (group := classic_group(call, group_id)) else {}
+    group = classic_group(call, group_id)
+    members = group.members if group else {}
     return {number: call.registry.offers.values[member.owned] for number, member in members.items()}
 
 
@@ -143,7 +144,11 @@ async def join_group(call: Call) -> Fields:
     if (group := classic_group(call, group_id)) and not group.generation:  # an earlier group may have had this id
         registry.protocols.pop(group_id, None)
     request = JoinGroupRequest(
-        *(member, spare, instance, NO_GENERATION, registry.offers.number(offer)),
+        member,
+        spare,
+        instance,
+        NO_GENERATION,
+        registry.offers.number(offer),
         timeouts_ms=(body["session_timeout"], max(body.get("rebalance_timeout") or body["session_timeout"], 1)),
         topics=subscription_in(offer),
         changes_protocol=changes_protocol(call, instance, offer),
@@ -165,7 +170,8 @@ def joined(call: Call, offer: Offer, response: JoinGroupResponse) -> Fields:
         name = elected([*offers_in(call, group_id).values()] or [offer]) or ""
         registry.protocols[group_id] = response.generation, offer.protocol_type, name
     _, protocol_type, name = registry.protocols[group_id]
-    leader = group.leader if (group := classic_group(call, group_id)) else None
+    group = classic_group(call, group_id)
+    leader = group.leader if group else None
     if response.members is None and leader == response.member_id:
         leader = None
     members = [
@@ -243,7 +249,8 @@ async def leave_group(call: Call) -> Fields:
         member, instance = identity(call, requested)
         group = classic_group(call, group_id)
         if group and member == NO_MEMBER and instance is not None:
-            member = static_member if (static_member := group.member_of(instance)) is not None else NO_MEMBER
+            static_member = group.member_of(instance)
+            member = NO_MEMBER if static_member is None else static_member
         error = group.identity_error(member, instance, known=member in group.expected) if group else None
         request = LeaveGroupRequest(NO_MEMBER if error else member, group_id=group_id)
         if refusal := (await call.send_request(request)).error:
@@ -263,7 +270,8 @@ async def consumer_group_heartbeat(call: Call) -> Fields:
     member = registry.member(body["member_id"])
     instance = registry.instance(body["instance_id"])
     member = registry.new_member(call.client_id) if member == NO_MEMBER else member
-    old_assignment = assignment_of(hosted_group(call, group_id := body["group_id"]), member)
+    group_id = body["group_id"]
+    old_assignment = assignment_of(hosted_group(call, group_id), member)
     is_new = old_assignment is None and body["member_epoch"] == JOINS
     try:
         heard = heard_in(call, None if is_new else registry.heard.get((group_id, member)))
@@ -334,7 +342,8 @@ def heard_in(call: Call, before: LastHeartbeat | None) -> LastHeartbeat:
     if body["subscribed_topic_names"] is not None:
         topics = body["subscribed_topic_names"]
     if body.get("subscribed_topic_regex") is not None:
-        matcher(pattern := body["subscribed_topic_regex"])
+        pattern = body["subscribed_topic_regex"]
+        matcher(pattern)  # refuses an invalid pattern
     if body["topic_partitions"] is not None:
         named = call.partitions(body["topic_partitions"])
         owned = set_of(requested.partition for requested in named if requested.partition is not None)

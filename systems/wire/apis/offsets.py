@@ -117,7 +117,8 @@ async def offsets_of(call: Call, group: Fields) -> Fields:
 
 async def offset_delete(call: Call) -> Fields:
     """Delete offsets of the topics that no member has subscribed to."""
-    group = find(call, group_id) if (group_id := call.body["group_id"]) else ErrorCode.invalid_group_id
+    group_id = call.body["group_id"]
+    group = find(call, group_id) if group_id else ErrorCode.invalid_group_id
     if isinstance(group, ErrorCode):
         return {"error_code": group}
     if any(offer.protocol_type != "consumer" for offer in offers_in(call, group_id).values()):

@@ -92,7 +92,8 @@ class Write(NamedTuple):
     def of(call: Call) -> Write:
         write = Write([], [])
         for requested in call.partitions(call.body["topic_data"], "partition_data", "index"):
-            write.named.append((requested, error := refusal_of_batch(call, requested)))
+            error = refusal_of_batch(call, requested)
+            write.named.append((requested, error))
             if not error:
                 write.batches.append((requested.partition or 0, with_max_timestamp(requested.fields["records"])))
         return write
@@ -223,7 +224,8 @@ def wrong_records(call: Call, requested: RequestedPartition) -> Iterator[tuple[i
 
 def leads(call: Call, requested: RequestedPartition) -> bool:
     """Whether the broker believes to lead a partition."""
-    return (replica := call.replica(requested.partition)) is not None and replica.leads
+    replica = call.replica(requested.partition)
+    return replica is not None and replica.leads
 
 
 def produced(call: Call, requested: RequestedPartition, result: Produced) -> Fields:
@@ -231,7 +233,10 @@ def produced(call: Call, requested: RequestedPartition, result: Produced) -> Fie
     if result.error:
         is_of_records = result.error in (Error.INVALID_RECORD, ErrorCode.invalid_timestamp) and not call.refusal
         errors = (
-            [{"batch_index": at, "batch_index_error_message": text} for at, text in wrong_records(call, requested)]
+            [
+                {"batch_index": index, "batch_index_error_message": text}
+                for index, text in wrong_records(call, requested)
+            ]
             if is_of_records
             else []
         )
@@ -284,8 +289,8 @@ async def fetch(call: Call) -> Fields:
     wait_ms = 0 if is_urgent else min(call.body["max_wait"], FETCH_WAIT_MAX_MS)
     request = FetchRequest(parts, wait_ms, None, call.body["isolation_level"] == READ_COMMITTED)
     bytes_max = min(call.body["max_bytes"], call.settings.number("fetch.max.bytes"))
-    found = await gather(call, request, min(call.body["min_bytes"], bytes_max, call.endpoints.fetch_bytes_max))
-    results = ((requested, result or Fetched(requested.unknown)) for requested, result in paired(named, found))
+    gathered = await gather(call, request, min(call.body["min_bytes"], bytes_max, call.endpoints.fetch_bytes_max))
+    results = ((requested, result or Fetched(requested.unknown)) for requested, result in paired(named, gathered))
     return {
         "responses": by_topic(
             (requested, fetched(call, requested, result)) for requested, result in within(bytes_max, results)
@@ -302,9 +307,10 @@ async def gather(call: Call, request: FetchRequest, bytes_min: int) -> list[Fetc
     while sum(len(result.records) for result in fetched) < bytes_min and cluster.now < end_ms:
         if any(result.error for result in news) or not any(result.records for result in news):
             break
-        ends = (max((h.next_offset for h, _ in split_batches(result.records)), default=0) for result in news)
+        ends = (max((header.next_offset for header, _ in split_batches(result.records)), default=0) for result in news)
         parts = tuple(
-            structs.replace(p, fetch_offset=max(p.fetch_offset, at)) for p, at in zip(parts, ends, strict=True)
+            structs.replace(part, fetch_offset=max(part.fetch_offset, end))
+            for part, end in zip(parts, ends, strict=True)
         )
         news = (
             await call.send_request(structs.replace(request, partitions=parts, max_wait_ms=end_ms - cluster.now))
@@ -403,7 +409,9 @@ def time_of(call: Call, requested: RequestedPartition) -> int:
     time: int = requested.fields["timestamp"]
     if time == MAX_TIMESTAMP:
         return max((record.timestamp for record in committed_records(call, requested.partition or 0, 0)), default=0)
-    return EARLIEST if time == EARLIEST_LOCAL else time if time >= 0 or time in (EARLIEST, LATEST) else 1 << 62
+    if time == EARLIEST_LOCAL:
+        return EARLIEST
+    return time if time >= 0 or time in (EARLIEST, LATEST) else 1 << 62
 
 
 def committed_records(call: Call, partition: PartitionId, offset: int) -> Iterator[Record]:
@@ -434,9 +442,9 @@ async def offset_for_leader_epoch(call: Call) -> Fields:
 
 def end_of_epoch(call: Call, one: RequestedPartition, result: FoundOffset) -> Fields:
     """The log of the model knows only the epochs of its records. Apache Kafka's also knows that of its leader."""
-    requested = one.fields["leader_epoch"]
+    epoch = one.fields["leader_epoch"]
     replica = call.replica(one.partition)
-    if result.error or replica is None or not 0 <= requested <= replica.state.leader_epoch:
+    if result.error or replica is None or not 0 <= epoch <= replica.state.leader_epoch:
         return {"error_code": result.error}
-    is_own = requested == replica.state.leader_epoch or result.leader_epoch == NO_EPOCH
-    return {"leader_epoch": requested if is_own else result.leader_epoch, "end_offset": result.offset}
+    is_own = epoch == replica.state.leader_epoch or result.leader_epoch == NO_EPOCH
+    return {"leader_epoch": epoch if is_own else result.leader_epoch, "end_offset": result.offset}

@@ -144,7 +144,8 @@ async def create(
         call.endpoints.cluster.warn_of(
             f"topic {name}: {text}" for text in warnings_about(whole, call.settings.of_topics)
         )
-    topic_id = topic_id_of(ids) if (ids := call.metadata.topics.get(name)) else None
+    ids = call.metadata.topics.get(name)
+    topic_id = topic_id_of(ids) if ids else None
     configs = entries_of_topic(call, config)
     return {"topic_id": topic_id, "num_partitions": partitions, "replication_factor": replicas, "configs": configs}
 
@@ -194,7 +195,8 @@ async def create_partitions(call: Call) -> Fields:
 
     async def grow(name: str, count: int, placed: list[Fields] | None) -> None:
         require(counts[name] == 1, ErrorCode.invalid_request, "Duplicate topic name.")
-        require(ids := call.metadata.topics.get(name, ()), Error.UNKNOWN_TOPIC_OR_PARTITION)
+        ids = call.metadata.topics.get(name, ())
+        require(ids, Error.UNKNOWN_TOPIC_OR_PARTITION)
         require(count > len(ids), Error.INVALID_PARTITIONS, f"Topic '{name}' already has {len(ids)} partitions.")
         require_room(call, count - len(ids))
         require(placed != [], Error.INVALID_REPLICA_ASSIGNMENT, "Each new partition must have replicas.")
@@ -220,7 +222,8 @@ async def delete_topics(call: Call) -> Fields:
         require(call.settings.is_on("delete.topic.enable"), disabled, "The brokers have delete.topic.enable=false.")
         is_clear = (topic["name"] is None) != (topic["topic_id"] is None) and counts[*topic.values()] == 1
         require(is_clear, ErrorCode.invalid_request, "Name each topic once, by its name or by its id.")
-        ids = call.metadata.topics.get(name := call.topic_name(topic), ())
+        name = call.topic_name(topic)
+        ids = call.metadata.topics.get(name, ())
         require(ids, Error.UNKNOWN_TOPIC_ID if topic["topic_id"] else Error.UNKNOWN_TOPIC_OR_PARTITION)
         await call.send_to_controller(DeleteTopicsRequest((name,)))
         return {"name": name, "topic_id": topic_id_of(ids)}

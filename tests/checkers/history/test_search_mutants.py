@@ -181,7 +181,12 @@ MUTANTS: dict[str, tuple[str, tuple[tuple[str, str], ...]]] = {
     ),
     "an open dequeue takes a value each time that the queue is empty": (
         "linearizability/fifo_order.py",
-        (("        fine &= ~(np.isin(objects, calls.object[nothing & still_open]) & np.isin(objects, wrong))\n", ""),),
+        (
+            (
+                "is_decidable &= ~(np.isin(objects, calls.object[nothing & still_open]) & np.isin(objects, wrong))",
+                "pass",
+            ),
+        ),
     ),
     "no value is delivered again": (
         "linearizability/models/queue_encoders.py",
@@ -197,7 +202,7 @@ MUTANTS: dict[str, tuple[str, tuple[tuple[str, str], ...]]] = {
     ),
     "a write without a version disables the check of the others": (
         "linearizability/partitions.py",
-        (("requested = versioned if self.checks_conditions else fine", "requested = fine"),),
+        (("checkable = versioned if self.checks_conditions else fully_versioned", "checkable = fully_versioned"),),
     ),
     "a condition that is only necessary decides where the prefix ends": (
         "linearizability/partitions.py",

@@ -119,7 +119,9 @@ class _Encoder:
         completion are used.
         """
         name = self.history.function_name(event)
-        number, action = next((n, a) for n, a in enumerate(self.instance.actions) if a.name == name)
+        number, action = next(
+            (number, action) for number, action in enumerate(self.instance.actions) if action.name == name
+        )
         choices = [self._choices((event, complete), parameter, scalar) for parameter, scalar in action.parameters]
         count = prod(len(choice) for choice in choices)
         partner = int(self.history.partner[event])
@@ -140,16 +142,16 @@ class _Encoder:
         """The possible values of a parameter, given the event that began an operation and the one that completed it."""
         event, complete = ends
         completed = complete != OPEN
-        found = self._parameter_value(complete, parameter) if completed else None
-        if found is None:
-            found = self._parameter_value(event, parameter)
-        if found is None and not completed:
+        given = self._parameter_value(complete, parameter) if completed else None
+        if given is None:
+            given = self._parameter_value(event, parameter)
+        if given is None and not completed:
             return scalar.values
-        value = NONE if found is None else found
-        if not scalar.allows(value) or (found is None and not scalar.optional):
-            shown = "null" if found is None else value
-            right = scalar.range_text + (", or null" if scalar.optional else "")
-            raise self._error(event, f"{parameter} = {shown}: must be an integer {right}")
+        value = NONE if given is None else given
+        if not scalar.allows(value) or (given is None and not scalar.optional):
+            shown = "null" if given is None else value
+            requirement = scalar.range_text + (", or null" if scalar.optional else "")
+            raise self._error(event, f"{parameter} = {shown}: must be an integer {requirement}")
         return (value,)
 
     def _parameter_value(self, event: int, parameter: str) -> int | None:
@@ -175,7 +177,9 @@ class _Encoder:
 
     def _decode_number(self, code: int) -> int | None:
         """A value as the specification has it."""
-        return None if code == NIL else code - INTERNED if code >= INTERNED else code
+        if code == NIL:
+            return None
+        return code - INTERNED if code >= INTERNED else code
 
     def _error(self, event: int, why: str) -> UserError:
         """The error for an operation that does not fit the specification."""

@@ -130,7 +130,7 @@ def encode_register(calls: Calls, history: History) -> Encoding:
             produces=np.where(is_read, NOTHING, value),
         ),
     )
-    return Encoding(encoded, lambda s: f"the register holds {format_content(history, values[s.value])}")
+    return Encoding(encoded, lambda state: f"the register holds {format_content(history, values[state.value])}")
 
 
 def encode_counter(calls: Calls, history: History) -> Encoding:
@@ -154,7 +154,8 @@ def encode_counter(calls: Calls, history: History) -> Encoding:
         produces=nothing,
     )
     return Encoding(
-        encode_effects(machine, calls, effects, effect.ravel()), lambda s: f"the counter is at {s.count + start}"
+        encode_effects(machine, calls, effects, effect.ravel()),
+        lambda state: f"the counter is at {state.count + start}",
     )
 
 
@@ -179,7 +180,7 @@ def encode_key_value(calls: Calls, history: History) -> Encoding:
     encoded = encode_single_effects(machine, calls, single)
     if contents.appends:
         encoded = with_appends(encoded, contents, append, put)
-    return Encoding(encoded, lambda s: "the content is " + contents.format_content(s.content, UNREAD_CONTENT))
+    return Encoding(encoded, lambda state: "the content is " + contents.format_content(state.content, UNREAD_CONTENT))
 
 
 def with_appends(encoded: Encoded, contents: Contents, append: int, put: int) -> Encoded:
@@ -249,9 +250,9 @@ def encode_offsets(calls: Calls, _history: History) -> Encoding:
     encoded.effects.alternatives[:, 1:] -= 1  # NIL was 0, and is NONE in this specification
     return Encoding(
         encoded,
-        lambda s: (
-            f"{'nothing' if s.committed == NONE else positions[s.committed + 1]} is committed"
-            + ("" if s.generation == NONE else f" and generation {generations[s.generation + 1]} has committed")
+        lambda state: (
+            f"{'nothing' if state.committed == NONE else positions[state.committed + 1]} is committed"
+            + ("" if state.generation == NONE else f" and generation {generations[state.generation + 1]} has committed")
         ),
     )
 
@@ -260,8 +261,8 @@ def encode_mutex(calls: Calls, history: History) -> Encoding:
     """Encode acquires and releases. The process is that of the event."""
     process = history.process[calls.event].astype(np.int64)
 
-    def show(s: Record) -> str:
-        holder = s.values["holder"]
+    def show(state: Record) -> str:
+        holder = state.values["holder"]
         who = "nobody" if holder == NONE else f"process {format_name(history.processes.names[holder])}"
         return f"{who} {_owns(calls, history)}"
 
@@ -273,7 +274,7 @@ def encode_unowned_mutex(calls: Calls, history: History) -> Encoding:
     nobody = np.zeros(len(calls), np.int64)
     return Encoding(
         _encode_mutex_calls(calls, nobody),
-        lambda s: f"{'nobody' if s.values['holder'] == NONE else 'somebody'} {_owns(calls, history)}",
+        lambda state: f"{'nobody' if state.values['holder'] == NONE else 'somebody'} {_owns(calls, history)}",
     )
 
 

@@ -31,7 +31,7 @@ from logproof.specs.language import Record
 def encode_queue(calls: Calls, history: History) -> Encoding:
     """Encode enqueues and dequeues. A dequeue that never returned takes the value at the front, whatever it is."""
     length = max_length(calls)
-    capacity = next((c for c in CAPACITIES if c >= length), None)
+    capacity = next((capacity for capacity in CAPACITIES if capacity >= length), None)
     if capacity is None:
         raise TooLarge(f"its queue may hold {length} values at a time; the search takes up to {CAPACITIES[-1]}")
     machine = compile_spec("queue", capacity)
@@ -49,8 +49,10 @@ def encode_queue(calls: Calls, history: History) -> Encoding:
         produces=np.where(enqueues, value, NOTHING),
     )
 
-    def show(s: Record) -> str:
-        items = [format_content(history, values[v]) for v in s.values["items"].values[: s.values["length"]]]
+    def show(state: Record) -> str:
+        items = [
+            format_content(history, values[value]) for value in state.values["items"].values[: state.values["length"]]
+        ]
         return f"the queue holds {', '.join(items) or 'nothing'}"
 
     return Encoding(encode_single_effects(machine, calls, single), show)
@@ -77,7 +79,7 @@ def encode_bag(calls: Calls, history: History, *, again: bool) -> Encoding:
     A dequeue that never returned took any value, or nothing.
     """
     values, counts = number_values_by_object(calls)
-    machine = compile_spec("bag", next(c for c in CAPACITIES if c >= counts.max(initial=0)))
+    machine = compile_spec("bag", next(capacity for capacity in CAPACITIES if capacity >= counts.max(initial=0)))
     names = ("enqueue", "deliver" if again else "dequeue", "dequeue_nothing", "dequeue")
     enqueue, dequeue, nothing, take = (machine.number_of(name) for name in names)
     finds_nothing = values < 0
@@ -101,10 +103,10 @@ def encode_bag(calls: Calls, history: History, *, again: bool) -> Encoding:
     )
     contents = dict(zip(values.tolist(), calls.value.tolist(), strict=True))
 
-    def show(s: Record) -> str:
+    def show(state: Record) -> str:
         held = [
-            format_content(history, contents[v])
-            for v, count in enumerate(s.values["waiting"].values)
+            format_content(history, contents[value])
+            for value, count in enumerate(state.values["waiting"].values)
             for _ in range(count)
         ]
         return f"the queue holds {', '.join(held) or 'nothing'}"

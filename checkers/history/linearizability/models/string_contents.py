@@ -83,7 +83,8 @@ def _number_texts(contents: Contents, calls: Calls, here: slice, other: int) -> 
         texts.append(text or "")
     completed = (kind != Kind.GET) | (calls.complete[here] != OPEN)
     read, put, pieces = (
-        {texts[n] for n in np.unique(numbers[(kind == k) & completed])} for k in (Kind.GET, Kind.PUT, Kind.APPEND)
+        {texts[number] for number in np.unique(numbers[(kind == wanted_kind) & completed])}
+        for wanted_kind in (Kind.GET, Kind.PUT, Kind.APPEND)
     )
     start = contents.history.initial or ""
     if not isinstance(start, str):

@@ -65,17 +65,17 @@ def require_own_state(model: ClassModel, operations: Sequence[Operation], shared
 
     def results(*, has_twin: bool) -> list[Hashable]:
         state = model.initial()
-        found = []
+        all_results = []
         for number, operation in enumerate(probed):
             if has_twin:
                 with suppress(Exception):
                     call(Copier().copy(state), probed[-1 - number])
             with suppress(Exception):  # the search reports it, if this order is a possible one
-                found.append(fingerprint(call(state, operation)))
+                all_results.append(fingerprint(call(state, operation)))
             shared.require_unchanged()
-        return found
+        return all_results
 
     probed = operations[:PROBED_CALLS]
     if results(has_twin=False) != results(has_twin=True):
-        right = "keep all of its state in attributes that __init__ sets, and use no clock and no random number"
-        raise UserError(f"the model {model.place} returns different results for the same calls; {right}")
+        advice = "keep all of its state in attributes that __init__ sets, and use no clock and no random number"
+        raise UserError(f"the model {model.place} returns different results for the same calls; {advice}")

@@ -67,8 +67,8 @@ def operations_by_key(history: History, model: ClassModel) -> list[tuple[Json, l
         objects.setdefault(repr(key), (key, []))[1].append(operation)
     if repr(None) in objects and len(objects) > 1:
         call = describe(history, objects[repr(None)][1][0].invoke)
-        right = "give each call a key that no method takes, or let the methods take their keys"
-        raise UserError(f"{call} is about the whole {model.name}, but others have an object for each key; {right}")
+        advice = "give each call a key that no method takes, or let the methods take their keys"
+        raise UserError(f"{call} is about the whole {model.name}, but others have an object for each key; {advice}")
     return [(key, with_sightings(operations)) for key, operations in objects.values()]
 
 

@@ -29,8 +29,8 @@ class SharedState:
             if text != self._before.get(name):
                 CHANGED.setdefault(self._model.kind, name)
         if changed := CHANGED.get(self._model.kind):
-            right = "keep all of its state in attributes that __init__ sets"
-            raise UserError(f"the model {self._model.place} changes {changed}, which all its objects share; {right}")
+            advice = "keep all of its state in attributes that __init__ sets"
+            raise UserError(f"the model {self._model.place} changes {changed}, which all its objects share; {advice}")
 
     def _snapshot(self) -> dict[str, str]:
         return {name: repr(value) for name, value in shared_values(self._model.kind) if isinstance(value, DATA)}

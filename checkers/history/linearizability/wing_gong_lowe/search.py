@@ -108,9 +108,9 @@ def next_choice(events: Signed, operations: Signed, at: Signed, current: Words, 
 
 
 @machine_code
-def search_object(p: Problem, at: Signed, room: Room, end: int, limits: tuple[int, int]) -> int:
+def search_object(problem: Problem, at: Signed, room: Room, end: int, limits: tuple[int, int]) -> int:
     """Search one object from the current position on. `at` must have the values that steps need."""
-    events, operations, initial = p
+    events, operations, initial = problem
     finals, current, frames, entries, tables = room
     width = at[WIDTH]
     words = initial.shape[0]
@@ -142,13 +142,13 @@ def search_object(p: Problem, at: Signed, room: Room, end: int, limits: tuple[in
             return FAULTY if result == FAULT else NOT_LINEARIZABLE
 
 
-def search_all(p: Problem, at: Signed, finals: Words, objects: Signed, limits: tuple[int, int]) -> Signed:
+def search_all(problem: Problem, at: Signed, finals: Words, objects: Signed, limits: tuple[int, int]) -> Signed:
     """Search every object: a row of `objects` has where its events begin and end, and the words of a configuration.
 
     Returns a report, a row for each; the finals are those of the last object. `limits` are steps and bytes an object.
     """
     reports = np.empty((len(objects), 4), np.int64)
-    widest = int(objects[:, 2].max(initial=MASK)) + len(p[2])
+    widest = int(objects[:, 2].max(initial=MASK)) + len(problem[2])
     words = limits[1] // 4 + FIRST_ENTRIES * 4 * widest  # each grows to twice what is allowed at the most
     current = np.zeros(widest, np.uint64)
     room = (
@@ -158,15 +158,17 @@ def search_all(p: Problem, at: Signed, finals: Words, objects: Signed, limits: t
         reserve_array((words,), np.uint64),
         reserve_array((2 * words,), np.int32),
     )
-    search_objects(p, at, room, (objects, reports), limits)
+    search_objects(problem, at, room, (objects, reports), limits)
     return reports
 
 
 @machine_code
-def search_objects(p: Problem, at: Signed, room: Room, tables: tuple[Signed, Signed], limits: tuple[int, int]) -> None:
+def search_objects(
+    problem: Problem, at: Signed, room: Room, tables: tuple[Signed, Signed], limits: tuple[int, int]
+) -> None:
     """See `search_all`; `tables` are the objects and the reports."""
     objects, reports = tables
-    events, operations, _ = p
+    events, operations, _ = problem
     for number in range(objects.shape[0]):
         begin = objects[number, 0]
         at[POSITION] = begin
@@ -176,7 +178,7 @@ def search_objects(p: Problem, at: Signed, room: Room, tables: tuple[Signed, Sig
         at[ENTRIES] = 0
         at[STEPS] = 0
         at[FINALS] = 0
-        reports[number, OUTCOME] = search_object(p, at, room, objects[number, 1], limits)
+        reports[number, OUTCOME] = search_object(problem, at, room, objects[number, 1], limits)
         while at[POSITION] > begin:
             at[POSITION] -= 1
             undo(operations, events[at[POSITION]])

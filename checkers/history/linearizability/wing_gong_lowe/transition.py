@@ -68,13 +68,13 @@ class Stepper:
         return max(1, *(len(action.parameters) for action in self.instance.actions))
 
     def number_of(self, action: str) -> int:
-        return [a.name for a in self.instance.actions].index(action)
+        return [action.name for action in self.instance.actions].index(action)
 
     @cached_property
     def reads(self) -> NDArray[np.bool_]:
         """For each action, whether its code shows that it never changes the state."""
         effects = Effects()
-        return np.array([not effects.writes(a.source) for a in self.instance.actions])  # type: ignore[arg-type]
+        return np.array([not effects.writes(action.source) for action in self.instance.actions])  # type: ignore[arg-type]
 
     @cached_property
     def overwrites(self) -> NDArray[np.bool_]:

@@ -85,8 +85,8 @@ class AfterNewEvent(Clocks):
 
     def known(self, event: z3.ExprRef, to: z3.ExprRef) -> z3.BoolRef:
         """The new event knows what the previous one of its process knew, and what the sender of the message knew."""
-        reported = z3.Or(event == NEW, KNOWN(event, LATEST(HERE)), KNOWN(event, SENDER))
-        return z3.If(to == NEW, reported, z3.And(event != NEW, KNOWN(event, to)))
+        is_known = z3.Or(event == NEW, KNOWN(event, LATEST(HERE)), KNOWN(event, SENDER))
+        return z3.If(to == NEW, is_known, z3.And(event != NEW, KNOWN(event, to)))
 
     def vector(self, event: z3.ExprRef, process: z3.ExprRef) -> z3.ArithRef:
         """The clock of the new event follows from two others."""

@@ -106,13 +106,15 @@ def wrong_batches(seed: int, make: MakeProducer = make_producer) -> str | None:
         poll()
     now = producer.next_poll_ms(now) if len(sent) < len(expected_batches(arrivals, settings)) else now
     poll()
-    right = expected_batches(arrivals, settings)
-    if sent == right:
+    expected = expected_batches(arrivals, settings)
+    if sent == expected:
         return None
-    at = next(
-        (n for n, pair in enumerate(zip(sent, right, strict=False)) if pair[0] != pair[1]), min(len(sent), len(right))
+    first_difference = next(
+        (number for number, pair in enumerate(zip(sent, expected, strict=False)) if pair[0] != pair[1]),
+        min(len(sent), len(expected)),
     )
-    return f"seed {seed}: batch {at} is {sent[at : at + 1]}, where {right[at : at + 1]} would be right"
+    differing = slice(first_difference, first_difference + 1)
+    return f"seed {seed}: batch {first_difference} is {sent[differing]}, where {expected[differing]} would be right"
 
 
 # ------------------------------------------------------------------------------------------------- retries and memory
