@@ -35,7 +35,7 @@ class CoordinatorLog(Protocol):
         """Whether a batch would be accepted now: the broker leads, and enough replicas are in sync."""
 
     def read(self, offset: int, count: int, end_offset: int | None = None) -> Sequence[EncodedBatch]:
-        """Up to so many batches from an offset on, which end by `end_offset`."""
+        """Up to this many batches from an offset on, which end by `end_offset`."""
 
     def append(self, data: bytes, acks: int = ACKS_ALL) -> int:
         """Append a batch. Returns its end offset."""

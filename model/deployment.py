@@ -239,7 +239,7 @@ class Deployment:
         self.cluster.responses.clear()
 
     def break_connections(self) -> None:
-        """Tell the clients of brokers that have restarted. What was on its way to these is lost."""
+        """Notify the clients of brokers that have restarted. What was on its way to these is lost."""
         self.metadata_offset = len(self.cluster.log)
         for broker, epoch in enumerate(self.cluster.metadata.broker_epochs):
             if epoch != self.broker_epochs[broker]:

@@ -28,7 +28,7 @@ CONTROLLER: Final = 100
 CLIENT: Final = 200
 """The first client."""
 NOBODY: Final = -1
-"""In place of a node."""
+"""The value for no node."""
 NEVER: Final = 1 << 60
 """The end of a timer that does not run."""
 

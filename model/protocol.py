@@ -155,12 +155,12 @@ class Topic:
     min_insync_replicas: int = 2
     unclean_leader_election_enable: bool = False
     retention_ms: int | None = None
-    """None: records are kept for ever."""
+    """None: records are kept forever."""
     is_compacted: bool = False
     replicas: tuple[int, ...] = ()
     """The brokers of each partition, if the controller does not place them."""
     delete_retention_ms: int | None = None
-    """How long compaction keeps tombstones, and markers without records. None: for ever."""
+    """How long compaction keeps tombstones, and markers without records. None: forever."""
     configs: tuple[tuple[str, str], ...] = ()
     """What clients have set, by Kafka's names. Of these, brokers read max.message.bytes and message.timestamp.type."""
     min_compaction_lag_ms: int = 0

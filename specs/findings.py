@@ -117,4 +117,4 @@ FINDINGS = tuple(
         key=lambda finding: (finding.system.lower(), not finding.loses_records, finding.name),
     )
 )
-"""By system. Those that lose records come first."""
+"""All findings by system. Those that lose records come first."""

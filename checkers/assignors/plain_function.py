@@ -74,7 +74,7 @@ class PlainFunction:
         return read_assignment(group, self.call(group))
 
     def call(self, group: Group) -> Any:
-        """What the function returns. As in Kafka, it is told only of topics that have a subscriber."""
+        """What the function returns. As in Kafka, it is given only the topics that have a subscriber."""
         topics = [topic for topic in group.topics if any(topic.name in member.topics for member in group.members)]
         counts = {topic.name: topic.partitions for topic in topics}
         members = {member.id: GroupMember(member, self.fields_read) for member in group.members}

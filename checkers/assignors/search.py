@@ -37,10 +37,10 @@ HISTORIES: Final = 120
 OUTLINES: Final = 80
 DEEP_FACTOR: Final = 15
 GROUPS_MIN: Final = 100
-"""A search that its time limit ends before so many groups has no verdict."""
+"""A search that its time limit ends before this many groups has no verdict."""
 DEATHS_OF_SEARCH: Final = 4
 DEATHS_MAX: Final = 20
-"""When the assignor has died so often, the search ends, and then the shrinking. A slow death ends the search."""
+"""When the assignor has died this often, the search ends, and then the shrinking. A slow death ends the search."""
 CONSTANTS_WORK: Final = 150_000
 """The partitions of all groups whose sizes come from the constants of a function."""
 SHRINK_WORK: Final = 100_000

@@ -34,7 +34,7 @@ class Traits:
     """How the members that use an assignor behave."""
 
     is_cooperative: bool | None = None
-    """Whether members join again after they have revoked partitions. None if only the assignments can tell."""
+    """Whether members join again after they have revoked partitions. None if only the assignments show that."""
     keeps_claims: bool = True
     """Whether a member that was removed from the group still claims its partitions when it returns."""
     notes: tuple[str, ...] = ()

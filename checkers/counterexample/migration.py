@@ -1,4 +1,4 @@
-"""Brings counterexamples of earlier versions of a spec into the terms of the present one.
+"""Brings counterexamples of earlier versions of a spec into the terms of the current one.
 
 Only names and the layout of the state are translated. Replay then checks every step, as for any other file.
 """

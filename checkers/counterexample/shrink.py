@@ -76,7 +76,7 @@ def violating_prefix(instance: Instance, initial: Record, property: str, steps: 
 
 
 def violation_test(instance: Instance, name: str) -> ViolationTest:
-    """A function that tells whether one step violates a property.
+    """A function that checks whether one step violates a property.
 
     Raises UserError for a property that the spec does not have, and for liveness.
     """

@@ -46,7 +46,7 @@ JOURNALED = tuple(
 OUTCOMES_MAX = 2_000
 """The maximum number of outcomes of all crashes, before equal ones are left out."""
 PROBES = 8
-"""How many random outcomes tell whether a crash has far too many, before they are counted."""
+"""How many random outcomes show whether a crash has far too many, before they are counted."""
 MOMENTS_MAX = 250
 """At how many moments power fails in the simple and the random crashes."""
 SIMPLE = ((False, False), (True, False), (False, True), (True, True))
@@ -66,7 +66,7 @@ class RecordedProgram:
         return tuple(value for changes, value in self.acknowledged if changes < change)
 
     def files_after(self, changes: int) -> Image:
-        """The files as the program saw them after so many changes."""
+        """The files as the program saw them after this many changes."""
         disk = SimulatedDisk.from_image(self.before)
         for change in self.changes[:changes]:
             change.repeat(disk)

@@ -97,7 +97,10 @@ def read_by_time(subject: FailingLog) -> None:
 
 
 def read_epochs(subject: FailingLog) -> None:
-    """Ask where each leader epoch ends, and which one each offset has. The starts of epochs are compared elsewhere."""
+    """Query where each leader epoch ends, and which one each offset has.
+
+    The starts of epochs are compared elsewhere.
+    """
     log = subject.log
     end = subject.expected.end
     starts = {entry.epoch: entry.start_offset for entry in log.epochs.entries}
@@ -115,7 +118,10 @@ def read_epochs(subject: FailingLog) -> None:
 
 
 def read_aborted_transactions(subject: FailingLog) -> None:
-    """Ask for those of a range. Each that has a record left in it must be named, and none that is not aborted."""
+    """Query the aborted transactions of a range.
+
+    Each that has a record left in it must be named, and none that is not aborted.
+    """
     actual = contents(subject.log)
     stable = subject.log.last_stable_offset
     start = subject.expected.start

@@ -1,6 +1,6 @@
 """LOG-7 with random programs: the log start offset never goes back, and never passes the high watermark.
 
-This also holds after crashes. Only retention, the deletion of records and a follower that begins anew move the log
+This also holds after crashes. Only retention, the deletion of records and a follower that starts over move the log
 start offset, and they move it to the correct offset.
 
 Source: LOG-7 of `specs.guarantees`; KIP-107; KAFKA-5634, where it passed the high watermark.
@@ -37,7 +37,7 @@ class LogStartResult:
 
 
 def try_log_starts(seeds: range, operations: int, log_class: type[PartitionLog] = PartitionLog) -> LogStartResult:
-    """Run so many random operations on a log for each seed."""
+    """Run this many random operations on a log for each seed."""
     done = moves = 0
     for runs, seed in enumerate(seeds, start=1):
         world = _LogWithClock(choices_from_seed(seed), log_class)

@@ -3,7 +3,7 @@
 Afterwards the log is opened again. There are three valid outcomes:
 - The fault is noticed: a step, the opening or a read raises an error, and an opening that fails changes nothing.
 - The log has everything that it must have after a crash at this moment. A write that was not flushed yet may be lost.
-  Indexes, snapshots and lost epochs are made anew from the batches.
+  Indexes, snapshots and lost epochs are made afresh from the batches.
 - Any other outcome is a finding.
 
 A log can't notice two kinds of misdirected writes, because the CRC of a batch does not cover its offset, and nothing in

@@ -55,7 +55,7 @@ class Reader:
         return taken
 
     def integer(self, size: int) -> int:
-        """A signed number of so many bytes."""
+        """A signed number of this many bytes."""
         return int.from_bytes(self.take(size), signed=True)
 
     def varint(self, bits: int = 32) -> int:

@@ -115,7 +115,7 @@ class Program:
         self.subject.do(writer.truncate_to(offset), is_readable=False)
 
     def truncate_fully(self) -> None:
-        """Begin anew, a little before or after the end."""
+        """Begin again, a little before or after the end."""
         offset = max(self.subject.expected.end + self.choices.between(-10, 5, "offsets"), 0)
         self.cleanings.is_thorough = False
         self.subject.do(self.subject.writer.truncate_fully_to(offset), is_readable=False)

@@ -1,6 +1,6 @@
 """The shortest schedules that take every edge of a state graph: walks from initial states, as tests of a system.
 
-A walk can end anywhere, and the next one starts anew in an initial state. The shortest cover follows from a flow: each
+A walk can end anywhere, and the next one starts over in an initial state. The shortest cover follows from a flow: each
 edge is taken at least once, no state is left more often than it is reached, and the sum is minimal. The corners of this
 linear program are integers. Then an Euler circuit, with a hub between the walks, puts the edges in order.
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import Any, Final
 
 SEQUENCE_MAX: Final = (1 << 31) - 1
-"""After this, sequence numbers begin at 0 again."""
+"""The highest sequence number. The next one is 0 again."""
 
 
 def leader_epoch_goes_back(epoch: Any, previous: Any) -> Any:

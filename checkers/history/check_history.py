@@ -128,7 +128,7 @@ class CheckResult:
     uncovered: UncoveredOperations = field(default_factory=UncoveredOperations)
     """Operations that no model covers and that may have influenced others. Only the history before them was checked."""
     silent_models: tuple[str, ...] = ()
-    """The models without any successful operation that tells what became of others, such as a read or a poll."""
+    """The models without any successful operation that reports what became of others, such as a read or a poll."""
     suggested_initial_values: Mapping[str, Json] = field(default_factory=dict)
     """Model -> an initial value with which its objects would be linearizable, where they are not."""
     weaker_models: Mapping[str, str] = field(default_factory=dict)
@@ -136,7 +136,7 @@ class CheckResult:
     cores: Mapping[str, Cores] = field(default_factory=dict)
     """Violated model -> its contradictions; see `CheckOptions.cores_max`."""
     only_ends_are_stale: bool = False
-    """Whether the logs are not linearizable, but would be if clients could be told an end that is out of date."""
+    """Whether the logs are not linearizable, but would be if clients could read a stale end offset."""
     shortened_logs: int = 0
     """The number of logs whose end went back for good, as far as clients know."""
     account: Account | None = None
@@ -359,7 +359,7 @@ def count_shortened_logs(history: History, result: Linearizability) -> int:
 
 
 def is_informative(history: History, model: str) -> bool:
-    """Whether some operation of a model succeeded and tells about others, or an observation concerns it."""
+    """Whether some operation of a model succeeded and reveals the effects of others, or an observation concerns it."""
     if model in (LOG, OFFSETS) and any(history.functions.find(name) != NONE for name in OBSERVATIONS):
         return True
     rows = np.isin(history.kind, np.array(sorted(INFORMATIVE.intersection(MODELS[model].kinds)), np.int8))

@@ -53,7 +53,7 @@ JEPSEN_STORE_MAGIC = "JEPSEN"
 DETECTION_BYTES = 1 << 16
 """The number of bytes at the start of a file from which its format is detected."""
 Progress = Callable[[str, float | None], None]
-"""Is told the name of the file that is being read, and which share of it is done, if that is known."""
+"""A callback that gets the name of the file that is being read, and which share of it is done, if that is known."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,11 +10,11 @@ from logproof.checkers.history.history import NONE, History
 from logproof.checkers.results.quantity import quantity
 
 FAULTS: Final = "faults"
-"""The process of the events that tell of faults: "fault" and "heal", each with a sentence for people."""
+"""The process of the events that record faults: "fault" and "heal", each with a sentence for people."""
 FAULT_BEGINS: Final = "fault_begins"
 """The function of the event before a fault is caused, which may take a while. Its value is the kind of the fault."""
 MISSING_FAULTS: Final = "missing_faults"
-"""The function of the event that tells it. Its value is a sentence for people."""
+"""The function of the event that reports missing faults. Its value is a sentence for people."""
 
 
 def describe_missing(planned: int, happened: int) -> str:

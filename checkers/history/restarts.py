@@ -126,7 +126,7 @@ def _match_records(
 
 
 def _unsure(writes: list[Mention], reads: list[Mention], part: int) -> set[int]:
-    """The rows of writes that may have crossed a deletion, and of their reads. `part` of their contents tells which."""
+    """The rows of writes that may have crossed a deletion, and of their reads. `part` of their contents shows which."""
     seen_in: dict[int, set[int | None]] = {}
     for read in reads:
         seen_in.setdefault(read.content[part], set()).add(read.lifetime)

@@ -88,7 +88,7 @@ class DaskWorkers(Executor):
             raise WorkerLost from error
 
     def results(self, tasks: Sequence[Any], needed: Collection[str]) -> list[Any]:
-        """The results of Dask's futures. Raises WorkerLost, instead of waiting for ever, if a needed worker is lost."""
+        """The results of Dask's futures. Raises WorkerLost, instead of waiting forever, if a needed worker is lost."""
         results = []
         for task in tasks:
             while True:

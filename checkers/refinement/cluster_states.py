@@ -61,7 +61,7 @@ from logproof.specs.language import NONE
 from logproof.specs.language.schema import MAX_VALUES
 
 Part = tuple[int, ...]
-"""A write: a column, the number of values, and the values from there on. A negative number clears so many columns."""
+"""A write: a column, the number of values, and the values from there on. A negative number clears this many columns."""
 STAGES: Final[Mapping[Error | None, int]] = {Error.NONE: state.ACCEPTED, Error.INELIGIBLE_REPLICA: state.REFUSED}
 """The stages of a request for another ISR by the controller's response. With any other, it is still a request."""
 NO_FETCH: Final = (state.NOTHING, 0, 0, 0, NONE, 0, 0)
@@ -77,7 +77,7 @@ FAULTS: Final = 1 << 14
 
 
 def bounds_of(settings: Settings, replicas: int, min_insync_replicas: int, room: int = ROOM_MAX) -> dict[str, int]:
-    """The bounds of the spec, with room for so many batches and changes of the partition."""
+    """The bounds of the spec, with room for this many batches and changes of the partition."""
     return {
         "replicas": replicas, "min_insync_replicas": min_insync_replicas,
         "log_size": room, "max_records": room, "max_leader_epoch": room,
@@ -140,7 +140,7 @@ class Ranks(dict[int, int]):
 
 
 def old_sessions(broker_epoch: int) -> int:
-    """How many sessions of a broker a new journal leaves out. The spec only asks whether one is the present one."""
+    """How many sessions of a broker a new journal leaves out. The spec only asks whether one is the current one."""
     return broker_epoch - 1 if broker_epoch > RECORDS else 0
 
 
@@ -370,7 +370,7 @@ class PartitionStates(PartitionObserver, Journal):
         return self.logs[number] + len(whole.entries), len(whole.entries) - 2 * self.room
 
     def fetch_parts(self, number: int) -> tuple[Part, Part]:
-        """The fetch under way, which is a request or none."""
+        """The fetch in flight, which is a request or none."""
         if self.partition.fetches[number] is None:
             self.flights[number] = NO_FETCH
         return (self.fetches[number], 7, *self.flights[number]), (self.fetches[number] + 7, -self.fetch_entries)
@@ -588,7 +588,7 @@ class PartitionStates(PartitionObserver, Journal):
         return (self.logs[follower], len(entries), *entries), self.cut_part(follower)
 
     def held_entries(self, number: int) -> list[int]:
-        """The log of a replica: the batches that it holds, read anew, and in its gaps those that were told."""
+        """The log of a replica: the batches that it holds, read again, and in its gaps those that were reported."""
         whole = self.whole[number]
         entries = whole.entries.copy()
         intact = 2 * bisect_right(whole.ends, whole.gap_end)
@@ -676,18 +676,21 @@ class PartitionStates(PartitionObserver, Journal):
         self.write("controller_readd_replica", number, (), *self.started_parts(number))
 
     def started_parts(self, number: int) -> tuple[Part, ...]:
-        """All that may change when a replica starts anew."""
+        """All that may change when a replica starts over."""
         return (
             *self.controller_parts(), self.cut_part(number), self.broker_part(number), *self.fetch_parts(number),
             self.request_part(number), self.blank_metadata_part(),
         )  # fmt: skip
 
     def full_row(self, reported: Array) -> Array | None:
-        """The whole state but its history, read anew from the partition."""
+        """The whole state but its history, read again from the partition."""
         return None if self.partition.is_deleted else self.read_anew(reported)[: self.oracle.compared]
 
     def read_anew(self, reported: Array) -> Array:
-        """The state, read anew. Only what was removed from logs, and the offsets in messages, are as they were told."""
+        """The state, read again.
+
+        Only what was removed from logs, and the offsets in messages, are as they were reported.
+        """
         row = reported.copy()
         partition = self.partition
         epochs = self.partition_epochs.until(partition.state.partition_epoch)

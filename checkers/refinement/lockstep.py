@@ -78,7 +78,7 @@ class Walk:
 
 
 def walk(subject: Implementation, choices: Choices, steps: int) -> Walk:
-    """Choose an operation so many times and perform it, up to the first difference. Disabled actions are skipped."""
+    """Choose an operation this many times and perform it, up to the first difference. Disabled actions are skipped."""
     done = list[str]()
     before = subject.state()
     for _ in range(steps):

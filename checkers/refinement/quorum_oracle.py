@@ -18,7 +18,7 @@ ENTRIES: Final = 600
 EPOCHS: Final = 600
 """The last epoch at first."""
 ROOM_MAX: Final = 1080
-"""When the entries or the epochs are used up, the same spec takes over with so many. No spec can have more."""
+"""When the entries or the epochs are used up, the same spec takes over with this many. No spec can have more."""
 BOUNDS: Final = {
     "voters": NODES, "fetch_size": FETCH_SIZE, "max_epoch": EPOCHS, "log_size": ENTRIES, "max_lost_disks": NODES,
     "late_requests": 1, "pre_votes": 1, "voter_changes": 1, "snapshots": 1,
@@ -26,7 +26,7 @@ BOUNDS: Final = {
 
 
 def bounds_of(room: int = ROOM_MAX) -> dict[str, int]:
-    """The bounds with room for so many entries and epochs."""
+    """The bounds with room for this many entries and epochs."""
     return BOUNDS | {"max_epoch": room, "log_size": room}
 
 
@@ -38,7 +38,7 @@ def oracle_of_all(room: int = ENTRIES) -> Oracle:
 
 @lru_cache(maxsize=NODES)
 def oracle_for(voters: int) -> Oracle:
-    """The spec that checks a quorum that begins with so many voters. It has nodes to spare, which never do anything.
+    """The spec that checks a quorum that begins with this many voters. It has nodes to spare, which never do anything.
 
     Only the initial state depends on the first voters. So all quorums share what was compiled.
     """

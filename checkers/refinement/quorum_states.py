@@ -309,7 +309,7 @@ class QuorumStates(Observer, Journal):
         self.write("follower_handle_fetch_response", (follower - CONTROLLER,), *parts)
 
     def full_row(self, _reported: Array) -> Array:
-        """The whole state, read anew from the quorum. It differs from the journal if a write was forgotten."""
+        """The whole state, read again from the quorum. It differs from the journal if a write was forgotten."""
         row = self.initial.copy()
         quorum = self.quorum
         parts = [

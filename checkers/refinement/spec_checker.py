@@ -73,7 +73,7 @@ class Journal(ABC):
 
     @abstractmethod
     def full_row(self, reported: Array) -> Array | None:
-        """The state or its beginning, read anew from the system; None if that is impossible now.
+        """The state or its beginning, read again from the system; None if that is impossible now.
 
         It differs from the state `reported` of the journal if a write was forgotten.
         """
@@ -83,7 +83,7 @@ class SpecChecker:
     """The journal of a system, and the spec that checks it."""
 
     def __init__(self, system: str, states: Journal, readings_once_in: int = 10, place: Place = NOWHERE) -> None:
-        """Explanations call the system by this name. Its whole state is read once in so many checks."""
+        """Explanations call the system by this name. Its whole state is read once in this many checks."""
         self.system = system
         self.states = states
         self.oracle = states.oracle
@@ -126,12 +126,15 @@ class SpecChecker:
         return next(self.states.sections(position, position + 1))[0]
 
     def has_unreported_change(self) -> bool:
-        """Whether the system has another state than its journal tells."""
+        """Whether the system has another state than its journal shows."""
         row = None if self.states.stopped else self.states.full_row(self.trace_check.reported.columns)
         return row is not None and bool((row != self.trace_check.reported.columns[: len(row)]).any())
 
     def event_of(self, wrong_step: WrongStep) -> int:
-        """The number of events up to the one with a wrong step. A change that was not told may be in the last one."""
+        """The number of events up to the one with a wrong step.
+
+        A change that was not reported may be in the last one.
+        """
         states = self.states
         if wrong_step.reason == UNREPORTED_CHANGE:
             return len(states.events)

@@ -19,7 +19,7 @@ from logproof.model.client.events import HandleRequest
 from logproof.model.cluster.partition import Partition
 
 RETRY_MS: Final = 50
-"""An action that is to happen once, and is not possible yet, is tried again after so long."""
+"""An action that is to happen once, and is not possible yet, is tried again after this long."""
 
 Fire = Callable[[], bool]
 """Applies an action, and returns whether that was possible."""
@@ -115,7 +115,7 @@ class Every:
 
 @dataclass(frozen=True, slots=True)
 class OnRequest:
-    """When a request with Kafka's name `api` is about to arrive at a broker, once in so many times."""
+    """When a request with Kafka's name `api` is about to arrive at a broker, once in this many times."""
 
     api: str
     once_in: int = 1
@@ -150,7 +150,7 @@ class OnRequest:
 
 @dataclass(frozen=True, slots=True)
 class OnState:
-    """Right after the event in which a broker reaches a rare state, once in so many times. See `Affected`."""
+    """Right after the event in which a broker reaches a rare state, once in this many times. See `Affected`."""
 
     state: RareState
     once_in: int = 1

@@ -27,7 +27,7 @@ class Coverage:
     changes: Counter[str] = field(default_factory=Counter)
     """The events that led to a step of the spec."""
     states: Counter[RareState] = field(default_factory=Counter)
-    """In how many runs each was reached."""
+    """In how many runs each rare state was reached."""
 
     def __add__(self, other: Coverage) -> Coverage:
         steps = self.steps.copy()

@@ -24,7 +24,7 @@ from logproof.model.quorum import events
 from logproof.model.quorum.node import Node
 
 Advance = Callable[[int, Callable[[], bool]], bool]
-"""Runs up to so many events, or until something is so. Returns False if a check has found something meanwhile."""
+"""Runs up to this many events, or until something is so. Returns False if a check has found something meanwhile."""
 # So many events without faults must be enough to converge.
 EVENTS_MAX = 15_000
 EVENTS_PER_PARTITION = 3_000

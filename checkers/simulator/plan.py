@@ -107,7 +107,7 @@ class Replay:
         effects += queue
 
     def find_request(self, step: Step, event: HandleRequest | ReceiveResponse | GiveUp) -> Step:
-        """The step with the request that it means. A correlation id tells when a request was sent, which can change."""
+        """The step with the request that it means. A correlation id shows when a request was sent, which can change."""
         client = self.run.deployment.clients.get(event.client)
         exchanges = {} if client is None else client.exchanges
         if (exchange := exchanges.get(event.correlation_id)) is not None:

@@ -109,7 +109,7 @@ BY_ERROR: Final[Mapping[tuple[type, Error], RareState]] = {
     )
     for kind in kinds
 }
-"""The states that the error of a response tells."""
+"""The states that the error of a response shows."""
 BY_LATE_ERROR: Final[Mapping[tuple[type, Error], RareState]] = {
     (protocol.ProduceRequest, Error.NOT_LEADER_OR_FOLLOWER): RareState.RECORDS_LEADER_DEPOSED,
     **{(kind, Error.NOT_COORDINATOR): RareState.GROUPS_COORDINATOR_DEPOSED for kind in OF_GROUPS},
@@ -167,7 +167,7 @@ class RareStates(Observer):
         """The cluster is set once it exists."""
         self.counts = Counter[RareState]()
         self.listeners = defaultdict[RareState, list[Callable[[int, int | None], None]]](list)
-        """Each is told the broker and the partition whenever a state is reached."""
+        """Callbacks that get the broker and the partition whenever a state is reached."""
         self.waiting: dict[RequestId, Request] = {}
         self.handling: RequestId | None = None
 
@@ -204,7 +204,7 @@ class RareStates(Observer):
         self.handling = None
 
     def send_response(self, broker: int, request_id: RequestId, response: Any) -> None:
-        """Most states are told by errors."""
+        """Most states are shown by errors."""
         if (request := self.waiting.pop(request_id, None)) is None:
             return
         for place, result in enumerate(response.partitions if type(response) in IN_PARTS else (response,)):
@@ -217,7 +217,7 @@ class RareStates(Observer):
                 self.reach(state, broker, self.partition_for(request, place))
 
     def state_of_success(self, broker: int, request: Request, result: Response, place: int) -> RareState | None:
-        """The state that a part of a response without an error tells."""
+        """The state that a part of a response without an error shows."""
         if not isinstance(result, protocol.Produced | protocol.Fetched):
             return None
         replica = self.cluster.brokers[broker].replicas.get(self.partition_for(request, place) or 0)
@@ -230,7 +230,7 @@ class RareStates(Observer):
         return RareState.RECORDS_FROM_FORMER_LEADER if is_former else None
 
     def append(self, partition: Partition, batch: EncodedBatch) -> None:
-        """Some states are told by what leaders write."""
+        """Some states are shown by what leaders write."""
         header = batch.header
         state = partition.state
         if state.topic.name == TRANSACTIONS_TOPIC:

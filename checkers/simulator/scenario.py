@@ -53,7 +53,7 @@ class Scenario:
     faults: Sequence[Action] = ()
     checks: Checks = ALL_CHECKS
     events: int = EVENTS
-    """`Simulation.run` heals after so many events, or when all actions are done."""
+    """`Simulation.run` heals after this many events, or when all actions are done."""
     heals_without: tuple[int, ...] | None = None
     """Unless this is None, a majority must converge first. The minority is chosen from all nodes but these."""
 

@@ -20,7 +20,7 @@ from logproof.checkers.simulator.links import NO_LINKS, Links
 from logproof.model.events import CLIENT, NEVER, Event, Message, Shell, TimedEvent
 
 FATES: Final = 128
-"""What happens to a message is drawn from so many equally likely fates: a latency in ms, `LOST` or `REPEATED`."""
+"""What happens to a message is drawn from this many equally likely fates: a latency in ms, `LOST` or `REPEATED`."""
 LOST: Final = -1
 REPEATED: Final = -2
 PROMPT: Final = (1,) * FATES
@@ -57,7 +57,7 @@ class Scheduler:
         """The error with which a log has refused what its broker did. It ends the run: an earlier step was wrong."""
         self.fates: tuple[int, ...] = PROMPT
         self.timeout_ms = 20
-        """After so long, a node gives up waiting for a lost message."""
+        """How long a node waits for a lost message."""
         self.transit: Callable[[Message], int] | None = None
         """What computes the time at which each message arrives, in place of the fates."""
         self.cut = NO_LINKS

@@ -31,12 +31,12 @@ from logproof.model.outside_events import OutsideRequest
 from logproof.model.quorum.events import QuorumEvent
 
 FEW: Final = 25
-"""A plan of so many steps is read easily, so none of them is made to settle."""
+"""A plan of this many steps is read easily, so none of them is made to settle."""
 COSTS: Final = {Stage.AT_AN_EVENT: 50, Stage.IN_HISTORIES: 400, Stage.AFTER_HEALING: HEALING_EVENTS // 2}
 """What an attempt takes from the budget besides the events of its plan."""
 
 Progress = Callable[[int, float], None]
-"""Is told how many steps are left, and which share of the budget is used."""
+"""A callback that gets how many steps are left, and which share of the budget is used."""
 
 
 def shrink(

@@ -38,9 +38,9 @@ from logproof.model.quorum.quorum import Quorum
 
 C = TypeVar("C", bound=Check)
 EVENTS_AT_ONCE: Final = 50
-"""After so many events, a run looks whether it is over."""
+"""How many events a run performs between two checks of whether it is over."""
 NEWS_MIN: Final = 4000
-"""While a run goes on, a spec is called only for so many numbers in its journal. The rest is checked in the end."""
+"""While a run goes on, a spec is called only for this many numbers in its journal. The rest is checked in the end."""
 
 
 class Simulation:
@@ -145,7 +145,7 @@ class Simulation:
         self.scheduler.run(until_ms=self.now + duration_ms)
 
     def run_events(self, count: int) -> None:
-        """Let so many events happen."""
+        """Let this many events happen."""
         self.scheduler.schedule_effects()
         self.scheduler.run(len(self.events) + count)
 

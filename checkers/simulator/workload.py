@@ -49,7 +49,10 @@ class Send(Action):
 
 @dataclass(frozen=True)
 class Write(Action):
-    """A producer that is not simulated writes a record to any broker that believes to lead. It waits for nothing."""
+    """A producer that is not simulated writes a record to any broker that believes that it leads.
+
+    It waits for nothing.
+    """
 
     target: Leader
     acks: int = ACKS_ALL
@@ -69,7 +72,7 @@ class Write(Action):
 
 @dataclass(frozen=True)
 class WriteMetadata(Action):
-    """In a system of controllers alone, a client writes an entry to any node that believes to lead."""
+    """In a system of controllers alone, a client writes an entry to any node that believes that it leads."""
 
     def apply(self, run: Run) -> bool:
         leaders = believed_leaders(run)
@@ -91,7 +94,7 @@ class CreateTopic(Action):
 
 @dataclass(frozen=True)
 class GrowTopic(Action):
-    """The operator adds a partition to a topic, unless it has so many more than at first."""
+    """The operator adds a partition to a topic, unless it has this many more than at first."""
 
     topic: str
     more_max: int = 2

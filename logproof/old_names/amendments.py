@@ -72,7 +72,7 @@ def take_old_arguments(module: Any) -> None:
 
 
 def is_old_order(later: Sequence[Any], named: Mapping[str, object]) -> bool:
-    """Whether the positional arguments after `actions` begin with the bounds. The first that is not empty tells."""
+    """Whether the positional arguments after `actions` begin with the bounds. The first that is not empty decides."""
     for name, value in zip(SPEC_ARGUMENTS, later, strict=False):
         if value:
             return name in arguments_that_fit(value[0] if isinstance(value, Sequence) else None)

@@ -19,7 +19,7 @@ from logproof.systems.wire.listeners import Listeners
 FIRST_PORT: Final = 1
 """No real broker listens there, in case a client gets past the simulation."""
 SILENCE_SECONDS: Final = 330.0
-"""Tasks without a timer are in a deadlock if the brokers have sent nothing for so long."""
+"""Tasks without a timer are in a deadlock if the brokers have sent nothing for this long."""
 SECONDS_MAX: Final = 3600.0
 
 

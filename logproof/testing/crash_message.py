@@ -1,4 +1,4 @@
-"""What a test is told about a crash: the changes before it, and how the files that are left differ from them."""
+"""The failure message for a crash: the changes before it, and how the files that are left differ from them."""
 
 from __future__ import annotations
 

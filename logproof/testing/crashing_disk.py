@@ -33,7 +33,7 @@ from logproof.testing.kept_files import shorten_path
 
 RecoveryCheck = Callable[[list[Any]], object]
 CrashState = tuple[int, Image]
-"""What a check can tell about a crash: how much was acknowledged, and what is left."""
+"""What a check can observe of a crash: how much was acknowledged, and what is left."""
 SUSPECTS_MAX = 40
 """Among how many of the last acknowledgements the broken one is searched."""
 
@@ -237,5 +237,5 @@ def run_check(check: RecoveryCheck, program: RecordedProgram, acknowledged: Sequ
 
 
 def outcome_of(crash: Crash) -> CrashState:
-    """What tells a crash from others."""
+    """What distinguishes a crash from others."""
     return len(crash.acknowledged), crash.left

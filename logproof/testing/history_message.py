@@ -1,4 +1,4 @@
-"""What a test is told about its history: a drawing of the operations that contradict each other, or of an anomaly."""
+"""The failure message for a history: a drawing of the operations that contradict each other, or of an anomaly."""
 
 from __future__ import annotations
 
@@ -130,7 +130,7 @@ def describe_anomalies(history: History, result: CheckResult, names: Sequence[st
 
 
 def unseen_warning(result: CheckResult) -> str:
-    """What a test that names only `lost_write` is told about acknowledged messages that nobody has read."""
+    """The warning about acknowledged messages that nobody has read, for a test that names only `lost_write`."""
     keys = "".join(f"\n  {format_evidence(evidence)}" for evidence in result.anomalies["unseen"][:SHOWN])
     return (
         "acknowledged messages were never read. That is not a lost_write, which needs a later message to be read. "

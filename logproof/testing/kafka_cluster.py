@@ -33,7 +33,7 @@ from logproof.testing.broker_drivers import BrokerThread, SimulatedBrokers
 from logproof.testing.recorded_history import RecordedHistory
 
 LOSE: Final = 0
-"""In place of an error code."""
+"""Stands in place of an error code if the response is to be lost."""
 Value = bytes | str | None
 
 

@@ -19,7 +19,7 @@ class RecordAccumulator:
     def __init__(self, settings: ProducerSettings) -> None:
         self.settings = settings
         self.queues = defaultdict[int, deque[ProducerBatch]](deque)
-        """By partition. The producer removes those that are empty."""
+        """Keyed by partition. The producer removes those that are empty."""
         self.available_bytes = settings.buffer_memory
 
     def append(self, partition: int, ticket: int, record: Record) -> bool:

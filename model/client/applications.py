@@ -149,7 +149,7 @@ class Sender(NetworkClient):
             self.unsent.popleft()
 
     def work(self, now: int) -> int:
-        """Send what is ready, and tell the application of outcomes."""
+        """Send what is ready, and report outcomes to the application."""
         producer = self.producer
         settings = self.producer.settings
         left = -1
@@ -177,7 +177,7 @@ class Sender(NetworkClient):
         return self.producer.next_poll_ms(now)
 
     def learn(self, leaders: list[tuple[PartitionId, Leader]]) -> None:
-        """Tell the producer."""
+        """Pass new metadata to the producer."""
         for partition, leader in leaders:
             self.producer.update_leader(partition, leader)
 
@@ -188,7 +188,7 @@ class Sender(NetworkClient):
             self.producer.producer_id = response.producer_id
 
     def take_result(self, number: int, _correlation_id: int, response: Response | None, now: int) -> None:
-        """Tell the producer what became of a batch."""
+        """Pass the result of a batch to the producer."""
         if isinstance(response, ProduceResponse):
             self.producer.handle_response(number, response.partitions[0], now, self.draw(now))
         elif number in self.producer.requests:
@@ -236,7 +236,7 @@ class Consumer(NetworkClient):
         return min(wake_ms, self.fetcher.wake_ms)
 
     def learn(self, leaders: list[tuple[PartitionId, Leader]]) -> None:
-        """Tell the positions. Without a group, read all partitions that there are now."""
+        """Pass new metadata to the positions. Without a group, read all partitions that there are now."""
         positions = self.fetcher.positions
         if self.member is None:
             for name in self.settings.topics:
@@ -312,7 +312,7 @@ class Consumer(NetworkClient):
             self.member.needs_coordinator = False
 
     def take_group_response(self, number: int, response: Response | None, now: int) -> None:
-        """Tell the member, if it still waits. One that has been fenced starts again after a while."""
+        """Pass a response to the member, if it still waits. One that has been fenced starts again after a while."""
         member = self.member
         if member is None or number not in member.awaited:
             return
@@ -339,7 +339,7 @@ class Consumer(NetworkClient):
         return self.run(now)
 
     def keep_busy(self, duration_ms: int, now: int) -> bool:
-        """Let the application need so long for the records of its last poll. Heartbeats go on."""
+        """Let the application need this long for the records of its last poll. Heartbeats go on."""
         self.busy_end = now + duration_ms
         return self.member is not None
 

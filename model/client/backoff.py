@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import Final
 
 DRAWS: Final = 1024
-"""A draw is one of so many equally likely numbers, from 0 on."""
+"""A draw is one of this many equally likely numbers, from 0 on."""
 JITTER_TENTHS: Final = 2
 
 

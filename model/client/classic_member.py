@@ -38,7 +38,7 @@ from logproof.model.protocol import (
 )
 
 REFUSALS: Final = frozenset({Error.UNKNOWN_MEMBER_ID, Error.ILLEGAL_GENERATION})
-"""After these errors, the consumer has lost its partitions, and joins anew."""
+"""After these errors, the consumer has lost its partitions, and joins again."""
 
 OF_MEMBERS: Final = JoinGroupRequest, SyncGroupRequest, HeartbeatRequest, LeaveGroupRequest
 
@@ -70,7 +70,7 @@ class ClassicMember(GroupMember):
         self.rejoin_needed = False
         """Whether the consumer has given up partitions that others get when all have joined again."""
         self.refusal: Error | None = None
-        """Why the consumer is no member of the present generation. It gives up its partitions with the next poll."""
+        """Why the consumer is no member of the current generation. It gives up its partitions with the next poll."""
         self.assignment: PartitionSet = 0
         self.user_data = NO_USER_DATA
         """What the consumer remembers of its last assignment, as Kafka's StickyAssignor does."""
@@ -86,7 +86,7 @@ class ClassicMember(GroupMember):
 
     @property
     def forgets_commits(self) -> bool:
-        """Whether each poll sends the last commit anew, and no response to an earlier one counts."""
+        """Whether each poll sends the last commit again, and no response to an earlier one counts."""
         return self.settings.switches.new_commit_with_each_poll and not self.is_closing
 
     # -- the application
@@ -209,7 +209,7 @@ class ClassicMember(GroupMember):
         self.observer.join(self)
 
     def send_join(self) -> None:
-        """Ask to be in the next generation, unless the consumer has asked already."""
+        """Send JoinGroup, unless one is in flight already."""
         if self.now >= self.retry_ms and not self.is_awaiting(JoinGroupRequest):
             claims = (self.owned, NO_USER_DATA) if self.is_cooperative else (0, self.user_data)
             self.requests.append(
@@ -299,7 +299,7 @@ class ClassicMember(GroupMember):
     # -- heartbeats
 
     def heartbeat(self, now: int) -> None:
-        """Tell the coordinator that the consumer lives, or leave if the application has not polled for too long."""
+        """Send a heartbeat, or leave if the application has not polled for too long."""
         self.now = now
         is_member = self.generation != NO_GENERATION and self.refusal is None
         if self.is_closed or not is_member or self.stage is Stage.JOINING or self.is_awaiting(HeartbeatRequest):

@@ -149,7 +149,7 @@ class ConsumerProtocolMember(GroupMember):
     # -- heartbeats
 
     def heartbeat(self, now: int) -> None:
-        """Tell the coordinator that the consumer lives, or leave if the application has not polled for too long."""
+        """Send a heartbeat, or leave if the application has not polled for too long."""
         self.now = now
         if self.is_closed or self.has_left:
             return

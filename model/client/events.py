@@ -64,7 +64,7 @@ class Poll(ClientEvent, frozen=True):
 
 
 class KeepBusy(ClientEvent, frozen=True):
-    """An application needs so long for the records of its last poll."""
+    """An application needs this long for the records of its last poll."""
 
     duration_ms: Number
 
@@ -106,7 +106,7 @@ class CreateTopic(ClientEvent, frozen=True):
 
 
 class GrowTopic(ClientEvent, frozen=True):
-    """An operator adds partitions to a topic, so that it has so many."""
+    """An operator adds partitions to a topic, so that it has this many."""
 
     name: str
     partitions: Count

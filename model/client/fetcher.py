@@ -50,7 +50,7 @@ from logproof.model.protocol import (
 Query = FetchPartition | EpochQuery | OffsetQuery
 ReadRequest = FetchRequest | OffsetForLeaderEpochRequest | ListOffsetsRequest
 LENGTH_END: Final = 12
-"""The length of a batch counts the bytes after so many."""
+"""The length of a batch counts the bytes after this many."""
 OUTDATED_METADATA: Final = frozenset(
     {
         Error.NETWORK_EXCEPTION,
@@ -84,7 +84,7 @@ class ConsumerSettings:
     request_timeout_ms: int = 30_000
     retry_backoff_ms: int = 100
     metadata_max_age_ms: int = 300_000
-    """For so long, the consumer reads from a replica that the leader has named."""
+    """How long the consumer reads from a replica that the leader has named."""
     fetch_max_wait_ms: int = 50
     """How long a broker holds a fetch back that finds no records. Apache Kafka's default is 500."""
     topics: tuple[str, ...] = ("t",)
@@ -124,13 +124,13 @@ class Records(NamedTuple):
 
 
 class PositionObserver:
-    """Is told what a consumer does with its positions, right after. This one ignores it."""
+    """Observes what a consumer does with its positions, right after. The base class does nothing."""
 
     def assign(self, position: Position, offset: int, epoch: int) -> None:
         """The consumer begins to read a partition, at an offset or at `NO_OFFSET`."""
 
     def hear_of_leader(self, position: Position, leader: Leader) -> None:
-        """The consumer was told of a leader, which it may have known."""
+        """The consumer has learned of a leader, which it may have known."""
 
     def send_request(self, position: Position, broker: int, query: Query) -> None:
         """A query is sent."""
@@ -139,7 +139,7 @@ class PositionObserver:
         """A query has its result."""
 
     def hand_over(self, position: Position, count: int, taken: Sequence[ConsumedRecord]) -> None:
-        """The application has asked for so many records, and has got some."""
+        """The application has asked for this many records, and has got some."""
 
 
 class Position:
@@ -210,7 +210,7 @@ class Position:
         self.state = FetchState.STOPPED if self.settings.auto_offset_reset == "none" else FetchState.AWAIT_RESET
 
     def take(self, count: int) -> tuple[ConsumedRecord, ...]:
-        """Hand up to so many records to the application."""
+        """Hand up to this many records to the application."""
         taken = tuple(self.buffer[:count])
         self.buffer = self.buffer[count:]
         if self.buffer:
@@ -239,7 +239,7 @@ class Position:
         return broker if replica is None else replica, FetchPartition(self.partition, self.offset, epoch)
 
     def handle_result(self, query: Query, result: Fetched | FoundOffset, now: int) -> None:
-        """Take the response to the query that was under way."""
+        """Take the response to the query that was in flight."""
         self.query = None
         if result.error is Error.OFFSET_OUT_OF_RANGE:
             self.handle_out_of_range(now)
@@ -347,7 +347,7 @@ class Fetcher:
         position.update_leader(self.metadata.leaders.get(partition, NO_HINT))
 
     def take_records(self, count: int, paused: PartitionSet = 0) -> list[Records]:
-        """Hand up to so many records of each partition to the application."""
+        """Hand up to this many records of each partition to the application."""
         ready = [
             position
             for partition, position in self.positions.items()

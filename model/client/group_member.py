@@ -52,7 +52,7 @@ class Identity(NamedTuple):
 
 
 class MemberObserver:
-    """Is told what the consumers of a group and their applications do, in its order. This one ignores it."""
+    """Observes what the consumers of a group and their applications do, in its order. The base class does nothing."""
 
     def start(self, consumer: GroupMember) -> None:
         """The process of a consumer has begun."""
@@ -79,7 +79,7 @@ class MemberObserver:
         """A consumer of a classic group is in a new generation."""
 
     def lose_membership(self, consumer: GroupMember) -> None:
-        """A consumer of a classic group has heard that it is not in the present generation."""
+        """A consumer of a classic group has heard that it is not in the current generation."""
 
     def leave(self, consumer: GroupMember) -> None:
         """A consumer has left the group, or its process has ended."""
@@ -127,7 +127,7 @@ class GroupMember(ABC):
         self.committed: dict[int, int] = {}
         """The last offset that it has committed."""
         self.awaited: dict[int, Request] = {}
-        """The requests under way, by number."""
+        """The requests in flight, by number."""
         self.requests: list[GroupRequest] = []
         self.needs_coordinator = True
         self.retry_ms = 0
@@ -224,7 +224,7 @@ class GroupMember(ABC):
                 self.committed.pop(partition, None)
 
     def fetch_offsets(self) -> None:
-        """Ask for the committed offsets of the partitions that have no position yet, and now and then for all."""
+        """Fetch the committed offsets of the partitions that have no position yet, and now and then for all."""
         missing = self.owned & ~self.revoking
         if self.now >= self.offsets_check_ms:
             self.offsets_check_ms = self.now + self.settings.offsets_check_interval_ms
@@ -241,7 +241,7 @@ class GroupMember(ABC):
     # -- responses
 
     def handle_response(self, number: int, response: Response, now: int) -> None:
-        """Take the response to a request that is under way. Any other one is ignored."""
+        """Take the response to a request that is in flight. Any other one is ignored."""
         self.now = now
         request = self.awaited.pop(number)
         if not self.is_closed:
@@ -306,4 +306,4 @@ class GroupMember(ABC):
 
     @abstractmethod
     def heartbeat(self, now: int) -> None:
-        """Tell the coordinator that the consumer lives. It does so on its own, even while the application is busy."""
+        """Send a heartbeat. The consumer does so on its own, even while the application is busy."""

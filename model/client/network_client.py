@@ -1,4 +1,4 @@
-"""What all clients have in common: requests that are under way, a timer, and what they know of topics.
+"""What all clients have in common: requests that are in flight, a timer, and what they know of topics.
 
 A request is known by its client and by a correlation id, which follows from the time when it was sent. So an event
 names the same request, even if earlier events are left out. Produce requests keep their order on a connection. After a
@@ -101,9 +101,9 @@ class NetworkClient:
             return [(number, last)]
         line = last.broker, last.connection
         return [
-            (index, exchange)
-            for index, exchange in self.exchanges.items()
-            if index <= number and (exchange.broker, exchange.connection) == line
+            (earlier, exchange)
+            for earlier, exchange in self.exchanges.items()
+            if earlier <= number and (exchange.broker, exchange.connection) == line
         ]
 
     def abandon(self, number: int) -> None:

@@ -38,7 +38,7 @@ class Attempt:
 
 
 class ProcessorObserver:
-    """Is told what processors and their reader learn. This one ignores it."""
+    """Observes what processors and their reader learn. The base class does nothing."""
 
     def end(self, attempt: Attempt) -> None:
         """A processor has learnt what has become of its transaction, or never will."""
@@ -198,7 +198,7 @@ class Processor(Consumer):
         return self.is_running and self.producer.abort() and self.run(now)
 
     def take_over(self, now: int) -> bool:
-        """Start in the place of the other processor with the transactional id, which is not told."""
+        """Start in the place of the other processor with the transactional id, which is not notified."""
         if self.is_running:
             return False
         self.supervisor.meant[self.transactional_id] = self.number

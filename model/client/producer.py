@@ -82,7 +82,7 @@ class WaitingRecord(NamedTuple):
 
 
 class ProducerObserver:
-    """Is told what a producer does with its sequence numbers, right after. This one ignores it."""
+    """Observes what a producer does with its sequence numbers, right after. The base class does nothing."""
 
     def reopen(self, producer: Producer) -> None:
         """Another producer has taken the place of the one so far."""
@@ -138,7 +138,7 @@ class Producer:
     # -- the application
 
     def reopen(self) -> Producer:
-        """Close this producer, and create one without an id in its place. Requests under way may still arrive."""
+        """Close this producer, and create one without an id in its place. Requests in flight may still arrive."""
         new = Producer(NO_ID, self.settings)
         new.leaders = self.leaders
         new.requests_sent = self.requests_sent
@@ -295,7 +295,7 @@ class Producer:
         self.observer.retry(batch, error)
 
     def disconnect(self, broker: int, now: int, draw: int) -> None:
-        """Lose the connection to a broker, and with it the responses to all requests that are under way to it."""
+        """Lose the connection to a broker, and with it the responses to all requests that are in flight to it."""
         self.disconnects[broker] = self.disconnects.get(broker, 0) + 1
         for number in [number for number, request in self.requests.items() if request.broker == broker]:
             self.handle_response(number, Produced(Error.NETWORK_EXCEPTION), now, draw)
@@ -311,7 +311,7 @@ class Producer:
     def finish(
         self, batch: ProducerBatch, outcome: SendOutcome, error: Error = Error.NONE, base_offset: int = -1
     ) -> None:
-        """Tell the application the outcome of a batch, and free its memory."""
+        """Report the outcome of a batch to the application, and free its memory."""
         if outcome is SendOutcome.ACKNOWLEDGED and batch.has_sequence:
             self.sequences[batch.partition].acknowledge(batch)
         self.accumulator.free(batch)

@@ -69,7 +69,7 @@ class ProducerBatch:
     retry_ms: int = 0
     """When the batch may be sent again."""
     request: int | None = None
-    """The number of the request that is under way."""
+    """The number of the request that is in flight."""
     is_doubtful: bool = False
     """Whether the batch may have been appended by a request that has no clear response."""
     is_resequenced: bool = False

@@ -27,7 +27,7 @@ from logproof.model.share.settings import ShareSettings
 
 
 class Shared(NamedTuple):
-    """What a member has done with records, or was told. It had asked when the list of these had `since` items."""
+    """What a member has done or learned about records. It sent the request when there were `since` such entries."""
 
     what: Literal["acquired", "accepted", "confirmed"]
     request: ShareRequest

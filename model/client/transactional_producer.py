@@ -280,7 +280,7 @@ class TransactionalProducer:
         self.enter(Phase.FENCED if is_fatal or self.phase is Phase.STARTING else Phase.STARTING)
 
     def take_success(self, response: TransactionResponse) -> None:
-        """Go on after a response of the transaction's coordinator. Sequence numbers begin anew with each epoch."""
+        """Go on after a response of the transaction's coordinator. Sequence numbers start over with each epoch."""
         if self.phase is Phase.ADDING:
             del self.additions[0]
             self.enter(Phase.ADDING if self.additions else Phase.WRITING)

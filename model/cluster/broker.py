@@ -53,7 +53,7 @@ from logproof.model.protocol import (
 )
 
 FORWARDING_SESSIONS: Final = 2
-"""A broker waits for the controller's response to a forwarded request for so many session timeouts."""
+"""A broker waits for the controller's response to a forwarded request for this many session timeouts."""
 
 
 @dataclass(slots=True)
@@ -113,7 +113,7 @@ class Broker:
         self.responses.append(OutgoingResponse(self.number, request_id, response))
 
     def handle_metadata(self, request_id: RequestId, _request: MetadataRequest, _now: int) -> None:
-        """Tell what the broker has read of topics and brokers."""
+        """Report what the broker has read of topics and brokers."""
         if self.described is None:
             states = self.metadata.partitions
             topics = list[TopicMetadata]()
@@ -149,7 +149,7 @@ class Broker:
             self.effects.append(Timer(self.number, FORWARDING_SESSIONS * self.settings.broker_session_timeout_ms, end))
 
     def relay_response(self, client: int, correlation_id: int, _now: int) -> bool:
-        """Tell a client what the controller has returned, or that it has not."""
+        """Relay the controller's response to a client, or the lack of one."""
         request_id = RequestId(client, correlation_id)
         forwarded = self.forwarded.pop(request_id, None)
         if forwarded is not None and client != NOBODY:

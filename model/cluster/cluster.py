@@ -176,7 +176,7 @@ class Cluster:
             self.observer.create_partition(partition)
 
     def take_effect(self, cause: Event, changed: list[Partition]) -> None:
-        """Do what follows at once from a committed change, and tell the observers of the partitions."""
+        """Do what follows at once from a committed change, and notify the observers of the partitions."""
         if isinstance(cause, events.Register):
             self.brokers[cause.broker].restart(self.metadata, len(self.log), cause.loss)
             self.forget_deleted()
@@ -196,7 +196,7 @@ class Cluster:
                     partition.observer.elect(leader)
 
     def change_session(self, broker: int, changed: list[Partition], *, is_fenced: bool) -> None:
-        """Tell observers that a broker was fenced or unfenced. One that shuts down does so when the others know."""
+        """Notify observers that a broker was fenced or unfenced. One that shuts down does so when the others know."""
         successors = {
             partition.id: partition.state.leader for partition in changed if partition.states[-2].leader == broker
         }
@@ -330,7 +330,7 @@ class Cluster:
     # -- sessions
 
     def send_heartbeat(self, broker: int, _now: int = 0) -> bool:
-        """Let a broker tell the controller that it is alive."""
+        """Let a broker send a heartbeat to the controller."""
         if self.brokers[broker].has_stopped:
             return False
         address = self.controllers.addresses[broker]

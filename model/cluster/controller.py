@@ -81,7 +81,7 @@ class Controller:
         return tuple(records)
 
     def create_partitions(self, name: str, partitions: int, assignment: Sequence[Replicas] = ()) -> Records | Error:
-        """Let a topic grow to so many partitions. The new ones have as many replicas as its first one."""
+        """Let a topic grow to this many partitions. The new ones have as many replicas as its first one."""
         if name not in self.metadata.topics:
             return Error.UNKNOWN_TOPIC_OR_PARTITION
         existing = self.metadata.topics[name]

@@ -38,7 +38,7 @@ class Controllers(Protocol):
     """The controllers of a cluster, as its brokers see them."""
 
     retry_ms: int | None
-    """After so long, a broker repeats a request that was not served. None: every request is served."""
+    """How long a broker waits for a response before it repeats a request. None if no request is ever lost."""
     newest: int
     """The newest active controller."""
     addresses: list[int]

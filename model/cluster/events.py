@@ -42,7 +42,7 @@ class Produce(PartitionEvent, frozen=True):
 
 
 class AdvanceHighWatermark(PartitionEvent, frozen=True):
-    """A leader raises its high watermark by up to so many batches."""
+    """A leader raises its high watermark by up to this many batches."""
 
     leader: Number
     count: Count = 1
@@ -164,7 +164,7 @@ class SendMetadata(ClusterEvent, frozen=True):
 
 
 class ReadMetadata(ClusterEvent, frozen=True):
-    """A broker reads up to so many batches of the metadata log at once."""
+    """A broker reads up to this many batches of the metadata log at once."""
 
     broker: Number
     count: Count

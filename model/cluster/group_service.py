@@ -65,14 +65,14 @@ class GroupService:
         self.broker = broker
         self.settings = broker.settings
         self.contexts: dict[int, CoordinatorContext] = {}
-        """By the indexes of their partitions."""
+        """Keyed by the indexes of their partitions."""
         self.former: dict[int, Coordinator] = {}
         """With `former_coordinator_stays`, the coordinators of the partitions that the broker has lost."""
 
     # -- requests
 
     def find_coordinator(self, request_id: RequestId, request: FindCoordinatorRequest, _now: int) -> None:
-        """Tell who leads the partition of a group. If there is no `__consumer_offsets`, have it created."""
+        """Report who leads the partition of a group. If there is no `__consumer_offsets`, have it created."""
         leader = locate_coordinator(self.broker, self.settings.offsets_topic, request.key)
         self.broker.respond(request_id, name_coordinator(leader))
 

@@ -37,7 +37,7 @@ from logproof.model.protocol import NO_EPOCH
 
 
 class Files(Struct):
-    """A log on a disk, which is flushed whenever so many records were appended."""
+    """A log on a disk, which is flushed whenever this many records were appended."""
 
     disk: Disk
     log: PartitionLog
@@ -313,7 +313,7 @@ class Log:
                 self.fail(error)
 
     def fail(self, error: Exception) -> None:
-        """Write no more to the files, and tell the broker."""
+        """Write no more to the files, and notify the broker."""
         self.failure = error
         self.on_failure()
 

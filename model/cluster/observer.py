@@ -1,4 +1,4 @@
-"""What observers of a cluster are told: every change, right after it happened, in the order of the changes.
+"""The observer of a cluster sees every change, right after it happened, in the order of the changes.
 
 The cluster does not depend on observers. These ignore everything; others override what they want to know.
 """

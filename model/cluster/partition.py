@@ -39,7 +39,7 @@ FETCH_BATCHES_MAX: Final = 20
 
 
 class LogObserver(ReplicaObserver):
-    """Is told what happens to the logs of all partitions. This one ignores it."""
+    """Observes what happens to the logs of all partitions. The base class does nothing."""
 
     def append(self, partition: Partition, batch: EncodedBatch) -> None:
         """A leader has appended a batch."""
@@ -129,7 +129,7 @@ class Partition:
     # -- records
 
     def produce(self, leader: int, acks: int = ACKS_ALL, now: int = 0) -> bool:
-        """Write a record to a broker that believes to be the leader. Nobody waits for a response."""
+        """Write a record to a broker that believes that it is the leader. Nobody waits for a response."""
         replica = self.replicas[leader]
         if not replica.leads or (acks == ACKS_ALL and not replica.accepts_acks_all()):
             return False
@@ -265,7 +265,7 @@ class Partition:
         return True
 
     def leader_in(self, leader_epoch: int) -> Replica | None:
-        """The replica that believes to lead in an epoch."""
+        """The replica that believes that it leads in an epoch."""
         for replica in self.replicas.values():
             if replica.leads and replica.state.leader_epoch == leader_epoch:
                 return replica

@@ -1,4 +1,4 @@
-"""What the observer of a partition is told: every step, right after it happened. This one ignores them."""
+"""The observer of a partition sees every step, right after it happened. The base class does nothing."""
 
 from __future__ import annotations
 

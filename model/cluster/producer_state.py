@@ -172,7 +172,7 @@ class MemoryProducers(ProducerStateManager):
         self.snapshots = {0: encode_snapshot(self._states)}
         """The producers at some offsets of the log."""
         self.markers: dict[int, EndTransaction] = {}
-        """What each control batch of the log says, by its offset. Its header does not tell."""
+        """What each control batch of the log says, by its offset. Its header does not show."""
         self.index: list[AbortedTransaction] = []
         """The aborted transactions, in the order of their markers."""
 

@@ -77,7 +77,7 @@ class RecordService:
     # -- parked requests
 
     def park(self, request_id: RequestId, parked: Parked, now: int) -> None:
-        """Let a request wait. The caller has told its replicas."""
+        """Let a request wait. The caller has registered it with its replicas."""
         self.parked[request_id] = parked
         self.wake_at(parked.deadline_ms, now)
 
@@ -172,7 +172,7 @@ class RecordService:
     def respond_when_replicated(
         self, request_id: RequestId, request: ProduceRequest, results: list[Produced], now: int
     ) -> None:
-        """Tell what became of batches: with acks=all, when all that were appended are below the high watermark."""
+        """Report what became of batches: with acks=all, when all that were appended are below the high watermark."""
         waiting = {
             place: self.broker.replicas[partition]
             for place, (partition, _) in enumerate(request.batches)
@@ -316,11 +316,11 @@ class RecordService:
         return Fetched(Error.NONE, b"".join(parts), high_watermark, log.start_offset, aborted_transactions=aborted)
 
     def offset_for_leader_epoch(self, request_id: RequestId, request: OffsetForLeaderEpochRequest, _now: int) -> None:
-        """Tell where leader epochs end."""
+        """Report where leader epochs end."""
         self.broker.respond(request_id, OffsetsResponse(Error.NONE, tuple(map(self.find_offset, request.partitions))))
 
     def list_offsets(self, request_id: RequestId, request: ListOffsetsRequest, _now: int) -> None:
-        """Tell offsets by time."""
+        """Report offsets by time."""
         self.broker.respond(request_id, OffsetsResponse(Error.NONE, tuple(map(self.find_offset, request.partitions))))
 
     def find_offset(self, query: EpochQuery | OffsetQuery) -> FoundOffset:

@@ -45,7 +45,7 @@ class FollowerState:
 
 
 class ReplicaObserver:
-    """Is told what replicas do to their logs by themselves. This one ignores it."""
+    """Observes what replicas do to their logs by themselves. The base class does nothing."""
 
     def clean(self, replica: Replica, before: Sequence[EncodedBatch], now: int) -> None:
         """Retention or compaction has gone over a log, which had these batches."""
@@ -83,7 +83,7 @@ class Replica:
         self.pending: AlterPartitionRequest | None = None
         """The requested change of the ISR, until the broker reads newer metadata."""
         self.watchers: dict[object, Callable[[], object]] = {}
-        """What waits for the high watermark or for a change of the leader, and how it is told."""
+        """What waits for the high watermark or for a change of the leader, and how it is notified."""
         self.forget_followers(0)
 
     # -- what it knows
@@ -109,7 +109,7 @@ class Replica:
         self.followers = {replica: FollowerState(last_caught_up_ms=now) for replica in self.state.replicas}
 
     def wake(self) -> None:
-        """Tell what waits for the replica that it has changed."""
+        """Notify the watchers that the replica has changed."""
         for watcher in tuple(self.watchers.values()):
             watcher()
 
@@ -334,7 +334,7 @@ class Replica:
         self.delete_before(min(response.log_start_offset, self.high_watermark))
 
     def resolve_divergence(self, response: DivergingResponse) -> None:
-        """Truncate the log to where it agrees with the leader's as far as the response tells."""
+        """Truncate the log to where it agrees with the leader's as far as the response shows."""
         if self.switches.high_watermark_before_truncation:
             self.high_watermark = max(self.high_watermark, min(response.high_watermark, self.log.end_offset))
         if self.switches.undefined_epoch_uses_high_watermark and response.epoch < response.request.last_epoch:

@@ -81,7 +81,7 @@ class ReplicatedLog:
         return self.replica.leads and self.replica.accepts_acks_all()
 
     def read(self, offset: int, count: int, end_offset: int | None = None) -> Sequence[EncodedBatch]:
-        """Up to so many batches from an offset on, which end by `end_offset`."""
+        """Up to this many batches from an offset on, which end by `end_offset`."""
         return self.replica.log.serve(max(offset, self.replica.log.start_offset), count, end_offset)
 
     def append(self, data: bytes, acks: int = ACKS_ALL) -> int:

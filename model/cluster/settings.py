@@ -39,7 +39,7 @@ class Settings:
     transactions: TransactionSettings | None = None
     """None if the cluster has none. Their topic is created when somebody needs it, unless `topics` has it."""
     share: ShareSettings | None = None
-    """None if the cluster has no share groups. The same holds for their topic."""
+    """None if the cluster has no share groups. Their topic is created on demand, unless `topics` has it."""
     disk: DiskSettings | None = None
     """None if the logs are in memory."""
     quorum: QuorumSettings | None = None
@@ -70,7 +70,7 @@ class Settings:
     writes_no_ops_when_idle: bool = True
     """As in Kafka. Otherwise a quorum writes NoOpRecords only while a broker waits for one, which saves events."""
     first_sequence: int = 0
-    """Where idempotent producers begin in their first epoch, as if they had sent so many records. In Kafka, 0."""
+    """Where idempotent producers begin in their first epoch, as if they had sent this many records. In Kafka, 0."""
 
     @property
     def first_topics(self) -> tuple[Topic, ...]:

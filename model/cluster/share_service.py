@@ -63,7 +63,7 @@ class ShareService:
         self.observe = broker.observer.observe_share
         self.shares: dict[tuple[str, PartitionId], SharePartition] = {}
         self.coordinators: dict[int, ShareCoordinator] = {}
-        """By the indexes of their partitions."""
+        """Keyed by the indexes of their partitions."""
         self.handlers: dict[type[Request], Callable[[RequestId, Any, int], None]] = {
             ShareFetchRequest: self.fetch,
             ShareAcknowledgeRequest: self.acknowledge,
@@ -151,7 +151,7 @@ class ShareService:
         return ShareResponse(Error.NONE, leader.state.current_leader, share.start_offset, acquired, batches)
 
     def load(self, request: ShareRequest, replica: Replica, now: int) -> None:
-        """Ask for a group's state, and name where it starts if it is new. After an error, the next fetch asks again."""
+        """Request a group's state, and name where it starts if it is new. After an error, the next fetch asks again."""
         key = (request.group_id, request.partition)
         is_named = not self.settings.switches.start_offset_in_memory
         share = self.shares[key]
@@ -194,7 +194,10 @@ class ShareService:
         return self.persist(state, proceed, now)
 
     def persist(self, request: ShareGroupStateRequest, proceed: Proceed, now: int) -> None:
-        """Ask a coordinator. Its response counts only if the leader has not forgotten the group meanwhile."""
+        """Send a request to a coordinator.
+
+        Its response counts only if the leader has not forgotten the group meanwhile.
+        """
         key = request.group_id, request.partition
         share = self.shares[key]
         coordinator = locate_coordinator(self.broker, self.settings.topic, key_of(request))

@@ -30,7 +30,7 @@ class Storage(Protocol):
         """Store a new, empty log."""
 
     def configure(self, partition: PartitionId, state: PartitionState, log: Log) -> None:
-        """Let a log have the present configuration of its topic."""
+        """Let a log have the current configuration of its topic."""
 
     def delete(self, log: Log) -> None:
         """Free the room of a log."""
@@ -90,7 +90,7 @@ class DiskStorage:
             log.fail(error)
 
     def configure(self, partition: PartitionId, state: PartitionState, log: Log) -> None:
-        """Tell the files."""
+        """Apply a configuration to the files."""
         self.states[partition] = state
         if log.files is not None:
             log.files.log.configure(self.config_of(state.topic, log))

@@ -73,9 +73,9 @@ class Switches:
     """A coordinator whose partition is deleted stays, since its leader epoch is still the same (KAFKA-19274)."""
 
     retry_acknowledged_at_log_end: bool = False
-    """A leader recognises a batch that is sent again, and tells the offset that a new one would get."""
+    """A leader recognises a batch that is sent again, and reports the offset that a new one would get."""
     divergence_never_checked: bool = False
-    """A follower never tells the epoch of its last record, so it keeps what its leader does not have."""
+    """A follower never reports the epoch of its last record, so it keeps what its leader does not have."""
     fetch_beyond_high_watermark: bool = False
     """A consumer gets the records up to the end of the log."""
     append_below_min_isr: bool = False

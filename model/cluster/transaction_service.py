@@ -78,7 +78,7 @@ class TransactionService:
         self.settings = settings
         self.rules = Rules(settings, broker.new_producer_id)
         self.coordinators: dict[int, TransactionCoordinator] = {}
-        """By the indexes of their partitions."""
+        """Keyed by the indexes of their partitions."""
         self.handlers: dict[type[Request], Callable[[RequestId, Any, int], None]] = {
             FindTransactionCoordinatorRequest: self.find_coordinator,
             **dict.fromkeys((InitTransactionsRequest, AddPartitionsToTxnRequest, EndTxnRequest), self.coordinate),
@@ -108,7 +108,7 @@ class TransactionService:
         return locate_coordinator(self.broker, self.settings.topic, transactional_id)
 
     def find_coordinator(self, request_id: RequestId, request: FindTransactionCoordinatorRequest, _now: int) -> None:
-        """Tell who coordinates an id."""
+        """Report who coordinates an id."""
         self.broker.respond(request_id, name_coordinator(self.broker_of(request.key)))
 
     def follow(self, replica: Replica, now: int, *, is_deleted: bool) -> None:
@@ -302,6 +302,6 @@ def take_confirmation(
     response: Response | None,
     now: int,
 ) -> None:
-    """Tell a coordinator what a leader has returned to its marker."""
+    """Pass a leader's response to a marker on to the coordinator."""
     is_written = isinstance(response, ProduceResponse) and not response.partitions[0].error
     coordinator.note_marker(name, marker.partition, now, is_written=is_written)

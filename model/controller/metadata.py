@@ -39,7 +39,7 @@ class PartitionState(Struct, frozen=True):
 
     @property
     def current_leader(self) -> Leader:
-        """The leader as clients are told it."""
+        """The leader as clients see it."""
         return Leader(NO_LEADER if self.leader is None else self.leader, self.leader_epoch)
 
 
@@ -120,7 +120,7 @@ class Metadata:
         return partition < self.next_partition and partition not in self.partitions
 
     def topic(self, name: str) -> Topic:
-        """An existing topic, with its present configuration."""
+        """An existing topic, with its current configuration."""
         return self.partitions[self.topics[name][0]].topic
 
     def partitions_at(self, broker: int) -> list[tuple[PartitionId, PartitionState]]:

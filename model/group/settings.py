@@ -54,7 +54,7 @@ class Settings:
     is_removed_when_empty: bool = False
     """Whether the group goes when it has neither members nor offsets, as all do that are not configured.
 
-    Its generations or epochs then begin anew, which the specs of groups do not follow.
+    Its generations or epochs then start over, which the specs of groups do not follow.
     """
 
     @property

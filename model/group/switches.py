@@ -16,9 +16,9 @@ class Switches:
     answered_before_commit: bool = False
     """The coordinator responds before the followers have what it has written."""
     offsets_of_lagging_high_watermark: bool = False
-    """A new coordinator tells the offsets that it knows as committed, which may lack acknowledged ones."""
+    """A new coordinator reports the offsets that it knows as committed, which may lack acknowledged ones."""
     load_activates_any_coordinator: bool = False
-    """A load that ends makes the present coordinator active, which may have read nothing (Apache Kafka 4.4)."""
+    """A load that ends makes the current coordinator active, which may have read nothing (Apache Kafka 4.4)."""
     former_coordinator_stays: bool = False
     """A broker that no longer leads the log keeps its coordinator, and uses it when it leads again (KAFKA-5600)."""
     owners_known_by_epoch: bool = False
@@ -58,7 +58,7 @@ class Switches:
     generation_reused: bool = False
     """The number of a generation is not logged when it begins, and may come again (Apache Kafka 4.4)."""
     heartbeat_resets_joining_consumer: bool = False
-    """A consumer that is joining hears that its old generation is over, and begins anew (KAFKA-9823)."""
+    """A consumer that is joining hears that its old generation is over, and starts over (KAFKA-9823)."""
     partitions_kept_while_joining: bool = False
     """An eager consumer goes on with its partitions while it joins, though others may get them (KAFKA-5154)."""
     member_ids_not_checked: bool = False
@@ -66,7 +66,7 @@ class Switches:
     generation_of_user_data_ignored: bool = False
     """A sticky leader believes members that name partitions of a generation before the last one (KAFKA-7026)."""
     new_commit_with_each_poll: bool = False
-    """Each poll sends the last commit anew, and no response to an earlier one counts (KAFKA-14024)."""
+    """Each poll sends the last commit again, and no response to an earlier one counts (KAFKA-14024)."""
     assigned_at_once: bool = False
     """A partition goes to its new owner in the same generation that takes it from the old one."""
     # KIP-848

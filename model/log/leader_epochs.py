@@ -1,4 +1,4 @@
-"""The first offset of each leader epoch, which tells which leader wrote which records.
+"""The first offset of each leader epoch, which shows which leader wrote which records.
 
 Two replicas use this to find where their logs diverge: a follower asks the leader for the end offset of the follower's
 last epoch in the leader's log, and truncates its own log there.

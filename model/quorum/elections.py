@@ -57,7 +57,7 @@ def lose_pre_vote(node: Node, now: int) -> None:
 
 
 def request_vote(node: Node) -> VoteRequest:
-    """Ask for a vote, or for a pre-vote."""
+    """Request a vote, or for a pre-vote."""
     return VoteRequest(node.epoch, node.log.last_epoch, node.log.end_offset, node.role is Role.PROSPECTIVE)
 
 

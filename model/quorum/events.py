@@ -63,7 +63,7 @@ class Resign(QuorumEvent, frozen=True):
 
 
 class HearResignation(QuorumEvent, frozen=True):
-    """EndQuorumEpoch arrives, and names the node as one of so many successors."""
+    """EndQuorumEpoch arrives, and names the node as one of this many successors."""
 
     epoch: Number
     position: Number

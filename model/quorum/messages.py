@@ -88,7 +88,7 @@ Response = FetchResponse | DivergingResponse | Snapshot
 
 @dataclass(slots=True)
 class Fetch:
-    """A fetch under way, and the response to it once there is one."""
+    """A fetch in flight, and the response to it once there is one."""
 
     receiver: int
     request: FetchRequest

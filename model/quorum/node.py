@@ -136,7 +136,7 @@ class Node:
         return self.settings.election_timeout_ms + self.random_ms(self.settings.election_timeout_ms)
 
     def start_election_timer(self, now: int) -> None:
-        """Wait for the end of an election. Observers wait for ever."""
+        """Wait for the end of an election. Observers wait forever."""
         self.timer = now + self.election_timeout_ms() if self.is_voter else NEVER
 
     # -- roles
@@ -178,14 +178,14 @@ class Node:
         self.start_election_timer(now)
 
     def become_candidate(self, now: int) -> None:
-        """Ask for votes in the next epoch."""
+        """Request votes in the next epoch."""
         self.epoch = self.epoch + 1
         self.leader = None
         self.voted = self.number
         self.stand_for_election(now)
 
     def stand_for_election(self, now: int) -> None:
-        """Be a candidate in the present epoch, with no vote but its own."""
+        """Be a candidate in the current epoch, with no vote but its own."""
         self.take_role(Role.CANDIDATE)
         self.start_election_timer(now)
 

@@ -1,4 +1,4 @@
-"""What an observer of the quorum is told: every change, right after it happened, in the order of the changes.
+"""The observer of the quorum sees every change, right after it happened, in the order of the changes.
 
 Each method is a step of `specs.quorum`. The protocol does not depend on observers.
 """

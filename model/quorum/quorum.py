@@ -3,7 +3,7 @@
 Messages are lost, delayed or reordered by the choice of events. The caller is responsible for randomness, time and
 faults; `effects` tells it what is on its way.
 
-Each node has at most one fetch and one round of vote requests under way. A new one replaces the old one, which its
+Each node has at most one fetch and one round of vote requests in flight. A new one replaces the old one, which its
 receivers have handled before, or never see. What a request or a response says about the epoch and its leader reaches
 its receiver as `LearnEpoch` or `LearnLeader`. So does the request BeginQuorumEpoch.
 
@@ -328,7 +328,7 @@ class Quorum:
     # -- the leader's log
 
     def append(self, leader: int, now: int) -> bool:
-        """Let a client write to a node that believes to be the leader."""
+        """Let a client write to a node that believes that it is the leader."""
         node = self.nodes[leader]
         if not node.leads:
             return False

@@ -127,7 +127,7 @@ def note_contact(node: Node, follower: int, now: int) -> None:
 
 
 def request_fetch(node: Node) -> FetchRequest:
-    """Ask for the entries after the log's last one."""
+    """Request the entries after the log's last one."""
     return FetchRequest(node.epoch, node.log.end_offset, node.log.last_epoch, node.is_impostor)
 
 

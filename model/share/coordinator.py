@@ -67,7 +67,7 @@ class ShareCoordinator:
         self.position = 0
         self.load_end = log.end_offset
         self.states: dict[str, Snapshot] = {}
-        """With all that is appended, whether that is committed or not."""
+        """The states with all that is appended, whether that is committed or not."""
         self.waiting = deque[tuple[int, RequestId, ShareGroupStateResponse]]()
         """Responses, each with the end offset of its record."""
 
@@ -77,7 +77,7 @@ class ShareCoordinator:
         return self.position >= self.load_end
 
     def load(self, count: int) -> None:
-        """Read so many more batches of the log."""
+        """Read this many more batches of the log."""
         batches = () if self.is_loaded else self.log.read(self.position, count, self.load_end)
         self.position = self.position if batches else self.load_end
         for stored in batches:

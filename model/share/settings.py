@@ -29,7 +29,7 @@ class ShareSettings:
     record_lock_duration_ms: int = 30_000
     """How long an acquired record is locked for its member."""
     session_timeout_ms: int = 45_000
-    """A leader forgets a group from which it has had no request for so long."""
+    """A leader forgets a group from which it has had no request for this long."""
     max_poll_records: int = 500
     processing_ms: int = 20
     """How long an application needs for the records of a poll."""

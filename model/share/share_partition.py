@@ -22,13 +22,13 @@ from logproof.model.protocol import (
 
 
 class ShareObserver:
-    """Is told what the leader of a partition does for a share group, right after. This one ignores it."""
+    """Observes what the leader of a partition does for a share group, right after. The base class does nothing."""
 
     def begin(self, broker: int, share: SharePartition) -> None:
         """A leader knows nothing of the group, and asks for its state."""
 
     def learn(self, broker: int, share: SharePartition, response: ShareGroupStateResponse) -> None:
-        """A coordinator has told the state."""
+        """A coordinator has reported the state."""
 
     def acquire(
         self, broker: int, share: SharePartition, request: ShareFetchRequest, offsets: Sequence[int], now: int
@@ -39,7 +39,7 @@ class ShareObserver:
         """A member's acknowledgement is about to be written, or is refused."""
 
     def confirm(self, broker: int, share: SharePartition, request: ShareAcknowledgeRequest, error: Error) -> None:
-        """The member is told what has become of that. The leader may have forgotten the group by now."""
+        """The member gets the response to its acknowledgement. The leader may have forgotten the group by now."""
 
 
 class Lock(NamedTuple):

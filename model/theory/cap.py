@@ -45,7 +45,7 @@ class Replicas(Generic[State]):
     read: Callable[[State], State]
     """The state after a client has read."""
     hear: Callable[[State, State], State]
-    """The state after a message, which tells the state of the other replica."""
+    """The state after a message, which carries the state of the other replica."""
     respond: Callable[[State], Any]
     """The value that a client reads in a state."""
 

@@ -9,7 +9,7 @@ replicas have it:
   this up: the first replica that comes back is elected, whatever it has.
 - With majority quorums, as in Raft, any majority may elect a leader. So there must not be one that lacks the record.
 
-After a loss, the partition is repaired and starts anew. The long-run shares of the chain's states give the time without
+After a loss, the partition is repaired and starts over. The long-run shares of the chain's states give the time without
 writes and the rate of losses. They span many orders of magnitude, so they are computed without subtractions.
 
 Source: Trivedi, Probability and Statistics with Reliability, Queuing and Computer Science Applications; Grassmann,
@@ -46,7 +46,7 @@ class Replica(IntEnum):
 
 State = tuple[Replica, ...]
 LOST: State = ()
-"""An acknowledged record is lost. The partition starts anew after a repair."""
+"""An acknowledged record is lost. The partition starts over after a repair."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,12 +56,12 @@ class Failures:
     hours_between_failures: float
     """The mean time between failures of one broker."""
     hours_to_repair: float
-    """Until the broker runs again and has caught up."""
+    """The time until the broker runs again and has caught up."""
     lost_share: float = 0.05
     """The share of failures after which a replica lacks records that it had: broken disks, and crashes of the machine
     before a flush."""
     racks: int = 3
-    """The replicas are spread over so many racks."""
+    """The replicas are spread over this many racks."""
     hours_between_rack_failures: float = 5 * HOURS_PER_YEAR
     """The mean time between failures of a whole rack. The same share of them lose records, on all its brokers."""
 

@@ -8,7 +8,7 @@ Records arrive at random. Units are free, as in `performance`.
 - Network: the way to the leader and onto its disk, and the way to the consumer.
 - Replication: a consumer gets a record only when all followers have it, whatever acks is.
 
-Followers and consumers have one fetch under way. What arrives while they are away waits until they are back.
+Followers and consumers have one fetch in flight. What arrives while they are away waits until they are back.
 
 Source: Erlang's loss formula, for the places; the renewal-reward theorem, for retries; KIP-580 for the backoff.
 Left out: processors; compression; fetch.min.bytes; requests that time out.
@@ -30,9 +30,9 @@ from logproof.model.theory.performance import IN_FLIGHT_MAX, Hardware, records_p
 RECORD_OVERHEAD: Final = 10
 """The bytes that a record has in a batch beside its value, roughly."""
 BACKOFF_GROWTH_MAX: Final = 10
-"""retry.backoff.max.ms is so many times retry.backoff.ms, as by default."""
+"""retry.backoff.max.ms is this many times retry.backoff.ms, as by default."""
 IN_STEP: Final = 6
-"""Only if followers are away so often in a row does the consumer fall out of step with them. Fitted to runs."""
+"""Only if followers are away this often in a row does the consumer fall out of step with them. Fitted to runs."""
 ROOM_MAX: Final = 100_000
 REFUSED_MAX: Final = 0.2
 

@@ -2,11 +2,11 @@
 
 Units are free, as long as all times have one and all sizes have one: a rate is then in bytes per that time.
 
-A producer keeps a number of batches under way, and sends the next one when it has the response to one of them. So its
+A producer keeps a number of batches in flight, and sends the next one when it has the response to one of them. So its
 rate is that number divided by the time from sending a batch to its response, unless a link or a disk is always busy.
 This is the law of a closed system, Little's law once more. With acks=all, the response waits for the slowest follower:
 
-- If one batch is under way, all followers already wait at the leader for it. They get it after one latency, and their
+- If one batch is in flight, all followers already wait at the leader for it. They get it after one latency, and their
   next fetch, which confirms it, arrives after another one.
 - If several are under way, the followers are on their way with other batches. A batch must wait until they fetch again,
   at a random point of their cycles. The latest of n such points is n / (n + 1) of a cycle away on average.
@@ -124,7 +124,7 @@ def solve(excess: Callable[[float], float], low: float, high: float) -> float:
 
 
 def fetch_rate(response_bytes: float, hardware: Hardware) -> float:
-    """The bytes per unit of time that a consumer reads which lags behind. It has one request under way."""
+    """The bytes per unit of time that a consumer reads which lags behind. It has one request in flight."""
     return response_bytes / (hardware.round_trip + response_bytes / hardware.network_rate)
 
 

@@ -33,14 +33,14 @@ class Queue:
     utilisation: float
     """The share of time in which a server is busy."""
     waiting_time: float
-    """From the arrival to the begin of the service."""
+    """The time from the arrival to the start of the service."""
     service_time: float
     refused: float = 0.0
     """The share of customers that find no room. They are not part of the other averages."""
 
     @property
     def time(self) -> float:
-        """From the arrival to the end of the service."""
+        """The time from the arrival to the end of the service."""
         return self.waiting_time + self.service_time
 
     @property

@@ -48,7 +48,7 @@ def decode_records(data: bytes) -> Iterator[tuple[str, TransactionMetadata]]:
 
 
 class Pending(NamedTuple):
-    """A record that is not committed yet, and who is told what once it is."""
+    """A record that is not committed yet, and the response that is due once it is."""
 
     end_offset: int
     record: TransactionMetadata

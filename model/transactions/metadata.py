@@ -69,7 +69,7 @@ class TransactionMetadata(Struct, frozen=True):
         return (self.producer_id, self.epoch) if self.next_id == NO_PRODUCER_ID else (self.next_id, 0)
 
     def is_of(self, producer: tuple[int, int]) -> bool:
-        """Whether an id and an epoch are the present ones."""
+        """Whether an id and an epoch are the current ones."""
         return self.state is not State.DEAD and producer == (self.producer_id, self.epoch)
 
     def was_of(self, producer: tuple[int, int]) -> bool:
@@ -114,7 +114,7 @@ class Rules:
         return replace(old, version=version if version < self.settings.version else UNSET)
 
     def refuse(self, old: TransactionMetadata, producer_id: int) -> Decision:
-        """The response to a producer that is not the present one."""
+        """The response to a producer that is not the current one."""
         is_mapped = old.state is not State.DEAD and producer_id == old.producer_id
         return FENCED if is_mapped or not self.settings.checks_id_mapping else UNMAPPED
 

@@ -1,4 +1,4 @@
-"""What the observer of transaction coordinators is told. This one ignores everything."""
+"""The observer of transaction coordinators. The base class does nothing."""
 
 from __future__ import annotations
 

@@ -132,7 +132,7 @@ def take_out_of_range(s: State, position: int, is_at_leader: bool) -> bool:  # n
 
 @action(position=POSITION, leader_epoch=EPOCH, epoch=EPOCH, end=Maybe(OFFSET))
 def validate(s: State, position: int, leader_epoch: int, epoch: int, end: int) -> bool:
-    """The leader of an epoch tells where the epoch of the position ends. The consumer goes back if it must."""
+    """The leader of an epoch reports where the epoch of the position ends. The consumer goes back if it must."""
     p = s.positions[position]
     if p.stage != AWAIT_VALIDATION or leader_epoch != p.leader_epoch:
         return True
@@ -147,7 +147,7 @@ def validate(s: State, position: int, leader_epoch: int, epoch: int, end: int) -
 
 @action(position=POSITION, offset=OFFSET)
 def reset(s: State, position: int, offset: int) -> bool:
-    """The leader tells where its log starts or ends."""
+    """The leader reports where its log starts or ends."""
     if s.positions[position].stage == AWAIT_RESET:
         move(s.positions[position], offset, NONE)
     return True

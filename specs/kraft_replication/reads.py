@@ -54,7 +54,7 @@ def readable_end(s: State, replica: int) -> int:
 
 
 def answers_as_leader(s: State, replica: int) -> bool:
-    """Whether a replica tells where the log ends."""
+    """Whether a replica reports where the log ends."""
     is_in_office = state.view(s, replica).leader_epoch == state.current(s).leader_epoch
     has_caught_up = s.replicas[replica].high_watermark >= s.replicas[replica].epoch_start_offset
     return (

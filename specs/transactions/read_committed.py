@@ -103,7 +103,7 @@ def first_offset(s: State, producer: int, end: int) -> int:
 
 
 def last_stable_offset(s: State) -> int:
-    """As the leader computes it."""
+    """The last stable offset, as the leader computes it."""
     for offset in range(s.high_watermark):
         if contains(s.unstable, offset):
             return offset

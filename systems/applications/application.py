@@ -114,7 +114,7 @@ class Application:
     """Gets the directory of a trial, and returns what was written: whole payloads, or the values of the id field."""
     environment: Mapping[str, str] = field(default_factory=dict)
     patience: float = 15.0
-    """After so many seconds beyond its own pace without a new output, commit or fault, it counts as stuck."""
+    """The seconds beyond its own pace after which an application without a new output, commit or fault is stuck."""
     port: int = 0
     """The port of the first broker, if the application knows only one address."""
     feed: str | None = None

@@ -52,10 +52,10 @@ class Baseline:
     outcome: TrialResult
     habits: Habits
     doubt: str = ""
-    """Why no search can tell anything."""
+    """Why no search can show anything."""
     requests: Sequence[Point] = ()
     work_seconds: float = 0.0
-    """From a fetch to its first output."""
+    """The time from a fetch to its first output."""
     refusals: Sequence[str] = field(default_factory=tuple)
     not_planned: Sequence[NotExamined] = ()
     """The faults that a search of this application can't have."""
@@ -160,7 +160,7 @@ async def wait_for_commit(trial: Trial) -> float:
 
 
 def work_seconds(trial: Trial) -> float:
-    """From the first fetch of a round to its first output."""
+    """The time from the first fetch of a round to its first output."""
     fetches = [time for time, point in trial.traffic.requests if point.api == "Fetch"]
     outputs = [*(time for time, point in trial.traffic.requests if point.api == "Produce"), *trial.output_times]
     return max(min(outputs) - fetches[0], 0.0) if fetches and outputs else 0.0

@@ -23,7 +23,7 @@ Trait = Literal[
     "write outside a transaction", "commit outside a transaction", "no generation", "read_uncommitted", "classic group",
     "group", "reused sequence",
 ]  # fmt: skip
-"""What requests tell of an application's settings."""
+"""What requests show of an application's settings."""
 WRITES: Final = ("Produce", "Produce elsewhere")
 """A write to an output, and one to any other topic."""
 COMMITS: Final = ("OffsetCommit", "TxnOffsetCommit", "EndTxn")
@@ -76,9 +76,9 @@ SPLIT_INPUT: Final = ("late input", "idle partition", "restart")
 OF_ROUNDS: Final = ("aborted input", "large batch", "two instances", *SPLIT_INPUT)
 """The faults that shape a whole round, and wait for no request."""
 SIMULATED_ONLY: Final = ("two instances", "restart broker", "restart cluster", "pause", "kill later")
-"""Only the search in virtual time plans these. They take long, or need many tries."""
+"""The faults that only the search in virtual time plans. They take long, or need many tries."""
 OUTAGE_SECONDS, LONG_OUTAGE_SECONDS = 32.0, 310.0
-"""The outages outlast request.timeout.ms, and the time-outs of transactions (60 s) and delivery (120 s, 300 s)."""
+"""The outages outlast request.timeout.ms, and the timeouts of transactions (60 s) and delivery (120 s, 300 s)."""
 RARE_COMMIT_SECONDS: Final = 2.0
 """A commit that takes longer gets faults only at its first request, since each has to be waited for."""
 
@@ -196,7 +196,7 @@ class Planner:
     traits: Collection[Trait]
     commit_seconds: float = 0.0
     work_seconds: float = 0.0
-    """From a fetch to its first output."""
+    """The time from a fetch to its first output."""
     is_thorough: bool = False
 
     def plan(self) -> list[Script]:

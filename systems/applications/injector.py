@@ -29,9 +29,9 @@ REJOIN_SECONDS, REJOINED_SECONDS = 5.0, 0.3
 SHUTDOWN_SECONDS: Final = 3.0
 """How long a request is delayed while its process shuts down."""
 EXITS_MAX: Final = 2
-"""A fault that lasts ends when the application has stopped at it so often."""
+"""A fault that lasts ends when the application has stopped at it this often."""
 REJECTIONS_MAX: Final = 4
-"""A lasting fault also ends when the command of --feed has failed so often."""
+"""A lasting fault also ends when the command of --feed has failed this often."""
 AFTERWARDS: Final = ("kill after", "kill unnoticed", "lose answer", "late answer", "terminate after", "kill later")
 """The faults that come when the broker has responded."""
 

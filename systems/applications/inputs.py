@@ -57,7 +57,7 @@ class Input(Protocol):
         """Whether the application has gone past a message whose output is missing."""
 
     def passed(self) -> list[Due]:
-        """The missing outputs whose messages the present process will not get."""
+        """The missing outputs whose messages the current process will not get."""
 
 
 def early_count(count: int) -> int:

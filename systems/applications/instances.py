@@ -15,7 +15,7 @@ from logproof.systems.wire.listeners import Listeners
 RESTART_SECONDS: Final = 0.1
 """The pause before the second restart of a process that ends by itself. It doubles each time."""
 GRACE_SECONDS: Final = 10.0
-"""From SIGTERM to SIGKILL, as with Docker."""
+"""The time from SIGTERM to SIGKILL, as with Docker."""
 PLACES_MAX: Final = 4
 Place = tuple[str, int]
 """A topic and the index of a partition."""
@@ -135,7 +135,7 @@ class Instance:
             self._kill_at = now + GRACE_SECONDS * self.runtime.slowness()
 
     def kill(self, *, is_noticed: bool = True) -> None:
-        """Kill its process. If that is noticed, its sessions and transactions end at once, without time-outs."""
+        """Kill its process. If that is noticed, its sessions and transactions end at once, without timeouts."""
         if self.process is not None:
             self.process.start_killing()
             self._killed = self.process

@@ -15,11 +15,11 @@ from logproof.systems.applications.ledger import Due, Ledger
 IDLE_SECONDS: Final = 1.0
 """How long an application that has committed all must be quiet before it counts as idle."""
 STOPPED_SECONDS: Final = 5.0
-"""A consumer has stopped if it has neither fetched nor sent a heartbeat for so long."""
+"""A consumer has stopped if it has neither fetched nor sent a heartbeat for this long."""
 STARTS_TOLERATED: Final = 3
 """How many start-ups in a row don't count against the patience."""
 CRASHES_MAX: Final = 6
-"""After so many crashes at a message, without a fault or any progress, the patience is not waited for."""
+"""After how many crashes at one message, without a fault or progress, a trial stops waiting."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,9 +27,9 @@ class Habits:
     """What the run without faults has taught. Times are in seconds."""
 
     idle: float
-    """After so long without a request, the application has done all that it will do."""
+    """The time without a request after which the application has done all that it will do."""
     commit: float = 0.0
-    """From a message to its commit."""
+    """The time from a message to its commit."""
     startup: float = 0.0
     rounds: int = 1
     """How many rounds a trial can have."""
@@ -38,7 +38,7 @@ class Habits:
     written: Collection[str] | None = None
     """The topics that it writes. Any other one holds dead letters."""
     awaits_commits: bool = False
-    """Whether a round must be committed before the next, whose outputs can't be told from its own."""
+    """Whether a round must be committed before the next, whose outputs can't be distinguished from its own."""
     is_commit_suspect: bool = False
     """Whether a commit has gone beyond what was served, even without a fault."""
     fetches_copies: bool = False
@@ -59,12 +59,12 @@ class Patience:
         self.traffic = injector.traffic
         self.first = injector.instances[0]
         self.time_outs = 0.0
-        """The extra seconds for unfinished work, in which the time-outs of clients and brokers can expire."""
+        """The extra seconds for unfinished work, in which the timeouts of clients and brokers can expire."""
         self._renewed_at = 0.0
         self._starts_at_renewal = 0
 
     def renew(self) -> None:
-        """Begin to wait anew, as after new input, a new output or a higher commit."""
+        """Begin to wait again, as after new input, a new output or a higher commit."""
         self._renewed_at = self.traffic.clock()
         self._starts_at_renewal = self._starts
         self._forget_symptoms()
@@ -96,7 +96,7 @@ class Patience:
 
     @property
     def is_in_crash_loop(self) -> bool:
-        """A process that ends before it reads may only wait for a time-out, such as that of a session."""
+        """A process that ends before it reads may only wait for a timeout, such as that of a session."""
         is_fed = self.injector.topics.task.is_fed
         failures = [crash for crash in self.first.crashes if crash.code and (crash.resumed or is_fed)]
         return len(failures) >= CRASHES_MAX

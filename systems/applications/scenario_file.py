@@ -27,14 +27,14 @@ SINCE_VERSION_4: Final = ("slow leader", "large batch", "late input", "idle part
 
 
 class SavedPoint(msgspec.Struct, forbid_unknown_fields=True):
-    """See `Point`."""
+    """The stored form of `Point`."""
 
     request: str
     number: Annotated[int, msgspec.Meta(ge=1)]
 
 
 class SavedFault(msgspec.Struct, forbid_unknown_fields=True, omit_defaults=True):
-    """See `Fault`."""
+    """The stored form of `Fault`."""
 
     action: Action
     at: SavedPoint

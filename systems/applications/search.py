@@ -410,7 +410,7 @@ class Searcher:
             self.keep(FoundViolation(outcome))
 
     def cause(self, outcome: TrialResult) -> tuple[str, str]:
-        """What tells one finding from another."""
+        """What distinguishes one finding from another."""
         assert outcome.violation is not None
         return outcome.violation.kind, cause_of(self.search.task, outcome).name
 

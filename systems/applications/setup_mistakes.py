@@ -1,4 +1,4 @@
-"""Finds out in the run without faults that no search can tell anything, and says which option would help."""
+"""Finds out in the run without faults that no search can show anything, and says which option would help."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from logproof.systems.applications.trial import Trial
 EVIDENCE_PATIENCES: Final = 2 / 3
 """Evidence of a mistake must last for this share of the patience: 10 s by default, whatever the machine's load."""
 START_PATIENCES: Final = 4
-"""Without any evidence, an application has so long to take its first message, whatever the machine's load."""
+"""Without any evidence, an application has this long to take its first message, whatever the machine's load."""
 CONNECTION_ERROR: Final = re.compile(
     r"connection refused|ECONNREFUSED|ENOTFOUND|NoBrokersAvailable|could not be established|failed to resolve"
     r"|no such host|unable (to )?connect|unable to bootstrap",
@@ -88,7 +88,7 @@ def has_binary_outputs(trial: Trial) -> bool:
 
 
 def doubt_before_input(trial: Trial) -> str:
-    """Why the outputs can't be told from what was there before."""
+    """Why the outputs can't be distinguished from what was there before."""
     names = {due.name for due in trial.due_for(trial.task.messages, 0)}
     old = [name for name, output in trial.ledger.outputs if not output.topic and name in names]
     advice = "keep them in LOGPROOF_DIRECTORY, or remove them when that is new and use --jobs 1"
@@ -96,7 +96,7 @@ def doubt_before_input(trial: Trial) -> str:
 
 
 def doubt_after_input(trial: Trial) -> str:
-    """Why the first round shows that no search can tell anything."""
+    """Why the first round shows that no search can show anything."""
     if doubt := doubt_about_reading(trial) or doubt_about_outputs(trial):
         return doubt
     if trial.instances[0].is_ready and (unread := unread_partitions(trial)):

@@ -13,7 +13,7 @@ from logproof.systems.applications.topics import Topics
 from logproof.systems.applications.traffic import Traffic
 
 LOOP_MIN: Final = 3
-"""What has happened so often without progress is a loop."""
+"""What has happened this often without progress is a loop."""
 SymptomKind = Literal[
     "crashes at a duplicate", "crashes", "refused", "rejects", "consumer stopped", "rejoins", "rewrites", "silent"
 ]

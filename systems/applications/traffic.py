@@ -1,4 +1,4 @@
-"""Watches the requests of an application in one trial: what they tell of it, and the story of each round."""
+"""Watches the requests of an application in one trial: what they reveal about it, and the story of each round."""
 
 from __future__ import annotations
 
@@ -29,12 +29,12 @@ USUAL_ERRORS: Final = frozenset({
     "MEMBER_ID_REQUIRED", "REBALANCE_IN_PROGRESS", "CONCURRENT_TRANSACTIONS", "UNSTABLE_OFFSET_COMMIT",
     "TOPIC_ALREADY_EXISTS", "COORDINATOR_LOAD_IN_PROGRESS",
 })  # fmt: skip
-"""Steps of the protocol, which tell of no trouble."""
+"""The errors that are normal steps of the protocol."""
 Lane = Literal["process", "fetch", "write", "commit", "fault"]
 
 
 class Event(NamedTuple):
-    """Something that has happened so many seconds after a trial began. A write has the names of its outputs."""
+    """Something that has happened this many seconds after a trial began. A write has the names of its outputs."""
 
     seconds: float
     lane: Lane
@@ -232,7 +232,7 @@ def batches_in(call: Call) -> list[RequestedPartition]:
 
 
 def traits_of(call: Call) -> Iterator[Trait]:
-    """What a write or a commit tells of its client."""
+    """What a write or a commit reveals about its client."""
     body = call.body
     if call.api == "Produce":
         yield ACKS.get(body["acks"], "acks=all")

@@ -279,7 +279,7 @@ class Trial:
         return None if reads_on() or self._may_stop else self._stuck()
 
     async def give_copies(self) -> None:
-        """Append the first messages again. The outputs tell nothing from then on, so no round can follow."""
+        """Append the first messages again. The outputs show nothing from then on, so no round can follow."""
         await self.input.give(self.task.messages, ())
         self.patience.renew()
 

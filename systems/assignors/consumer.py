@@ -320,7 +320,7 @@ def subscription_in(join: Pending) -> Fields:
 
 
 def resident_bytes(pid: int) -> int:
-    """The memory of a process, or 0 where the system does not tell."""
+    """The memory of a process, or 0 where the system does not report."""
     try:
         return int(Path(f"/proc/{pid}/statm").read_text(encoding="ascii").split()[1]) * mmap.PAGESIZE
     except OSError:

@@ -44,7 +44,7 @@ class ScriptedCoordinator:
         self.topics: dict[str, Topic] = {}
         """The made-up topics, by the names that the consumer sees. One without partitions does not exist."""
         self.described: dict[str, Topic] = {}
-        """What the consumer was last told of each."""
+        """The metadata that the consumer last got for each topic."""
         self.current: list[str] = []
         """The topics that a request for all topics gets."""
         self.group_id: str | None = None

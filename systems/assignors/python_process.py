@@ -37,7 +37,7 @@ from logproof.systems.assignors import worker
 from logproof.systems.assignors.worker import Request, Response
 
 LARGE_FACTOR: Final = 10
-"""A large group gets so many times the patience."""
+"""A large group gets this many times the patience."""
 WAIT_FACTOR: Final = 5
 """An assignor that sleeps or blocks uses no CPU time. It gets so many times as much on the clock."""
 

@@ -14,7 +14,7 @@ from logproof.systems.blackbox.stage import GROUP, HOUR_MS, Skipped, Stage, Unsu
 from logproof.systems.wire.codec import ErrorCode
 
 CLEANUP_PATIENCES: Final = 2.5
-"""Brokers clean logs now and then, so they get so many times the usual patience."""
+"""Brokers clean logs now and then, so they get this many times the usual patience."""
 
 
 class Admin:

@@ -158,7 +158,7 @@ def error_of(response: Any) -> int:
 
 
 def error_name(code: int) -> str:
-    """As Apache Kafka has it."""
+    """The name of an error code, as in Apache Kafka."""
     return next((known.name.upper() for known in ErrorCode if known == code), f"error {code}")
 
 
@@ -195,7 +195,7 @@ class Client:
         return Client(self.cluster, self.dialogue)
 
     def learn(self) -> None:
-        """Ask for the versions, the features and the brokers."""
+        """Request the versions, the features and the brokers."""
         response = self.send_request(ANY, "ApiVersions", {}, version=0)
         if error_of(response) == ErrorCode.unsupported_version:
             response = self.send_request(ANY, "ApiVersions", CLIENT, version=3)

@@ -145,7 +145,7 @@ class Group:
         raise Violated("never_expired", problem, GROUP)
 
     def respawn(self, name: str) -> str:
-        """A member crashes, and a new process joins at once. The rebalance must not wait for the old one for ever."""
+        """A member crashes, and a new process joins at once. The rebalance must not wait for the old one forever."""
         self.heartbeat(name)
         new = Member(name, self.stage.client.sibling())
         for member in (new, *self.members.values()):
@@ -185,7 +185,7 @@ class Group:
             raise
 
     def commit_in_rebalance(self, name: str) -> str:
-        """From now on, it commits before it gives up its partitions, as consumers do."""
+        """From now on, a member commits before it gives up its partitions, as consumers do."""
         self._member(name).commits_on_revocation = True
         return "it commits when it hears of a rebalance"
 

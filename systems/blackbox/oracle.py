@@ -1,4 +1,4 @@
-"""What the clients of one script were told, and what they may therefore be told next.
+"""The responses that the clients of one script have got, and which responses are therefore allowed next.
 
 The steps of a script follow each other, so the oracle needs no search: a list of writes for the log, and the values
 that each committed offset may have.
@@ -181,13 +181,13 @@ class Oracle:
             self.log_starts = [0, 0]
 
     def is_disturbed(self, since: int) -> bool:
-        """Whether a broker may have lost its memory or its role after so many faults."""
+        """Whether a broker may have lost its memory or its role after this many faults."""
         return any(self.is_cluster or fault in RESTARTS for fault in self.faults[since:])
 
     # -- the log
 
     def writes_to(self, partition: int) -> list[Write]:
-        """In the order in which they were sent."""
+        """The writes to a partition, in the order in which they were sent."""
         return [write for write in self.writes.values() if write.partition == partition]
 
     def acknowledge(self, writes: Sequence[Write], offset: int) -> None:

@@ -111,7 +111,7 @@ class Producer:
         return {"transactional_id": self.transactional_id, "acks": acks, "timeout": 3000, "topic_data": topics}
 
     def acknowledge(self, writes: Sequence[Write], offset: int) -> None:
-        """Tell the oracle. If an offset is given out again, a read shows whether its first record is lost."""
+        """Notify the oracle. If an offset is given out again, a read shows whether its first record is lost."""
         try:
             self.stage.oracle.acknowledge(writes, offset)
         except Violated:

@@ -128,7 +128,7 @@ class Reader:
         return max(start, 0)
 
     def check_topic_exists(self) -> None:
-        """Some request was told that the topic is unknown. Records are lost only if a fetch can't get them either."""
+        """A response has said that the topic is unknown. Records are lost only if a fetch can't get them either."""
         oracle = self.stage.oracle
         for write in oracle.writes.values():
             if oracle.must_stay(write) and oracle.is_disturbed(write.faults):
@@ -142,7 +142,7 @@ class Reader:
                 return
 
     def overshoot(self) -> str:
-        """Fetch far beyond the end of t-0, as a consumer does whose topic was created anew."""
+        """Fetch far beyond the end of t-0, as a consumer does whose topic was created again."""
         end = self.list_offset(0, LATEST)
         offset = end + 1000
         if self._fetch_once(0, offset, UNCOMMITTED, FETCH_BYTES) is not None:
@@ -275,7 +275,7 @@ class Reader:
                 raise Violated("wrong_lookup", problem, Place("t", 0))
 
     def offsets(self) -> str:
-        """Ask for the stable offsets of the group."""
+        """Fetch the stable offsets of the group."""
         reported = (self.stage.eventually(partial(self._offset, partition)) for partition in self.stage.partitions)
         return "; ".join(
             f"t-{number}: {'unstable' if offset is None else offset}"

@@ -37,12 +37,12 @@ for half of the session."""
 SHORT_SESSIONS_MS: Final = 10_000, 45_000
 """The session in a script that waits for its end, and the one for a broker that refuses that."""
 CONSUMER_SESSION_MS_MAX: Final = 60_000
-"""With KIP-848, no response tells the session. This is the default of group.consumer.max.session.timeout.ms."""
+"""With KIP-848, no response reports the session. This is the default of group.consumer.max.session.timeout.ms."""
 SILENCE_SECONDS: Final = 30.0
 """A member that was silent for longer may have expired: with KIP-848, the broker chooses the timeout, 45 s."""
 REVOCATION_SECONDS: Final = 0.3
 RESTART_SECONDS: Final = 3.0
-"""How long a member holds up a rebalance, for the JoinGroup of a restarted one to arrive. No response tells that."""
+"""How long a member holds up a rebalance, for the JoinGroup of a restarted one to arrive. No response reports that."""
 GONE: Final = ErrorCode.unknown_member_id, ErrorCode.illegal_generation, ErrorCode.fenced_member_epoch, 69
 GROUP: Final = Place(group="g")
 
@@ -57,7 +57,7 @@ class Member:
     generation: int | None = None
     owned: frozenset[int] = frozenset()
     assigned: frozenset[int] = frozenset()
-    """With KIP-848, what the coordinator has told it last."""
+    """With KIP-848, the last assignment from the coordinator."""
     revoked: set[int] = field(default_factory=set)
     heard: float = 0.0
     faults: int = 0
@@ -75,7 +75,7 @@ class Member:
 
 @dataclass(frozen=True, slots=True)
 class Roster:
-    """The present members of a script's group, by name."""
+    """The current members of a script's group, by name."""
 
     stage: Stage
     members: dict[str, Member]

@@ -67,7 +67,7 @@ START_PATIENCES, RUN_PATIENCES = 8, 3
 """How long a start may take, and the steps of a script between two faults."""
 PAUSE_SECONDS: Final = 1.0
 FETCH_SECONDS: Final = 0.5
-"""Before and after a cut, the replicas that can fetch get so long for it."""
+"""How long the replicas that can fetch get to do so, before and after a cut."""
 SCRIPTS_AT_ONCE: Final = 100
 OPEN_FILES: Final = 4096
 """How many connections the scripts may need."""

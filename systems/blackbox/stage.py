@@ -44,7 +44,7 @@ TRANSACTION = 1
 NAMES_TRIED: Final = 24
 TOPICS_TRIED: Final = 8
 PARTITIONS_SECONDS: Final = 1.0
-"""A new topic that shows one partition has so long to show the other."""
+"""A new topic that shows one partition has this long to show the other."""
 
 
 class Skipped(Exception):
@@ -72,7 +72,7 @@ class Stage:
         self.oracle = Oracle(is_cluster=home is not None, cleanup=cleanup)
         self.time_ms = epoch_ms() - (2 * HOUR_MS if CLEANUPS.get(cleanup) else 0)
         self.fault: str | Strike = ""
-        """The fault of the present step, until a request has taken it."""
+        """The fault of the current step, until a request has taken it."""
         self.described: Fields = {}
         """The metadata of the topic when it was new."""
         self.is_cut = False

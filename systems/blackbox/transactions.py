@@ -1,6 +1,6 @@
 """The steps of producers with transactions of both versions. Each returns what has happened.
 
-A producer that is refused does what an application does: it begins anew, which aborts its transaction.
+A producer that is refused does what an application does: it starts over, which aborts its transaction.
 
 Source: TransactionManager of Apache Kafka's producer; KIP-98, KIP-360, KIP-447, KIP-890.
 """
@@ -33,9 +33,9 @@ class TransactionalProducer:
         self.producer = Producer(stage, name.partition("-")[0], self.route[1])
         self.session: Session | None = None
         self.zombie: Session | None = None
-        """The instance before the present one."""
+        """The instance before the current one."""
         self.ended: Session | None = None
-        """The present one, as it was in its last transaction."""
+        """The current one, as it was in its last transaction."""
         self._threatened: Transaction | None = None
         """The transaction that was open when the zombie sent its request to the coordinator."""
         self._successor: Session | None = None
@@ -80,7 +80,7 @@ class TransactionalProducer:
         return session, session.transaction
 
     def _recover(self, transaction: Transaction, refusal: str) -> str:
-        """Begin anew. A broker may abort the transactions that a fault has interrupted."""
+        """Begin again. A broker may abort the transactions that a fault has interrupted."""
         is_disturbed = self.stage.oracle.is_disturbed(transaction.faults)
         is_aborted = "FENCED" in refusal or "INVALID_TXN_STATE" in refusal  # the latter while markers are under way
         if transaction is self._threatened and is_aborted and not is_disturbed:
@@ -117,7 +117,7 @@ class TransactionalProducer:
         return self._send(0, 1)
 
     def bump(self) -> str:
-        """Ask for the next epoch with the present one, as after an abortable error (KIP-360)."""
+        """Request the next epoch with the current one, as after an abortable error (KIP-360)."""
         if self.session is None or self.session.transaction is not None:
             raise Skipped("no transaction has just ended")
         response = self._send_request(
@@ -289,7 +289,7 @@ class TransactionalProducer:
         return self.zombie
 
     def zombie_send(self, partition: int) -> str:
-        """The instance before the present one goes on with its transaction."""
+        """The instance before the current one goes on with its transaction."""
         if error := self._add(zombie := self._interrupted(), partition):
             return f"refused with {error_name(error)}"
         return self.producer.expect_refusal(self.producer.build(zombie, partition), "zombie_accepted")

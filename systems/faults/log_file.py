@@ -13,7 +13,7 @@ LOOK_SECONDS = 0.005
 TAIL_LINES = 5
 CRASH_LINES = 200
 CRASH = re.compile(r"panic:|fatal error:|thread .* panicked|Exception in thread|Caused by:")
-"""How Go, Rust and Java tell why a program has ended."""
+"""How Go, Rust and Java report why a program has ended."""
 
 
 class LogFile:

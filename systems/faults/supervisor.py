@@ -32,7 +32,7 @@ def keep(output: int, kept_bytes: int, data: bytes) -> None:
 
 
 def children() -> list[int]:
-    """The processes whose parent this is, if the system tells."""
+    """The processes whose parent this is, if the system reports."""
     pids = []
     for name in filter(str.isdigit, os.listdir("/proc") if sys.platform == "linux" else ()):
         with suppress(OSError, IndexError), open(f"/proc/{name}/stat", "rb") as file:

@@ -89,7 +89,7 @@ class CheckedCoordinator(KafkaCoordinator):
         self.reader = GroupLogReader(self.names)
         self.group = ConsumerGroup(Settings(), Outbox(), GroupObserver())
         self.reported: dict[str, PartitionSet] = {}
-        """The partitions that members were told to have last."""
+        """The last assignment that each member was sent."""
         self.problems: list[str] = []
 
     def request(self, api: str, version: int, data: Mapping[str, Any], client: str, sender: str) -> Reply:

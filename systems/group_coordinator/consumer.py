@@ -32,7 +32,7 @@ class Consumer:
     epoch: int = 0
     """The consumer's member epoch, or its generation."""
     assigned: list[int] = field(default_factory=list)
-    """The partitions that it was told to have last."""
+    """The last assignment that the consumer was sent."""
     owned: list[int] = field(default_factory=list)
     """The partitions that it consumes, also those that it has yet to give up."""
     incarnation: int = 0
@@ -47,7 +47,7 @@ class Consumer:
     """Whether the consumer's next heartbeat has all fields (KIP-848), so that the response does, too."""
 
     def restart(self) -> None:
-        """Begin anew as another process."""
+        """Begin again as another process."""
         self.incarnation += 1
         self.member = f"{self.number}-{self.incarnation}" if self.is_modern else ""
         self.abandon()
@@ -67,7 +67,7 @@ class Consumer:
         return f"{self.number}-{self.incarnation}"
 
     def give_up(self) -> None:
-        """Wait no longer for a response. Who joins must begin anew."""
+        """Wait no longer for a response. Who joins must start over."""
         self.must_send_all_fields = True
         if self.awaited is not None and not self.is_modern:
             self.abandon()

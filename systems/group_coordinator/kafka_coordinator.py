@@ -142,7 +142,7 @@ class KafkaCoordinator:
         return state
 
     def request(self, api: str, version: int, data: Mapping[str, Any], client: str, sender: str) -> Reply:
-        """Send a request. The response may come later, with that to another one. `sender` tells to which one it is."""
+        """Send a request. Its response may come with that of a later request, and carries `sender`."""
         request = {"api": api, "version": version, "data": data, "client": client, "sender": sender}
         return reply(self.send_request({"do": "request"} | request)[0])
 

@@ -1,4 +1,4 @@
-"""Asks a broker for the finalized features of its cluster (KIP-584), which librdkafka does not tell.
+"""Asks a broker for the finalized features of its cluster (KIP-584), which librdkafka does not report.
 
 Brokers respond to ApiVersions before any login, so only TLS is needed.
 

@@ -180,5 +180,5 @@ def configure_group(port: int, group: str, name: str, value: str) -> None:
 
 
 def fetch_all_offsets(port: int, groups: Sequence[str]) -> None:
-    """Ask for all committed offsets of many groups in one request, as monitors do. The response is dropped."""
+    """Fetch all committed offsets of many groups in one request, as monitors do. The response is dropped."""
     send_request(port, "OffsetFetch", 8, groups=[{"group_id": group, "topics": None} for group in groups])

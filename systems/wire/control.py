@@ -44,7 +44,7 @@ from logproof.systems.wire.settings import BrokerSettings, warnings_about
 
 WAIT_SECONDS: Final = 10.0
 VISIT_HEARTBEATS: Final = 3.5
-"""For so many intervals a member stays that only joins a group of KIP-848 to move its partitions."""
+"""For how many intervals a member stays that only joins a group of KIP-848 to move its partitions."""
 HEARTBEAT_INTERVAL: Final = "group.consumer.heartbeat.interval.ms"
 
 
@@ -128,7 +128,7 @@ class Control:
     # -- records
 
     def batch_of(self, entries: Sequence[tuple[bytes | None, bytes | None]]) -> bytes:
-        """A batch with some keys and values, and the present time."""
+        """A batch with some keys and values, and the current time."""
         return encode(
             Batch(0, [Record(number, self.cluster.now, key, value) for number, (key, value) in enumerate(entries)])
         )

@@ -56,7 +56,7 @@ async def pass_through(_call: Call, serve: Serve) -> Fields | None:
 
 
 class Listeners:
-    """A port for each broker. `warn` is told why a connection was closed."""
+    """A port for each broker. `warn` gets the reason why a connection was closed."""
 
     def __init__(
         self,

@@ -21,7 +21,7 @@ from logproof.model.transactions.observer import Change
 from logproof.model.transactions.settings import TransactionSettings
 
 JOURNAL_MAX: Final = 1 << 18
-"""A new journal begins when that of a partition has so many numbers, or when it has used most of its room."""
+"""A new journal begins when that of a partition has this many numbers, or when it has used most of its room."""
 USED_MAX: Final = RECORDS * 3 // 4
 
 
@@ -155,7 +155,7 @@ class LiveCheckers(Observer):
             self.groups[request.group_id].see(None if hosted is None else hosted.group, None if is_handled else request)
 
     def check(self, *, is_last: bool = False) -> None:
-        """Check the steps since the last time. The last check also looks for changes that no step has told."""
+        """Check the steps since the last time. The last check also looks for changes that no step has reported."""
         news = {
             partition_id: partition
             for partition_id, partition in self.partitions.items()

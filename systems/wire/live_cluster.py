@@ -67,7 +67,7 @@ SETTINGS: Final = replace(
 FETCH_BATCHES_MAX: Final = 20_000
 """More than fit the 1 MiB that consumers usually ask of a partition."""
 LOSS_SECONDS: Final = 0.2
-"""After so long, a node notices that a message is lost."""
+"""The time after which a node notices that a message is lost."""
 CHECK_INTERVAL_SECONDS: Final = 1.0
 COMPACTION_SECONDS: Final = 30.0
 """Apache Kafka's cleaner does not wait for the check of retention, either."""
@@ -129,7 +129,7 @@ class LiveCluster:
         self.cut = set[int]()
         self.on_kill: list[Callable[[int], None]] = []
         self.warn: Callable[[str], None] = lambda _: None
-        """Is told of each setting that has no effect, and of unread records that retention deletes."""
+        """A callback for each setting that has no effect, and for unread records that retention deletes."""
         self.failure: BaseException | None = None
         """The first exception of the brokers' own code."""
         is_simulated = isinstance(self.loop, VirtualLoop)
@@ -187,7 +187,7 @@ class LiveCluster:
         return is_possible
 
     def warn_of(self, texts: Iterable[str]) -> None:
-        """Tell of settings that have no effect."""
+        """Warn of settings that have no effect."""
         for text in texts:
             self.warn(text)
 

@@ -50,7 +50,7 @@ def is_one_sound_record(header: BatchHeader, data: bytes, config: LogConfig) -> 
 
 
 def is_sound(header: BatchHeader, data: bytes, config: LogConfig) -> bool:
-    """Whether a batch without gaps has the records that its header tells, and all of them are usual ones."""
+    """Whether a batch without gaps has the records that its header announces, and all of them are usual ones."""
     if header.attributes & (APPEND_TIME_BIT | DELETE_HORIZON_BIT) or not UNUSUAL < header.base_timestamp < -UNUSUAL:
         return False
     try:

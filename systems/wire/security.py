@@ -1,4 +1,4 @@
-"""Logins by SASL with PLAIN or SCRAM, and TLS with a certificate that is made anew. They are for testing clients.
+"""Logins by SASL with PLAIN or SCRAM, and TLS with a certificate that is made again. They are for testing clients.
 
 Source: SaslServerAuthenticator of Apache Kafka; KIP-43, KIP-84, KIP-152; RFC 4616 for PLAIN.
 Left out: certificates of clients, logins that expire, and authorization: every user may do everything.
@@ -47,7 +47,7 @@ class Credential(NamedTuple):
 
 
 Credentials = dict[str, dict[str, Credential]]
-"""By user and mechanism."""
+"""Keyed by user and mechanism."""
 
 
 def library(name: str) -> Any:

@@ -20,7 +20,7 @@ INT = 3
 LONG = 5
 DOUBLE = 6
 LIST = 7
-"""The types, as DescribeConfigs tells them."""
+"""The types, as DescribeConfigs reports them."""
 INT_MAX = 2**31 - 1
 LONG_MAX = 2**63 - 1
 

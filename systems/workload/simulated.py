@@ -49,11 +49,11 @@ KEYS: Final = range(1 << 16)
 GROUP_FAULTS: Final = "kill", "pause"
 """The faults of the broker that coordinates a group."""
 HANGING_MS: Final = 60_000
-"""For so long after the last input, everybody may try to finish although a transaction hangs."""
+"""How long after the last input everybody may try to finish although a transaction hangs."""
 
 
 class PlannedFault(NamedTuple):
-    """A fault by its name in `FAULTS`. It begins after so many sends, or in a group after so many polls."""
+    """A fault by its name in `FAULTS`. It begins after this many sends, or in a group after this many polls."""
 
     kind: str
     after: int

@@ -35,7 +35,7 @@ NEVER_KNOWN = NotExamined(
 
 @dataclass(frozen=True, slots=True)
 class AuditOptions:
-    """What the directories don't tell."""
+    """What the directories don't show."""
 
     compacted: Collection[str] = ()
     """Topics that are compacted, even if no directory shows it."""

@@ -57,7 +57,7 @@ class SegmentReader:
     """Reads one segment after the other, in the same memory."""
 
     def __init__(self, on_bytes: Callable[[int], None]) -> None:
-        """`on_bytes` is told how many more bytes were read."""
+        """`on_bytes` is called with how many more bytes were read."""
         self.buffer = np.empty(BUFFER_BYTES, np.uint8)
         self.on_bytes = on_bytes
         self.start = self.filled = 0

@@ -40,7 +40,7 @@ class DeclaredCluster:
     nodes: Sequence[Properties]
     is_for_development: bool = False
     has_unread_settings: bool = False
-    """If so, a setting that is missing need not have Kafka's default."""
+    """Whether some settings could not be read. If so, a missing setting need not have Kafka's default."""
     prefix: str = ""
     """What the declaration's file puts before the name of a setting. One that ends with _ is that of a variable."""
     services: Sequence[str] = ()

@@ -54,7 +54,7 @@ def join(declarations: Sequence[Declaration]) -> tuple[ClusterFacts, Scope]:
 
 
 def with_any_topic(cluster: ClusterFacts) -> ClusterFacts:
-    """With a stand-in for topics that no file declares, which shows what producers risk even with the best topic."""
+    """Add a stand-in for topics that no file declares. It shows what producers risk even with the best topic."""
     replicas = (0, 1, 2)
     problem = (
         "no file declares a broker or a topic, so 3 replicas were assumed; add the output of kafka-topics --describe"
@@ -63,7 +63,7 @@ def with_any_topic(cluster: ClusterFacts) -> ClusterFacts:
 
 
 def with_only(cluster: ClusterFacts, names: Sequence[str]) -> ClusterFacts:
-    """With the named topics only, if any is named."""
+    """The cluster with only the named topics, if any is named."""
     topics = []
     for name in dict.fromkeys(names):
         named_topics = [topic for topic in cluster.topics if topic.name.partition(" ")[0] == name]

@@ -1,4 +1,4 @@
-"""Tells a repository from the log directories of brokers, before the readers of either are loaded."""
+"""Distinguishes a repository from the log directories of brokers, before the readers of either are loaded."""
 
 from __future__ import annotations
 

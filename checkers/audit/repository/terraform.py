@@ -37,7 +37,7 @@ class Node(NamedTuple):
 
     @property
     def text(self) -> str:
-        """As it is written, without quotes."""
+        """The text as it is written, without quotes."""
         return self.source[self.tree.meta.start_pos : self.tree.meta.end_pos].strip().strip('"')
 
     @property

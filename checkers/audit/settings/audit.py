@@ -41,7 +41,10 @@ class Assessment(NamedTuple):
     racks: int | None
     """How many racks may fail while writes are still acknowledged. None unless the rack of every replica is known."""
     is_topic_known: bool = True
-    """If not, `setup` has the best values for what the broker does not tell, and the numbers mean nothing."""
+    """Whether the broker reports the topic's settings.
+
+    If not, `setup` has the best values, and the numbers mean nothing.
+    """
     cluster_size: int | None = None
 
     @property

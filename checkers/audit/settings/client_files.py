@@ -98,7 +98,7 @@ def read_framework_file(
 
 
 def with_resends(client: Client) -> Client:
-    """SmallRye's KafkaSink sends a failed record anew: `retries` times, or by default until the delivery times out."""
+    """SmallRye's KafkaSink sends a failed record again: `retries` times, or by default until the delivery times out."""
     if client.producer is None or not client.producer.is_idempotent:
         return client
     if int(client.value(RETRIES) or RETRIES_MAX) == RETRIES_MAX:

@@ -17,7 +17,7 @@ from logproof.checkers.audit.settings.properties import read_text
 
 MANIFESTS: Final = ("pom.xml", "build.gradle", "build.gradle.kts", "go.mod", "requirements.txt", "pyproject.toml")
 FOLDERS_MAX: Final = 5
-"""From src/main/resources/config, the build file is in the fifth folder."""
+"""How many folders are searched for the build file. From src/main/resources/config, it is in the fifth."""
 VERSION: Final = (
     r"""(?:</artifactId>\s*<version>|:|["'],\s*version\s*[:=]\s*["']|["']\)?\s+version\s+["'])([0-9]+\.[0-9.]+)"""
 )

@@ -100,7 +100,7 @@ VALUES: Final[Mapping[str, Mapping[str, Acks | bool]]] = {
 
 @dataclass(frozen=True, slots=True)
 class Client:
-    """An application's client, as far as its settings tell."""
+    """An application's client, as far as its settings show."""
 
     name: str
     library: str

@@ -62,7 +62,7 @@ class ClusterFacts:
 
     @cached_property
     def is_kafka(self) -> bool:
-        """Whether the brokers are known to be Apache Kafka's, by what they tell. Others replicate in other ways."""
+        """Whether the brokers are known to be Apache Kafka's, by what they report. Others replicate in other ways."""
         configs = [topic.config for topic in self.topics]
         if self.cluster_id.startswith("redpanda") or any(
             name.startswith("redpanda.") for config in configs for name in config

@@ -1,4 +1,4 @@
-"""Tells what a file of settings is for. Only a file that is known to be a client's or a framework's is checked."""
+"""Detects what a file of settings is for. Only a file that is known to be a client's or a framework's is checked."""
 
 from __future__ import annotations
 

@@ -62,7 +62,10 @@ def defaults(framework: str, values: Mapping[str, str]) -> dict[str, Property]:
 
 
 def of_streams(settings: Properties, prefix: str = "") -> Iterator[Settings]:
-    """With exactly-once, Streams uses transactions, and ignores what contradicts that."""
+    """The producer of Kafka Streams.
+
+    With exactly-once, Streams uses transactions, and ignores what contradicts that.
+    """
     producer_settings = {name: setting for name, setting in settings.items() if name in AUDITED} | below(
         settings, "producer."
     )

@@ -17,7 +17,7 @@ from logproof.checkers.environment.event_loop.places import calling_line
 from logproof.checkers.environment.event_loop.world import World
 
 STALL_SECONDS = 15
-"""For so many real seconds, code may run or block without giving way to the event loop."""
+"""How many real seconds code may run or block without yielding to the event loop."""
 LIBRDKAFKA: Final = "uses librdkafka, which has threads and sockets of its own"
 AUDITED: Final = {
     **dict.fromkeys(("socket.connect", "socket.sendto"), "uses a real socket"),

@@ -41,7 +41,7 @@ from logproof.checkers.environment.event_loop.world import SHARES, World
 PAUSES: Final = (0.0,) * 7 + SHARES[1:]
 """Most of the time, a process is not held up."""
 WAKING_SECONDS: Final = 1e-6
-"""Without it, a loop that waits for the rest of a time-out would never end, because of rounding."""
+"""The virtual time that waking takes. Without it, rounding could make a wait for the rest of a timeout endless."""
 BUSY_TURNS, BUSY_SECONDS = 100, 0.001
 """A number of consecutive turns of the loop, and the virtual time that they take.
 
@@ -52,7 +52,10 @@ FIRST_FREE_PORT: Final = 49_152
 
 
 def seeded_hash(future: Any) -> int:
-    """By default, the order of a set of futures follows from their addresses, which no seed can repeat."""
+    """A hash that follows from the seed.
+
+    By default, the order of a set of futures follows from their addresses, which no seed can repeat.
+    """
     if future.address is None:
         future.address = future.get_loop().world.addresses.getrandbits(32)
     return int(future.address)

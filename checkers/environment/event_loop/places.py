@@ -38,7 +38,7 @@ def describe_line(file: str, line: int) -> str:
 
 
 def calling_line(frame: FrameType | None = None) -> str:
-    """The user's innermost line in a stack, by default the present one. It is empty if there is none."""
+    """The user's innermost line in a stack, by default the current one. It is empty if there is none."""
     frame = frame or inspect.currentframe()
     while frame is not None and frame.f_code is not asyncio.Handle._run.__code__:
         if is_users_frame(frame):

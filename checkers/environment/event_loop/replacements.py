@@ -51,7 +51,7 @@ def sleep(world: World, seconds: float) -> None:
 
 
 def seed_generator(generator: random.Random, a: Any = None, version: int = 2) -> None:
-    """Without a seed, Python would ask the system for one."""
+    """Seed a generator from the world. Without a seed, Python would ask the system for one."""
     if a is None and WATCHED.world is not None:
         a = WATCHED.world.generator_seeds.getrandbits(64)
     REAL_SEED(generator, a, version)

@@ -30,5 +30,8 @@ def first_difference(first: Sequence[Step], second: Sequence[Step]) -> str:
 
 
 def digest_of(steps: Sequence[Step]) -> str:
-    """Tells whether a run in another process had the same steps. Only times count, so that lines may move."""
+    """A digest that shows whether a run in another process had the same steps.
+
+    Only times count, so that lines may move.
+    """
     return sha256(repr([step.seconds for step in steps]).encode()).hexdigest()[:16]

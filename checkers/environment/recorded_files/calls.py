@@ -137,7 +137,7 @@ class RecordedCalls:
         self.truncate(fd, length)
 
     def posix_fallocate(self, fd: int, offset: int, length: int, /) -> None:
-        """Make a file at least so long."""
+        """Make a file at least this long."""
         if os.fstat(fd).st_size < offset + length:
             self.truncate(fd, offset + length)
 

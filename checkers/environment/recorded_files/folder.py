@@ -214,7 +214,7 @@ class RecordedFolder:
 
 
 def flags_of(fd: int) -> int:
-    """The flags with which a file was opened, as far as the operating system tells them."""
+    """The flags with which a file was opened, as far as the operating system reports them."""
     try:
         import fcntl  # noqa: PLC0415 - Windows does not have it
     except ImportError:

@@ -37,7 +37,7 @@ def locate(rows: Array, table: Array, states: Array, positions: Array) -> bool:
 
 @machine_code
 def _locate(rows: Array, table: Array, states: Array, positions: Array, hashes: Array) -> bool:
-    """See `locate`. `hashes` has room for the hash of each row."""
+    """The compiled part of `locate`. `hashes` has room for the hash of each row."""
     count = rows.shape[0]
     length = table.shape[0]
     for number in range(count):
@@ -81,7 +81,7 @@ def distances(indptr: Array, targets: Array, sources: Array, levels: Array, with
 
 @machine_code
 def _measure(graph: Any, start: Any, within: Array, results: Any) -> None:
-    """See `distances`. `results` has room for the distances, the edges, and a queue of all nodes."""
+    """The compiled part of `distances`. `results` has room for the distances, the edges, and a queue of all nodes."""
     indptr, targets = graph
     sources, levels = start
     distance, via, queue = results
@@ -117,7 +117,10 @@ def components(indptr: Array, targets: Array, alive: Array, label: Array) -> int
 
 @machine_code
 def _components(graph: Any, alive: Array, label: Array, room: Array) -> int:
-    """See `components`. `graph` is (indptr, targets, the next edge of each node); `room` has four arrays of nodes."""
+    """The compiled part of `components`.
+
+    `graph` is (indptr, targets, the next edge of each node); `room` has four arrays of nodes.
+    """
     nodes = alive.shape[0]
     order = room[0]
     lowest = room[1]
@@ -206,7 +209,10 @@ def classify_components(graph: Any, fairness: Any, label: Array, count: int, ali
 
 @machine_code
 def _classify(fairness: Any, label: Array, alive: Array, tallies: Any, verdicts: Any) -> None:
-    """See `classify_components`. `verdicts` tell for each component whether it is fair, and whether it is hopeless."""
+    """The compiled part of `classify_components`.
+
+    `verdicts` show for each component whether it is fair, and whether it is hopeless.
+    """
     _, enabled, strong = fairness
     taken, somewhere, everywhere = tallies
     fair, hopeless = verdicts

@@ -315,7 +315,10 @@ def tour(graph: Any, bits: tuple[int, int], start: int, end: int, limit: int) ->
 
 @machine_code
 def _tour(graph: Any, bits: Any, ends: Any, seen: Array, queue: Array) -> int:
-    """See `tour`. Returns the length, or -1. The last row of `queue` has the index where the path ends."""
+    """The compiled part of `tour`.
+
+    Returns the length, or -1. The last row of `queue` has the index where the path ends.
+    """
     indptr, targets, taken, off, on = graph
     weak, strong = bits
     start, end, limit = ends

@@ -53,13 +53,13 @@ ROUND_BYTES_MAX = 16 << 20
 ROUND_SHARE = 64
 """A round has fewer chunks where their buffers would take more than that, or than this share of a memory limit."""
 ROUNDS_PER_REPORT = 4
-"""The progress is reported after so many rounds and after each level. Meanwhile, the other workers wait."""
+"""The progress is reported after this many rounds and after each level. Meanwhile, the other workers wait."""
 SPARE_SHARE = 16
-"""A search has no second set of buffers unless it may use so many times their memory."""
+"""A search has no second set of buffers unless it may use this many times their memory."""
 THIN_DEPTH_MIN = 64
 """From this depth on, levels of few states are searched without returning to Python. Before, it is not worth it."""
 THIN_LEVELS_MAX = 1 << 16
-"""After so many of those levels, the search reports its progress and saves its checkpoint."""
+"""After how many thin levels the search reports its progress and saves its checkpoint."""
 STATE_VIOLATIONS = (successors.BROKEN_INVARIANT, successors.DEADLOCK)
 STEP_VIOLATIONS = (FAULT, successors.BROKEN_STEP, successors.BROKEN_REFINEMENT)
 

@@ -109,7 +109,7 @@ def copy_words(states: Matrix, position: int, rows: Matrix, n: int) -> None:
 
 @machine_code
 def prefetch_slots(table: Any, hashed: np.uint64) -> None:
-    """Ask for the first slots that the search for a hash will read. They may be in two cache lines."""
+    """Prefetch the first slots that the search for a hash will read. They may be in two cache lines."""
     position = first_slot(hashed, table.shape[0])
     prefetch(table, position)
     prefetch(table, position + 5)

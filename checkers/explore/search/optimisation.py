@@ -17,12 +17,12 @@ from logproof.checkers.compiler.llvm.module import CompiledModule
 from logproof.checkers.host.clock import thread_seconds
 
 USUAL_SECONDS_PER_BYTE = 6e-6
-"""Quick code is replaced when the states that were found take so long for each byte of the generated text.
+"""Quick code is replaced when the states that were found take this long for each byte of the generated text.
 
 Compiling takes three times as long, but most searches that get this far go much further.
 """
 THOROUGH_SECONDS_PER_BYTE = 1.5e-4
-"""A search whose first thread has run so long for each byte compiles it again, thoroughly.
+"""A search whose first thread has run this long for each byte compiles it again, thoroughly.
 
 That takes about as long, and makes the expansion about a third faster.
 """

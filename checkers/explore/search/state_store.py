@@ -75,7 +75,10 @@ class BlockPool:
     """The distinct blocks of all collapsed states, and of the successors in the buffers."""
 
     def __init__(self, words: int, blocks: int, states: int) -> None:
-        """`words` is the length of a packed state. It has addresses for so many blocks, and room for so many states."""
+        """`words` is the length of a packed state.
+
+        It has addresses for this many blocks, and room for this many states.
+        """
         self.words = words
         self.per_state = -(-words // BLOCK_WORDS)
         room = reserve_array((min(blocks, NO_PARENT // 2), BLOCK_WORDS), np.uint64)
@@ -95,7 +98,7 @@ class BlockPool:
         return (min(int(MAX_LOAD * len(table)), len(blocks)) - int(count[0])) // self.per_state
 
     def make_room(self, states: int, free_bytes: int) -> None:
-        """Make room for so many states, while no other thread uses the pool. Raises OutOfMemory."""
+        """Make room for this many states, while no other thread uses the pool. Raises OutOfMemory."""
         table, blocks, count = self.arrays
         if (needed := int(count[0]) + states * self.per_state) > len(blocks):
             raise OutOfMemory
@@ -123,7 +126,7 @@ class Partition:
     pool: BlockPool | None = None
     """If there is one, `states` has the numbers of its blocks."""
     calls: dict[int, Call] = field(default_factory=dict)
-    """The calls that insert into the present table, by the identity of their buffers."""
+    """The calls that insert into the current table, by the identity of their buffers."""
 
     def rows(self) -> Array:
         """The array that has the states of the current level, from `begin` to `end` - 1."""
@@ -173,7 +176,7 @@ class Partition:
         self.table = larger_table(self.table, length, are_whole=self.states.shape[1] == 1)
 
     def index(self) -> None:
-        """Make the hash table anew, after whole states were written or dropped."""
+        """Make the hash table again, after whole states were written or dropped."""
         self.calls.clear()
         self.table = reserve_array((grown_length(FIRST_LENGTH, self.known),), np.uint64, 0)
         hash_table.rebuild(self.table, self.states, self.known, self.states.shape[1] == 1)
@@ -302,7 +305,7 @@ class Store:
         return int(held * self.row_bytes + self.unused_bytes + tables + (self.pool.bytes if self.pool else 0))
 
     def make_room(self, incoming: list[int]) -> None:
-        """Raise OutOfMemory unless each partition can grow, and take so many rows."""
+        """Raise OutOfMemory unless each partition can grow, and take this many rows."""
         lengths = [
             (partition.length_for(count), len(partition.table))
             for partition, count in zip(self.partitions, incoming, strict=True)
@@ -362,7 +365,7 @@ class Store:
         return min(min(int(MAX_LOAD * len(partition.table)), len(partition.states)) - partition.known, share)
 
     def check_room(self, sizes: list[tuple[int, int]]) -> None:
-        """Raise OutOfMemory unless each partition can hold so many states, and so many of them in one level."""
+        """Raise OutOfMemory unless each partition can hold this many states, and so many of them in one level."""
         rows = [level if self.hash_words else known for known, level in sizes]
         slots = sum(grown_length(FIRST_LENGTH, known) for known, _ in sizes)
         needed = sum(rows) * self.row_bytes + slots * 8 * max(self.hash_words, 1)

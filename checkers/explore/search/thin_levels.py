@@ -53,7 +53,10 @@ def search_thin_levels(
 
 @machine_code
 def run_levels(calls: Any, places: Array, memory: Any, counts: Array, limits: Any) -> int:
-    """See `search_thin_levels`. `calls` has the address of each function, and its words for each partition."""
+    """The compiled part of `search_thin_levels`.
+
+    `calls` has the address of each function, and its words for each partition.
+    """
     filled, report, _ = memory
     levels_max, level_max, states_max = limits
     for level in range(levels_max):

@@ -127,7 +127,7 @@ class Journal:
         self.append(LEVELS, np.array([self.rows_in(shard_file(shard)) for shard in range(SHARDS)], np.int64))
 
     def commit(self, counters: dict[str, Any]) -> None:
-        """Make the present length of all files that from which a search continues. Raises UserError."""
+        """Make the current length of all files that from which a search continues. Raises UserError."""
         manifest = Manifest(FORMAT, VERSION, self.cache_key, dict(sorted(self.files.items())), counters)
         write_atomically(self.manifest, msgspec.json.encode(manifest))
 

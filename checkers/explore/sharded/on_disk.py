@@ -41,7 +41,7 @@ from logproof.checkers.explore.sharded.journal import Journal, shard_file
 BUCKETS_SHARE, SIEVE_SHARE = 0.7, 0.2
 """How the memory is divided."""
 FILTER_BITS = 32
-"""For each state in a sieve. Of the states that are not in it, one in so many passes the filter."""
+"""For each state in a sieve. Of the states that are not in it, one in this many passes the filter."""
 
 
 class OnDisk:
@@ -109,7 +109,7 @@ def parking_file(worker: int, shard: int) -> str:
 
 
 class Sieve:
-    """Tells which of many states are new, as many at a time as fit its memory."""
+    """Finds out which of many states are new, as many at a time as fit its memory."""
 
     def __init__(self, words: int, size_bytes: int) -> None:
         self.room = max(size_bytes // (16 * words + 16 + 2 * FILTER_BITS // 8 + 1), 1)

@@ -32,7 +32,7 @@ from logproof.checkers.results.verdict import UserError
 ROUND_BYTES = 32 << 20
 """About how many bytes of successors a worker sends in one round."""
 ATTEMPTS_MAX = 5
-"""For one level. Workers that are lost so often have too little memory, most likely."""
+"""For one level. Workers that are lost this often have too little memory, most likely."""
 States = dict[int, Array]
 """States by shard."""
 

@@ -169,7 +169,7 @@ class FaultInjector:
         self.doomed = set[MessageKind]()
         """The kinds of which the next request is lost."""
         self.held = set[GiveUp]()
-        """The time-outs that don't end, since their responses are held."""
+        """The timeouts that don't end, since their responses are held."""
         self.injections: Mapping[Fault, Callable[[Arrival], bool]] = {
             Fault.STORAGE_ERROR: self.fail_disk,
             Fault.CRASH_BEFORE: self.crash_before,

@@ -105,7 +105,7 @@ class CoordinatorRun:
         self.client.send(broker, request)
 
     def find_leader(self, topic: str) -> Replica | None:
-        """A replica of a topic that believes to lead."""
+        """A replica of a topic that believes that it leads."""
         replicas = (replica for broker in self.cluster.brokers for replica in broker.replicas.values())
         leaders = [replica for replica in replicas if replica.leads and replica.state.topic.name == topic]
         return self.choices.pick(leaders, "leader") if leaders else None

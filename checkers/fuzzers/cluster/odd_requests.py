@@ -35,7 +35,7 @@ UNKNOWN_PARTITION: Final = 999
 
 
 class OddRequests:
-    """Draws requests that fit the present state of a cluster, or nearly do."""
+    """Draws requests that fit the current state of a cluster, or nearly do."""
 
     def __init__(self, simulation: Simulation, choices: Choices) -> None:
         self.simulation = simulation

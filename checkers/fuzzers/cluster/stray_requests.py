@@ -100,7 +100,7 @@ class StrayRequests:
             self.client.send(broker.number, *self.odd.wrong_write(replica.partition))
 
     def write_to_a_failing_disk(self, partition: int, leader: int) -> None:
-        """With acks=1 nothing but the append itself can tell the client. The applications seldom use that."""
+        """With acks=1 nothing but the append itself can report the error. The applications seldom use that."""
         scheduler = self.client.simulation.scheduler
         if scheduler.is_running(leader) and scheduler.perform(events.FailDisk(leader, 1)):
             self.client.send(leader, protocol.ProduceRequest(1, 50, ((partition, ONE_RECORD),)))
@@ -125,7 +125,7 @@ class StrayRequests:
             self.client.simulation.scheduler.after(self.choices.one_of(0, 10, 50), fault)
 
     def disturb_transactions(self) -> None:
-        """Ask for the offsets that the last transaction has staged, or end it the other way."""
+        """Fetch the offsets that the last transaction has staged, or end it the other way."""
         for requests in tuple(self.recent.values()):
             broker, last = requests[-1]
             if isinstance(last, protocol.TxnOffsetCommitRequest):

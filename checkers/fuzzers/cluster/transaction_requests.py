@@ -37,7 +37,7 @@ class Producers:
         self.run = run
         self.choices = run.choices
         self.batches: dict[tuple[int, ProducerIdAndEpoch, int], bytes] = {}
-        """By partition, producer and sequence number, since a retry has the same bytes."""
+        """The batches by partition, producer and sequence number, since a retry has the same bytes."""
         self.epochs = {name: [NO_PRODUCER] for name in VERSIONS}
         """The ids and epochs that each transactional id has had."""
         self.endings: dict[str, tuple[TransactionMetadata, int]] = {}

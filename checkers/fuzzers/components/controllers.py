@@ -70,7 +70,7 @@ class ControllersDriver:
         self.active_epochs: dict[int, int] = {}
         self.waiting: list[WaitingRequest] = []
         self.responded: list[WaitingRequest] = []
-        """The requests that have got their responses in the present step."""
+        """The requests that have got their responses in the current step."""
         self.network.schedule_effects()
 
     def run(self) -> None:

@@ -70,7 +70,7 @@ class MemberRules(MemberObserver):
         self.last_taken = protocol.NO_USER_DATA
         self.committed: dict[int, int] = {}
         self.assignments: Mapping[int, PartitionSet] | None = None
-        """What the member has assigned as the leader of the present generation."""
+        """What the member has assigned as the leader of the current generation."""
 
     def grant(self, partitions: PartitionSet) -> None:
         self.granted = partitions
@@ -291,7 +291,7 @@ class MemberDriver:
             SETTLES.require(not member.is_closed, f"it ends after {error.name}")
 
     def is_current(self, request: Request, error: Error) -> bool:
-        """Whether a response says something about the present membership."""
+        """Whether a response says something about the current membership."""
         if isinstance(request, ConsumerGroupHeartbeatRequest) and request.member_epoch < protocol.JOINS:
             return False
         has_its_id = getattr(request, "member_id", None) == self.member.member_id

@@ -41,7 +41,7 @@ OF_FETCHES: Final = events.SendFetch, events.HandleFetch, events.RefuseFetch, ev
 
 
 def news_of(node: Node, receiver: int) -> Event:
-    """What every response tells."""
+    """What every response reports."""
     return (events.LearnEpoch if node.leader is None else events.LearnLeader)(receiver, node.epoch)
 
 
@@ -166,7 +166,7 @@ class QuorumDriver:
         return Step(event, now, old, node, fetches, parked, is_defeat, has_happened, sent)
 
     def is_possible(self, node: Node, event: QuorumEvent) -> bool | None:
-        """None if no rule says."""
+        """Whether an event is possible, or None if no rule decides that."""
         term = self.terms[node.number]
         log = node.log
         fetch = self.quorum.fetches.get(event.node)
@@ -228,7 +228,7 @@ class QuorumDriver:
         return exactly(NEVER if step.is_timeout else old.timer)
 
     def count_fetches(self, step: Step) -> bool:
-        """Note the fetches that a leader has looked at. Returns whether its time begins anew."""
+        """Note the fetches that a leader has looked at. Returns whether its time starts over."""
         leader = step.node
         term = self.terms[leader.number]
         is_renewed = leader.log.voters != step.old.log.voters
@@ -290,7 +290,7 @@ class QuorumDriver:
         yield from map(events.RefuseFetch, waiting.difference(step.served_followers))
 
     def responses(self, step: Step) -> Iterator[Event]:
-        """A response tells the epoch and the leader to one who may not know them."""
+        """A response reports the epoch and the leader to a node that may not know them."""
         event = step.event
         node = step.node
         fetch = step.fetches.get(event.node)

@@ -22,7 +22,7 @@ def is_majority(numbers: Iterable[int], node: Node) -> bool:
 
 
 def new_vote(quorum: Quorum, node: Node, event: events.TakeVote) -> bool | None:
-    """Whether a vote in a nominee's present round is granted. None if the event brings no new one."""
+    """Whether a vote in a nominee's current round is granted. None if the event brings no new one."""
     if node.role not in NOMINEES or event.voter in node.granted | node.refused:
         return None
     return quorum.ballots[event.node].votes.get(event.voter)

@@ -76,7 +76,7 @@ def last_values(contents: Iterable[Content]) -> dict[bytes | None, bytes]:
 
 
 def last_batches(log: Log) -> dict[int, tuple[int, int]]:
-    """The last epoch of each producer, and its last batch of records in that, as far as the log tells."""
+    """The last epoch of each producer, and its last batch of records in that, as far as the log shows."""
     batches: dict[int, tuple[int, int]] = {}
     for header in log.headers():
         last = header.producer_epoch, -1 if header.is_control else header.base_offset

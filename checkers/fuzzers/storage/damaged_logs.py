@@ -54,7 +54,7 @@ class Tail(NamedTuple):
     data: bytes
     is_cut: bool
     is_cut_without_checkpoint: bool | None
-    """None if nothing tells the tail from a valid batch then."""
+    """Whether the tail is cut if there is no checkpoint. None if it can't be distinguished from a valid batch then."""
 
 
 def old_message(offset: int, magic: int) -> bytes:
@@ -253,7 +253,7 @@ class DamagedLogDriver:
         return f"the replacement for {segment.log_path} lacks its last byte"
 
     def raise_an_offset(self, files: Files) -> str | None:
-        """The CRC does not cover it, so only a recovery that reads the next batch can tell."""
+        """Raise a base offset. The CRC does not cover it, so only a recovery that reads the next batch can notice."""
         segment = self.log.segments[-1]
         if self.was_closed or len(list(segment.batches())) < 2:
             return None

@@ -1,4 +1,4 @@
-"""From the records of the simulated coordinators to those that Apache Kafka writes.
+"""Translates the records of the simulated coordinators to those that Apache Kafka writes.
 
 What the simulation leaves out gets the value that Apache Kafka would write, or a typical one: the client's id and host,
 and the names of the topic and of the assignor.

@@ -206,7 +206,7 @@ class Ledger:
     commits: Marks
     """The offsets that were certainly committed for the client's group."""
     fetches: Marks
-    """The offsets that a client was told its group had committed."""
+    """The committed offsets that a client has fetched for its group."""
     assignments: Marks
     """From this place on, the client may have another position in the log, or in all logs if the log is NONE."""
     removals: Marks

@@ -44,7 +44,7 @@ class Messages:
 
     @cached_property
     def is_acknowledged(self) -> Bools:
-        """Whether a producer was told that the message is in its log."""
+        """Whether the message was acknowledged to its producer."""
         return np.greater(self.acknowledgement, NONE)
 
     @cached_property

@@ -68,7 +68,7 @@ class Owners:
     """The owners of all keys, while the history is replayed."""
 
     holders: dict[Scope, Holders] = field(default_factory=dict)
-    """By group and key."""
+    """The holders by group and key."""
     shared: dict[Member, dict[int, None]] = field(default_factory=dict)
     """For each member, the keys that others own as well, in whatever generation."""
 

@@ -61,7 +61,7 @@ class Losses:
     groups: tuple[LossGroup, ...]
     """The messages that are gone, most of them first."""
     example: LostMessage | None
-    """Not None if polls show that any is gone."""
+    """A message that is gone, if polls show any."""
     removed: int = 0
     """The messages that nobody polled, and that the broker may have removed on purpose."""
 

@@ -78,7 +78,7 @@ def check_log_order(calls: Calls, place: str = "offset") -> LogOrder:
 
 
 def only_ends_are_stale(calls: Calls) -> bool:
-    """Whether all logs would be linearizable if clients could be told an end of the log that is out of date.
+    """Whether all logs would be linearizable if clients could read a stale end offset.
 
     An end that lies beyond what had been appended is never out of date, but wrong.
     """

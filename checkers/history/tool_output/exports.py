@@ -113,7 +113,7 @@ class Export:
                 self._deliveries.append(file.records(self._clients[group], batch, status, shares=shares))
 
     def note_end(self, text: bytes, line: int) -> None:
-        """Keep the end of a partition, if kcat tells one in this line of its standard error."""
+        """Keep the end of a partition, if kcat reports one in this line of its standard error."""
         if match := END.search(text):
             self._ends[match[1].decode(), int(match[2])] = int(match[3]), line
 

@@ -1,4 +1,4 @@
-"""Tells the order of sends by the numbers of kafka-verifiable-producer: it sends 0, 1, 2 or PREFIX.0, PREFIX.1.
+"""Infers the order of sends by the numbers of kafka-verifiable-producer: it sends 0, 1, 2 or PREFIX.0, PREFIX.1.
 
 Source: VerifiableProducer.getValue of Apache Kafka.
 Left out: runs with other payloads, or with a number that comes twice, as when two producers write into one file.
@@ -51,7 +51,7 @@ class RisingNumbers:
             rows.client[begin + int(np.argmin(numbers)) : end] = self._clients[-1]
 
     def end(self) -> None:
-        """Tell the ledger whether the turns are the order of the sends."""
+        """Record in the ledger whether the turns are the order of the sends."""
         builder = self._file.builder
         numbers = np.sort(np.concatenate(self._numbers or [np.zeros(0, np.int32)]))
         if self._numbers is None or np.any(numbers[1:] == numbers[:-1]):

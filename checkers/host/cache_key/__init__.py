@@ -37,7 +37,7 @@ class CacheKey:
 
 
 def digest_of(pieces: Iterable[str | bytes]) -> str:
-    """A digest of some pieces, which also tells where each one ends."""
+    """A digest of some pieces, which also shows where each one ends."""
     whole = hashlib.sha256()
     for piece in pieces:
         data = piece.encode(errors="backslashreplace") if isinstance(piece, str) else piece

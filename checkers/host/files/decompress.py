@@ -43,7 +43,7 @@ ENCODINGS = (
 )
 """The encodings by their byte order marks. That of UTF-32 begins like that of UTF-16."""
 START_BYTES = 1 << 12
-"""The number of bytes from which the encoding and the line ends are told."""
+"""The number of bytes from which the encoding and the line ends are detected."""
 ZSTD_INPUT_BYTES = 1 << 10
 """Small, because 4 bytes of zstd can decompress to 128 KiB."""
 ZSTD_WINDOW_BYTES_MAX = 1 << 27

@@ -1,4 +1,4 @@
-"""Runs a user's Python file, such as a spec, as it is on the disk now, and tells where in it an error was raised."""
+"""Runs a user's Python file, such as a spec, as it is on the disk now, and finds where in it an error was raised."""
 
 from __future__ import annotations
 

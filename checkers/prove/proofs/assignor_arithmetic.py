@@ -262,7 +262,6 @@ def turn_without_regard(start: Any, members: Any, subscribed: Any) -> Any:  # no
 
 
 def range_any_size(*, deep: bool) -> ProofResult:  # noqa: ARG001 - there is nothing to deepen
-    """See `PROOFS`."""
     early = range_for_any_size(range_one_too_early)
     few = range_for_any_size(range_one_too_few)
     broken = [
@@ -273,13 +272,12 @@ def range_any_size(*, deep: bool) -> ProofResult:  # noqa: ARG001 - there is not
 
 
 def round_robin_any_size(*, deep: bool) -> ProofResult:  # noqa: ARG001 - there is nothing to deepen
-    """See `PROOFS`."""
     broken = round_robin_for_any_size(turn_after_next)["every member takes its turn"]
     return prove_claims(list(round_robin_for_any_size(next_turn).values()), [("turn_after_next", broken)])
 
 
 def range_few_members(*, deep: bool) -> ProofResult:
-    """See `PROOFS`. A deep run also has two topics at once."""
+    """Run the proof that `PROOFS` describes. A deep run also has two topics at once."""
     claims = [range_of_few_members(topic_ranges, FEW, ("a",))]
     if deep:
         claims.append(range_of_few_members(topic_ranges, FEW - 1, ("a", "b")))
@@ -287,7 +285,7 @@ def range_few_members(*, deep: bool) -> ProofResult:
 
 
 def round_robin_few_members(*, deep: bool) -> ProofResult:
-    """See `PROOFS`. A deep run has two more members."""
+    """Run the proof that `PROOFS` describes. A deep run has two more members."""
     broken = [
         ("turn_without_regard", round_robin_of_few_members(turn_without_regard, FEW)),
         ("turn_after_next", round_robin_of_few_members(turn_after_next, FEW)),

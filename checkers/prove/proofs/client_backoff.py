@@ -58,7 +58,7 @@ def is_doubled(interval: Any, power: Any, most: Any) -> object:
 
 
 def next_interval_claim(next_interval: NextInterval) -> Claim:
-    """If this is so after some failures, it is so after one more."""
+    """The induction step: if the formula of the interval holds after some failures, it holds after one more."""
     interval = unknown("interval_ms")
     power = unknown("power")
     most = unknown("max_ms")
@@ -109,7 +109,7 @@ class Moment:
     """A producer with one batch at an unknown time, with unknown settings."""
 
     def __init__(self, make: MakeProducer, *, is_sent: bool) -> None:
-        """The batch is under way, or it waits in its queue after some failures."""
+        """The batch is in flight, or it waits in its queue after some failures."""
         self.make = make
         self.is_sent = is_sent
         self.now = unknown("now")

@@ -305,7 +305,7 @@ class SymbolicInstance:
         return self._copy_of(self._blanks[record], **fields)
 
     def _copy_of(self, original: Any, /, **changes: Any) -> Any:
-        """See `specs.language.copy_of`."""
+        """The symbolic version of `specs.language.copy_of`."""
         paths = self._paths
         assert paths is not None
 

@@ -34,7 +34,7 @@ def any_of(values: Any) -> SymbolicBool:
 
 
 def total(elements: Elements) -> Any:
-    """The sum of the present elements."""
+    """The sum of the current elements."""
     result: Any = 0
     for condition, element in elements:
         number = SymbolicInt(integer(element)) if isinstance(element, SymbolicBool) else element
@@ -66,7 +66,7 @@ def extreme(elements: Elements, default: Mapping[str, Any], is_better: Callable[
 
 
 def contains(members: Any, member: Any) -> Any:
-    """See `specs.language.contains`."""
+    """The symbolic version of `specs.language.contains`."""
     if isinstance(members, SymbolicSet):
         return SymbolicBool(members.has(member))
     if isinstance(member, SymbolicInt) and members < 0:
@@ -77,7 +77,7 @@ def contains(members: Any, member: Any) -> Any:
 
 
 def members_of(members: Any) -> SymbolicIterator:
-    """See `specs.language.members_of`."""
+    """The symbolic version of `specs.language.members_of`."""
     if not at_least_zero(members):
         raise OutOfRange("members_of(NONE): that is no set")
     if not isinstance(members, SymbolicSet):
@@ -87,7 +87,10 @@ def members_of(members: Any) -> SymbolicIterator:
 
 
 def insert(members: Any, member: Any) -> Any:
-    """See `specs.language.insert`. An impossible member is refused here, not when the set is stored."""
+    """The symbolic version of `specs.language.insert`.
+
+    An impossible member is refused here, not when the set is stored.
+    """
     if not isinstance(members, SymbolicSet):
         return members | 1 << int(member)
     if not in_range(member, len(members.terms)):
@@ -96,7 +99,7 @@ def insert(members: Any, member: Any) -> Any:
 
 
 def remove(members: Any, member: Any) -> Any:
-    """See `specs.language.remove`."""
+    """The symbolic version of `specs.language.remove`."""
     if not isinstance(members, SymbolicSet):
         return members & ~(1 << int(member))
     if not at_least_zero(member):
@@ -119,7 +122,7 @@ def at_least_zero(member: Any) -> Any:
 
 
 def is_subset(members: Any, others: Any) -> Any:
-    """See `specs.language.is_subset`. NONE has every bit, so its only superset is NONE."""
+    """The symbolic version of `specs.language.is_subset`. NONE has every bit, so its only superset is NONE."""
     sample = members if isinstance(members, SymbolicSet) else others
     if not isinstance(sample, SymbolicSet):
         return members & ~others == 0
@@ -130,7 +133,7 @@ def is_subset(members: Any, others: Any) -> Any:
 
 
 def size(members: Any) -> Any:
-    """See `specs.language.count`."""
+    """The symbolic version of `specs.language.count`."""
     if not isinstance(members, SymbolicSet):
         return int(members).bit_count() if members != NONE else MAX_SET
     present = count_true(members.terms)

@@ -310,7 +310,7 @@ class Paths:
         yield self._outcome(depth, cells, returned)
 
     def _outcome(self, depth: int, cells: int, returned: Any) -> PathResult:
-        """What has happened since the path had so many conditions and cells."""
+        """What has happened since the path had this many conditions and cells."""
         written = tuple([cell.value for cell in self.cells[:cells]])
         new_cells = {cell: cell.value for cell in self.cells[cells:]} if has_reference(returned) else {}
         return PathResult(tuple(self._condition[depth:]), returned, written, new_cells)

@@ -161,7 +161,10 @@ class ConsumerStates(PositionObserver, Journal):
             self.write("reset", position, result.offset)
 
     def hand_over(self, position: Position, count: int, taken: Sequence[ConsumedRecord]) -> None:
-        """The application has asked for so many records. If it has got others than are next, they count as too many."""
+        """The application has asked for this many records.
+
+        If it has got others than are next, they count as too many.
+        """
         due = self.due[position.partition]
         expected = due[:count]
         self.due[position.partition] = due[count:]

@@ -129,7 +129,7 @@ class ProducerStates(ProducerObserver, Journal):
         self.write("resolve", (), self.numbers)
 
     def full_row(self, reported: Array) -> Array:
-        """The state, read anew."""
+        """The state, read again."""
         row = reported.copy()
         for column, count, *values in map(self.part, self.numbers):
             row[column : column + count] = values

@@ -119,7 +119,7 @@ class ClassicGroupStates(GroupStates):
         self.coordinate("coordinator_handle_join", (member,), *parts)
 
     def respond_to_join(self, group: Generations, member: int, join_request: RequestId) -> None:
-        """A member was told the present generation again."""
+        """A member was sent the current generation again."""
         parts = self.response_parts([(member, join_request)], state.JOINED, group)
         self.coordinate("coordinator_handle_join", (member,), *parts)
 
@@ -172,7 +172,7 @@ class ClassicGroupStates(GroupStates):
         self.coordinate("coordinator_fail_over", (), *self.group_parts(group))
 
     def full_row(self, _reported: Array) -> Array | None:
-        """What the coordinator knows, read anew. It differs from the journal if a write was forgotten."""
+        """What the coordinator knows, read again. It differs from the journal if a write was forgotten."""
         row = self.oracle.initial.copy()
         group = self.group_now()
         if not self.is_readable or not isinstance(group, Generations):
@@ -215,7 +215,7 @@ class ClassicGroupStates(GroupStates):
         self.write_consumer("consumer_handle_sync_response", consumer)
 
     def lose_membership(self, consumer: GroupMember) -> None:
-        """A consumer has heard that it is not in the present generation."""
+        """A consumer has heard that it is not in the current generation."""
         self.write_consumer("consumer_lose_membership", consumer)
 
     def leave(self, consumer: GroupMember) -> None:

@@ -135,7 +135,7 @@ class Translation:
             consumer.instance_id = s.group.instance_ids[index] if is_known else self.instances.or_zero(step.instance)
 
     def response(self, s: Any, kind: int, members: Iterable[int]) -> None:
-        """Write down what the coordinator has told members."""
+        """Record the coordinator's responses to members."""
         for index in map(self.ids.__getitem__, members):
             s.responses[index].kind, s.responses[index].generation = kind, s.group.generation
             s.responses[index].assignment = s.group.assignment[index] if kind == state.ASSIGNED else 0

@@ -19,7 +19,7 @@ INSTANCES: Final = 8
 
 @cache
 def consumer_oracle(max_size: int = 0, partitions: int = PARTITIONS) -> Oracle:
-    """The spec with room for every run, for groups that may have so many members; 0: no limit.
+    """The spec with room for every run, for groups that may have this many members; 0: no limit.
 
     What the spec says of disturbances only limits a search.
     """

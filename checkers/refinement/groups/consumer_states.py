@@ -191,7 +191,7 @@ class ConsumerGroupStates(GroupStates):
         self.consume("consumer_leave", (member,), *parts)
 
     def full_row(self, _reported: Array) -> Array | None:
-        """The group and its consumers, read anew. It differs from the journal if a write was forgotten.
+        """The group and its consumers, read again. It differs from the journal if a write was forgotten.
 
         The messages come last in the state, and are left out.
         """

@@ -156,7 +156,7 @@ class CoordinatorChecker(GroupObserver):
         self._step(group, self._join(group, "coordinator_handle_join", member, has_response=False))
 
     def respond_to_join(self, group: Generations, member: int, join_request: RequestId) -> None:
-        """A member was told the present generation again."""
+        """A member was sent the current generation again."""
         self._step(group, self._join(group, "coordinator_handle_join", member, has_response=True))
 
     def replace_member(self, group: Generations, old: int, new: int, join_request: RequestId | None) -> None:

@@ -47,7 +47,7 @@ def active_group(cluster: Cluster, group_id: str) -> Group | None:
 
 
 class GroupFollower(GroupObserver):
-    """Follows one group. The group must tell `observers`."""
+    """Follows one group. The group must notify `observers`."""
 
     def __init__(self, settings: Settings, events: Sized) -> None:
         self.settings = settings
@@ -99,7 +99,7 @@ class GroupFollower(GroupObserver):
         self.make_room(consumer)
 
     def remove_group(self) -> None:
-        """The generations or epochs of the group begin anew."""
+        """The generations or epochs of the group start over."""
         self.end_journal("a group was removed")
 
     def request_in_vain(self, request: Request) -> None:

@@ -10,7 +10,7 @@ from logproof.model.cluster.observer import GroupObserver
 
 
 class ObserverList(GroupObserver):
-    """Several observers, each of which is told only what it wants to know."""
+    """Several observers, each of which gets only the notifications that it handles."""
 
     def __init__(self, *observers: GroupObserver) -> None:
         """The observers are notified in the given order."""
@@ -20,7 +20,7 @@ class ObserverList(GroupObserver):
         self.notify(*observers)
 
     def notify(self, *observers: GroupObserver) -> None:
-        """Tell these from now on, and no others. The first one may call this while it is being told."""
+        """Notify these observers from now on, and no others. The first may call this during a notification."""
         for name, listeners in self.listeners.items():
             usual = getattr(GroupObserver, name)
             listeners[:] = [
@@ -29,6 +29,6 @@ class ObserverList(GroupObserver):
 
 
 def notify(listeners: list[Callable[..., None]], *news: Any) -> None:
-    """Tell all listeners the same."""
+    """Call all listeners with the same arguments."""
     for listener in listeners:
         listener(*news)

@@ -29,7 +29,7 @@ FIELDS: Final = 4
 
 @cache
 def share_oracle(replicas: int) -> Oracle:
-    """The spec for partitions with so many replicas. Only the memory of leaders is compared."""
+    """The spec for partitions with this many replicas. Only the memory of leaders is compared."""
     return Oracle(spec.SPEC, {"replicas": replicas, "offsets": OFFSETS}, spec.HISTORY)
 
 
@@ -112,7 +112,7 @@ class ShareStates(ShareObserver, Journal):
         self.write("leader_begin", broker, epoch, end)
 
     def learn(self, broker: int, _share: SharePartition, response: ShareGroupStateResponse) -> None:
-        """An error must change nothing. If it does, the next step tells."""
+        """An error must change nothing. If it does, the next step shows."""
         if not response.error:
             self.write("leader_learn", broker, self.versions.get((response.start_offset, response.acknowledged), NONE))
 
@@ -136,7 +136,7 @@ class ShareStates(ShareObserver, Journal):
         self.write("leader_hold", broker, request.member_id, bool(error))
 
     def confirm(self, broker: int, share: SharePartition, request: ShareAcknowledgeRequest, error: Error) -> None:
-        """A leader that has begun anew holds none of the records, so the spec lets it confirm none."""
+        """A leader that has begun again holds none of the records, so the spec lets it confirm none."""
         if share is self.shares[broker] or not error:
             self.name((*request.accepted, *request.gaps), spec.ACCEPTED)
             self.write("leader_confirm", broker, not error)

@@ -1,6 +1,6 @@
 """Rules for a group coordinator between two events: it has kept up with its high watermark, and with nothing more.
 
-A response would show that only if a client asked at this very moment, and a time-out hides one that is held back.
+A response would show that only if a client asked at this very moment, and a timeout hides one that is held back.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Rules for group coordinators: responses tell what is committed, memory is what the log says, and offsets stay.
+"""Rules for group coordinators: responses report what is committed, memory is what the log says, and offsets stay.
 
 A response may leave when its log is committed up to where it ended after the request. What the response says must be
 true of the log at some committed offset from there on.
@@ -173,7 +173,7 @@ def has_timeouts(group: Group, values: Values) -> bool:
 
 
 def is_in_generation(group: Generations, member_id: int, instance: int | None, generation: int) -> bool:
-    """Whether a consumer is a member of the present generation, and no other one has its instance id."""
+    """Whether a consumer is a member of the current generation, and no other one has its instance id."""
     rivals = (
         number for number, member in group.members.items() if instance is not None and member.instance == instance
     )
@@ -271,7 +271,7 @@ class GroupRules:
         self.groups = Fold(Groups(), Groups.after)
         self.compared = set[Coordinator]()
         self.confirmed: dict[tuple[int, int, int], int] = {}
-        """Up to where responses have told that a log is committed, by broker, partition and leader epoch."""
+        """Up to where responses have reported that a log is committed, by broker, partition and leader epoch."""
         self.handling: Call[GroupRequest] | None = None
 
     def hosted(self, broker: int, group_id: str) -> HostedGroup | None:

@@ -404,7 +404,7 @@ class RecordRules:
         call: Call[protocol.ListOffsetsRequest | protocol.OffsetForLeaderEpochRequest],
         response: protocol.OffsetsResponse,
     ) -> None:
-        """Only a leader tells offsets."""
+        """Only a leader reports offsets."""
         queries: Sequence[protocol.OffsetQuery | protocol.EpochQuery] = call.request.partitions
         for query, result in zip(queries, response.partitions, strict=True):
             if (log := self.log_for(call.broker, query.partition, query.current_leader_epoch, result.error)) is None:
@@ -536,7 +536,7 @@ def bytes_max(leader: Replica) -> int:
 
 
 def times_of(log: ReplicaLog, header: BatchHeader) -> Iterator[int]:
-    """The timestamps that a response may tell for a batch. A duplicate may get a later one, which a snapshot has."""
+    """The timestamps that a response may report for a batch. A duplicate may get a later one, which a snapshot has."""
     is_stamped = header.timestamp_type is TimestampType.LOG_APPEND_TIME and not header.is_control
     yield header.max_timestamp if is_stamped else protocol.NO_TIME
     if header.producer_id < 0:

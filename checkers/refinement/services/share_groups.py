@@ -1,4 +1,4 @@
-"""Rules for share groups: what coordinators store and tell, and the batches that members get.
+"""Rules for share groups: what coordinators store and report, and the batches that members get.
 
 `specs.groups.share_partition` checks the memory of leaders, and each state once it is committed.
 

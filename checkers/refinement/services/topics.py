@@ -43,7 +43,10 @@ PRODUCER_IDS = Property("TXN-1", "producer_ids_are_unique", "no producer id is g
 
 
 class Change(NamedTuple):
-    """A topic has so many partitions now, or none, or another configuration. Or a partition is on its way to others."""
+    """A topic has this many partitions now, or none, or another configuration.
+
+    Or a partition is on its way to others.
+    """
 
     name: str | PartitionId
     partitions: int = 0
@@ -84,7 +87,7 @@ def has_wrong_elr(state: PartitionState) -> bool:
 
 
 def has_its_replicas(broker: Broker) -> bool:
-    """Whether a broker has just the replicas of its metadata, with their present configurations, also in the files."""
+    """Whether a broker has just the replicas of its metadata, with their current configurations, also in the files."""
     stored = (
         (replica.log.files.log.config, replica.state.topic) for replica in broker.replicas.values() if replica.log.files
     )
@@ -344,7 +347,7 @@ class TopicRules:
         )
 
     def describe(self, call: Call[protocol.MetadataRequest], response: protocol.MetadataResponse) -> None:
-        """A broker tells what it has read."""
+        """A broker reports what it has read."""
         cluster = self.logs.cluster
         broker = cluster.brokers[call.broker]
         known = self.described.get(call.broker)

@@ -50,7 +50,7 @@ class Check(Observer):
 
 
 def combine(kind: type[T], observers: Sequence[T]) -> T:
-    """One observer that tells each of several, in their order, what it wants to know.
+    """One observer that forwards to several others, in their order, the notifications that they handle.
 
     A method `observe_...` returns the observer of a part. Those are combined, too.
     """
@@ -84,6 +84,6 @@ def combine_parts(
 
 
 def notify(listeners: Sequence[Callable[..., None]], *news: object) -> None:
-    """Tell all listeners the same."""
+    """Call all listeners with the same arguments."""
     for listener in listeners:
         listener(*news)

@@ -161,7 +161,7 @@ def end_of(partition: Partition) -> int:
 
 
 def has_read_all(partition: Partition, consumer: Consumer) -> bool:
-    """Whether a consumer is at the end of the log of the present leader.
+    """Whether a consumer is at the end of the log of the current leader.
 
     After an unclean election, its position can be the end of another log that is as long, until it has checked it.
     """
@@ -173,7 +173,7 @@ def has_read_all(partition: Partition, consumer: Consumer) -> bool:
 
 
 def members_of(system: Deployment, group: GroupSettings) -> Iterable[GroupMember]:
-    """The present processes of the consumers of a group."""
+    """The current processes of the consumers of a group."""
     return [
         consumer.member
         for consumer in system.consumers

@@ -146,7 +146,7 @@ class Deadlines(Check):
         return self.groups.get(group_id) or GroupObserver()
 
     def receive_request(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
-        """Look at the deadlines of its coordinator. Observers of groups are not told of classic heartbeats."""
+        """Look at the deadlines of its coordinator. Observers of groups are not notified of classic heartbeats."""
         del request_id
         self.is_handling = True
         if isinstance(request, protocol.TransactionRequest):

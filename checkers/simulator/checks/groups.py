@@ -59,7 +59,7 @@ ABOUT_SKIPS = frozenset({"lost_write", "unseen", "missed_by_group"})
 
 
 class GroupRules(GroupObserver):
-    """Watches one group, after its history has been told."""
+    """Watches one group, after its history has been notified."""
 
     def __init__(self, run: Run, history: GroupHistory) -> None:
         self.run = run
@@ -221,13 +221,13 @@ class GroupRules(GroupObserver):
                     self.report(RESUMES, problem, consumer.client, partition)
 
     def expire(self, before_ms: int, partitions: Collection[int]) -> None:
-        """Offsets may expire if nobody has used the group since then, as the clocks tell."""
+        """Offsets may expire if nobody has used the group since then, as the clocks show."""
         error_ms = CLOCK_ERROR_MS if has_gone_back(self.run.events) else 0
         if before_ms + error_ms > self.used_ms:
             self.history.reset_offsets(partitions)
 
     def delete_offsets(self, partitions: Collection[int]) -> None:
-        """The group begins anew in these partitions."""
+        """The group starts over in these partitions."""
         self.history.reset_offsets(partitions)
 
     def remove_group(self) -> None:

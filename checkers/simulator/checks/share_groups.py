@@ -27,7 +27,7 @@ Key = tuple[str, int]
 
 
 def starts_of(reported: Sequence[Shared]) -> dict[Key, int]:
-    """The lowest start offset that members were told."""
+    """The lowest start offset that was reported to members."""
     starts = dict[Key, int]()
     for item in (item for item in reported if item.what == "acquired"):
         key = (item.request.group_id, item.request.partition)

@@ -219,7 +219,7 @@ class ShareSpecs(Check):
     def __init__(self, run: Run) -> None:
         super().__init__(run)
         self.journals: dict[bytes | None, ShareStates] = {}
-        """By the keys of their records in `__share_group_state`."""
+        """Keyed by the keys of their records in `__share_group_state`."""
         self.stopped = ""
         run.ledger.on_commit.append(self.commit_first)
 

@@ -53,7 +53,7 @@ class Waits(Check):
 
     @classmethod
     def applies_to(cls, run: Run) -> bool:
-        """Not to a cluster in which each step of a spec needs an event."""
+        """The check does not apply to a cluster in which each step of a spec needs an event."""
         return run.has_cluster and not run.system.cluster.one_step_per_event
 
     def report(self, rule: Property, replica: Replica, problem: str) -> None:

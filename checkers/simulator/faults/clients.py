@@ -99,7 +99,7 @@ class DeliverLate(Action):
         return run.scheduler.perform(run.choices.pick(late, "late request"))
 
     def late_requests(self, run: Run) -> Iterator[events.HandleRequest]:
-        """The arrivals from which one is chosen. Those of members go to their present coordinator."""
+        """The arrivals from which one is chosen. Those of members go to their current coordinator."""
         for client in run.deployment.clients.values():
             for number, exchange in client.exchanges.items():
                 if exchange.done is not None:

@@ -87,7 +87,7 @@ def cut_links(run: Run, links: Links, text: str, duration_ms: Amount | None) -> 
 class SplitNetwork(Action):
     """Let the network of some nodes fall apart in one of some shapes, unless links are cut already.
 
-    With `flap_ms`, the links are cut and connected in turn, each for so long.
+    With `flap_ms`, the links are cut and connected in turn, each for this long.
     """
 
     shapes: tuple[str, ...] = tuple(SHAPES)

@@ -135,7 +135,7 @@ class TakeSnapshot(Action):
 
 @dataclass(frozen=True)
 class ChangeVoters(Action):
-    """In a system of controllers alone, ask any node that believes to lead to add a voter, or to remove one."""
+    """In a system of controllers alone, ask any node that believes that it leads to add a voter, or to remove one."""
 
     target: Target
     adds: bool = True

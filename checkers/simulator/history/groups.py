@@ -159,7 +159,10 @@ class GroupHistory(GroupObserver):
         return {"group": self.settings.group_id, "member": str(consumer.member_id), "generation": generation}
 
     def reset_offsets(self, partitions: Collection[int]) -> None:
-        """Offsets are deleted or expire. That is told as a commit of offset 0, which counts once it is replicated."""
+        """Offsets are deleted or expire.
+
+        That is reported as a commit of offset 0, which counts once it is replicated.
+        """
         for partition in sorted(self.exact.intersection(partitions)):
             process = self.next_process(COORDINATOR)
             value = {self.keys[partition]: 0}
@@ -168,14 +171,14 @@ class GroupHistory(GroupObserver):
                 self.add(Event(type_, process, "commit", value, fields={"group": self.settings.group_id}))
 
     def reach_former_coordinator(self, request_id: RequestId) -> None:
-        """Whatever the response is, it tells nothing."""
+        """Whatever the response is, it shows nothing."""
         self.former.add(request_id)
 
     def send(self, consumer: GroupMember, number: int, request: Request) -> None:
         """A commit or a fetch of offsets begins.
 
         The generation or epoch of a commit is the one in which the member got the partition, since that tells owners
-        apart. A member may keep a partition for longer, and then the present number tells nothing: a classic group
+        apart. A member may keep a partition for longer, and then the current number tells nothing: a classic group
         returns to an older generation if its coordinator dies before the leader has assigned the partitions. Then a
         static member that restarts commits in the older generation, and has the partition rightly.
         """

@@ -90,7 +90,7 @@ def evidence_of(failure: Failure) -> dict[str, object]:
 
 
 def trace_as_json(checker: SpecChecker) -> dict[str, object]:
-    """All steps that a system has told a checker. The last ones may be wrong."""
+    """All steps that a system has reported to a checker. The last ones may be wrong."""
     oracle = checker.oracle
     names = {column: show_path(path) for path, column in oracle.places.items()}
     default = oracle.row_of(oracle.instance.struct.default())

@@ -74,7 +74,7 @@ class SavedRun(NamedTuple):
     fields: dict[str, Node]
 
     def read_plan(self) -> Plan:
-        """The run, if its cluster version is the present one or the first. Raises UserError like `read_run`."""
+        """The run, if its cluster version is the current one or the first. Raises UserError like `read_run`."""
         fields = self.fields
         settings = self.fields["settings"]
         if self.cluster_version == 1:

@@ -48,7 +48,7 @@ DEFAULTS_OF_VERSION_1: Final[Mapping[type, Mapping[str, object]]] = {
         "metadata_max_age_ms": 300000, "fetch_max_wait_ms": 50,
     },
 }  # fmt: skip
-"""What a setting means that a file does not name. Switches are off, and other settings have their present defaults."""
+"""What a setting means that a file does not name. Switches are off, and other settings have their current defaults."""
 
 
 def read_system(node: Node) -> System:

@@ -67,7 +67,7 @@ class Window(NamedTuple):
     zero: int
 
     def ticks(self, count_max: int) -> range:
-        """The times with a label: every so many seconds, from 0 on, and about `count_max` at the most."""
+        """The times with a label: every this many seconds, from 0 on, and about `count_max` at the most."""
         least = (self.end - self.start) / count_max
         tick_s = next((tick for tick in TICKS_S if tick * SECOND >= least), TICKS_S[-1])
         return range(self.zero, self.end, tick_s * SECOND)

@@ -38,7 +38,7 @@ class Disturbance:
 
 
 START_MS: Final = 60 * SECOND
-"""By then, the group is stable. The first event happens now."""
+"""The time of the first event, by which the group is stable."""
 DEFAULTS: Final[Mapping[Protocol, Settings]] = {
     Protocol.EAGER: Settings(Protocol.EAGER, "range"),
     Protocol.COOPERATIVE: Settings(Protocol.COOPERATIVE, "cooperative-sticky"),
@@ -54,7 +54,7 @@ class GroupRecipe:
     question: str
     explanation: str
     disturbances: Callable[[int], Sequence[Disturbance]]
-    """What happens to a group with so many consumers."""
+    """What happens to a group with this many consumers."""
     joining: int = 0
     """How many more consumers join later."""
     static_members: bool = False

@@ -106,7 +106,7 @@ class Readers(GroupObserver):
     """Watches a group from its first moment on."""
 
     def __init__(self, partitions: int, poll_ms: int, clock: Callable[[], int]) -> None:
-        """`clock` tells the time, which is the same for everybody. Applications poll every `poll_ms`."""
+        """`clock` returns the time, which is the same for everybody. Applications poll every `poll_ms`."""
         self.poll_ms = poll_ms
         self.clock = clock
         self.partitions = [Reading() for _ in range(partitions)]

@@ -38,9 +38,9 @@ STORE: Final = 3
 GOLDEN_RATIO: Final = 0.618
 """Multiples of this ratio spread the heartbeats of consumers evenly, as in a group that has run for long."""
 WRITING_MS: Final = 12 * SECOND
-"""Records come from so long before the first event on, which is longer than the time between two commits."""
+"""Records come from this long before the first event on, which is longer than the time between two commits."""
 RECORD_INTERVAL_MS: Final = 200
-"""Every partition gets a record so often. Applications poll as often."""
+"""Every partition gets a record this often. Applications poll as often."""
 FAULTS: Final[Mapping[str, Callable[..., Action]]] = {
     "pause": Pause,
     "stall": Stall,

@@ -37,7 +37,7 @@ from logproof.model.protocol import TransactionalProduceRequest
 
 EVENTS_AT_ONCE: Final = 200
 EVENTS_MAX: Final = 5_000_000
-"""If a run has not ended after so many events, the cluster does not serve its clients any more."""
+"""If a run has not ended after this many events, the cluster does not serve its clients any more."""
 HEALING_EVENTS_MAX: Final = 500_000
 ALONE_MS: Final = 2000
 """How long a leader serves clients as the last replica in sync, before it is paused."""

@@ -1,4 +1,4 @@
-"""Tells a failing run as a Kafka engineer would: who sends what to whom, and what that changes."""
+"""Describes a failing run as a Kafka engineer would: who sends what to whom, and what that changes."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ class Story:
 
 
 class Narrator:
-    """Performs the events of a plan, and notes those that are worth telling."""
+    """Performs the events of a plan, and notes those that are worth describing."""
 
     def __init__(self, run: Run, focus: str) -> None:
         """`focus` is the partition of the violation, if it has one."""
@@ -70,9 +70,9 @@ class Narrator:
         self.arrivals: dict[tuple[int, int], int] = {}
         """The broker at which each request has arrived."""
         self.has_settled = False
-        """Whether the last line has events that are not told."""
+        """Whether the last line has events that are not shown."""
         self.number: int | None = None
-        """The number of the step that is being taken, until its own event is told."""
+        """The number of the step that is being taken, until its own event is shown."""
 
     def perform(self, event: Event, now: int) -> bool:
         """See `Replay`. The routine that follows from a step shows only in what it changes."""
@@ -115,7 +115,7 @@ class Narrator:
 
 
 def build_story(failure: Failure) -> Story:
-    """Repeat a failing plan, and tell what happens."""
+    """Repeat a failing plan, and describe what happens."""
     run = Simulation(Scenario(failure.plan.system, checks=())).state
     place = failure.violation.place
     narrator = Narrator(run, str(Place(place.topic, place.partition)))

@@ -145,7 +145,7 @@ def describe_event(run: Run, event: Event) -> tuple[str, int | None, int | None]
 
 
 def values_of(run: Run, event: Event) -> dict[str, Any]:
-    """The fields of an event as they are told, the active controller, the other end of a fetch, and the message."""
+    """The fields of an event as they are shown, the active controller, the other end of a fetch, and the message."""
     values: dict[str, Any] = {"active": run.cluster.controllers.newest if run.has_cluster else CONTROLLER}
     values |= {"peer": None, "message": ""} | asdict(event)
     if isinstance(event, e.PartitionEvent | e.AlterPartition) and event.partition in run.cluster.partitions:

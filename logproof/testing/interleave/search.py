@@ -1,4 +1,4 @@
-"""The fuzzer of a test: runs its seeds, checks that they repeat, and shrinks, saves and tells a failure."""
+"""The fuzzer of a test: runs its seeds, checks that they repeat, and shrinks, saves and reports a failure."""
 
 from __future__ import annotations
 

@@ -51,7 +51,7 @@ CATALOGUE: Final[Mapping[str, Entry]] = {
     "server-uniform": Entry(assign_uniform, Protocol.CONSUMER, (*EVEN, *STICKY), is_sticky=True),
     "server-range": Entry(assign_server_range, Protocol.CONSUMER, BY_TOPIC),
 }
-"""By the names that Kafka uses. Those of the group coordinator have the prefix `server-`."""
+"""Keyed by the names that Kafka uses. Those of the group coordinator have the prefix `server-`."""
 ASSIGNORS: Final[Mapping[str, Assignor]] = MappingProxyType({name: entry.assign for name, entry in CATALOGUE.items()})
 
 

@@ -199,7 +199,7 @@ class ClassicGroup(Generations):
     # -- other requests
 
     def sync(self, request_id: RequestId, request: SyncGroupRequest, now: int) -> None:
-        """Tell a member its assignment, once the leader's is in the log."""
+        """Send a member its assignment, once the leader's is in the log."""
         if error := self.member_error(request.member_id, request.instance_id, request.generation):
             self.outbox.responses.append((request_id, SyncGroupResponse(error)))
             return

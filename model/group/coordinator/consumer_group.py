@@ -42,7 +42,7 @@ FIRST_EPOCH: Final = 1
 
 
 class ConsumerGroupObserver:
-    """Is told every change of a group right after it happened. This one ignores them."""
+    """Observes every change of a group right after it happened. The base class does nothing."""
 
     def add_member(self, group: ConsumerGroup, member: int) -> None:
         """A member has joined, which began a new epoch."""
@@ -85,7 +85,7 @@ class ConsumerGroup:
 
     @property
     def is_unknown(self) -> bool:
-        """Whether the log has told nothing about the group yet."""
+        """Whether the log has shown nothing about the group yet."""
         return self.epoch == self.target_epoch == 0 and not self.members and not self.target
 
     @property
@@ -280,7 +280,7 @@ class ConsumerGroup:
     # -- offsets
 
     def fetch_error(self, request: OffsetFetchRequest) -> Error | None:
-        """Why a member does not get committed offsets. Its epoch must be the present one. Others may always ask."""
+        """Why a member does not get committed offsets. Its epoch must be the current one. Others may always ask."""
         if request.member_id == NO_MEMBER and request.generation < 0:
             return None
         member = self.members.get(request.member_id)
@@ -356,7 +356,7 @@ class ConsumerGroup:
             self.is_unloadable = True
 
     def start(self, now: int) -> None:
-        """Begin to serve the group after loading it. All timers start anew."""
+        """Begin to serve the group after loading it. All timers start over."""
         self.empty_ms = 0 if self.settings.switches.expiry_by_commit_time else now
         for member in self.members.values():
             member.session_end = now + self.settings.session_timeout_ms

@@ -56,9 +56,9 @@ from logproof.model.protocol import (
 )
 
 RETRY_MS: Final = 500
-"""After so long, a coordinator tries again what the log has refused. Nobody else may ask for it."""
+"""How long a coordinator waits before it retries a write that the log has refused. No request may trigger that."""
 IS_OF_CONSUMER_GROUP: Final[Mapping[type, bool]] = {ConsumerGroupHeartbeatRequest: True, JoinGroupRequest: False}
-"""The requests that tell the protocol of a group."""
+"""The requests that show the protocol of a group."""
 TOMBSTONES: Final = tuple(Record(Key(kind), None) for kind in OF_WHOLE_GROUPS)
 """The tombstones of a group without members, of either protocol."""
 
@@ -78,7 +78,7 @@ class GroupCoordinatorObserver(ConsumerGroupObserver, ClassicGroupObserver):
         """The next batch of the log is committed. A leader of this epoch has written it."""
 
     def accept_commit(self, request_id: RequestId) -> None:
-        """The present coordinator has accepted a commit of offsets. It counts when it is in the log."""
+        """The current coordinator has accepted a commit of offsets. It counts when it is in the log."""
 
     def expire(self, before_ms: int, partitions: Collection[int]) -> None:
         """The coordinator has removed the offsets that were committed before a time."""
@@ -87,7 +87,7 @@ class GroupCoordinatorObserver(ConsumerGroupObserver, ClassicGroupObserver):
         """An operator has deleted offsets."""
 
     def remove_group(self) -> None:
-        """The group is gone. If it is used again, its generations or epochs begin anew."""
+        """The group is gone. If it is used again, its generations or epochs start over."""
 
 
 class HostedGroup:
@@ -262,7 +262,7 @@ class Coordinator:
     # -- loading
 
     def load(self, count: int, now: int) -> None:
-        """Read so many more batches of the log."""
+        """Read this many more batches of the log."""
         for batch in self.log.read(self.position, count):
             self.position, (group_id, records, producer_id, commits) = (
                 batch.header.next_offset,
@@ -307,7 +307,10 @@ class Coordinator:
     # -- requests
 
     def handle(self, request_id: RequestId, request: GroupRequest, now: int) -> None:
-        """Carry out a request, or refuse it. Offsets are told once all are known that any coordinator has accepted."""
+        """Carry out a request, or refuse it.
+
+        Offsets are reported once all are known that any coordinator has accepted.
+        """
         kind = self.pending[request_id] = GROUP_RESPONSES[type(request)]
         hosted = self.groups.get(request.group_id)
         is_too_early = hosted and hosted.settings.switches.offsets_of_lagging_high_watermark and self.is_loaded
@@ -402,7 +405,7 @@ class Coordinator:
         return not is_kept and not hosted.offsets.is_replicating
 
     def drop(self, hosted: HostedGroup, now: int) -> None:
-        """Forget a group that was removed. One that is configured or whose offsets are still told begins anew."""
+        """Forget a group that was removed. One that is configured or whose offsets are still reported starts over."""
         group_id = hosted.settings.group_id
         del self.groups[group_id]
         if group_id in self.configured or hosted.offsets.is_replicating:

@@ -69,7 +69,7 @@ class Member:
 
 
 class ClassicGroupObserver:
-    """Is told every change of a group right after it happened. This one ignores them.
+    """Observes every change of a group right after it happened. The base class does nothing.
 
     `requested` has the members whose requests get a response, with these requests.
     """
@@ -78,7 +78,7 @@ class ClassicGroupObserver:
         """A member waits for the next generation."""
 
     def respond_to_join(self, group: Generations, member: int, join_request: RequestId) -> None:
-        """A member was told the present generation again."""
+        """A member was sent the current generation again."""
 
     def replace_member(self, group: Generations, old: int, new: int, join_request: RequestId | None) -> None:
         """A static member has another member id. If a request is given, it gets the old assignment."""
@@ -141,7 +141,7 @@ class Generations:
         return max(((member.timeouts_ms or usual)[1] for member in self.members.values()), default=usual[1])
 
     def renew_session(self, member: Member, now: int) -> None:
-        """Let the session of a member begin anew."""
+        """Let the session of a member start over."""
         member.session_end = now + (member.timeouts_ms or self.settings.timeouts_ms)[0]
 
     # -- rebalances
@@ -206,7 +206,7 @@ class Generations:
         self.observer.complete_join(self, requests)
 
     def respond_with_generation(self, request_id: RequestId, member_id: int) -> None:
-        """Tell a member the current generation, and the leader all members."""
+        """Send a member the current generation, and the leader all members."""
         members = None
         if member_id == self.leader:
             members = tuple(
@@ -317,6 +317,6 @@ class Generations:
         self.state = State.STABLE if self.members else State.EMPTY
 
     def start(self, now: int) -> None:
-        """Begin to serve the group after loading it. All sessions start anew."""
+        """Begin to serve the group after loading it. All sessions start over."""
         for member in self.members.values():
             self.renew_session(member, now)

@@ -55,7 +55,7 @@ class CorruptSnapshot(ValueError):
 
 
 def encode_snapshot(states: ProducerStates, batches_max: int = 1) -> bytes:
-    """Encode the state of all producers, each with up to so many batches."""
+    """Encode the state of all producers, each with up to this many batches."""
     parts = list[bytes]()
     for _, entry in sorted(states.entries.items()):
         start = NONE if entry.transaction_start is None else entry.transaction_start

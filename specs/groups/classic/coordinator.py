@@ -32,14 +32,14 @@ def prepare_rebalance(s: State) -> None:
 
 
 def answer_join(s: State, member: int) -> None:
-    """Tell a member the current generation. If it no longer waits for that, the response is lost."""
+    """Send a member the current generation. If it no longer waits for that, the response is lost."""
     if s.consumers[member].state == state.JOINING and not contains(s.late_joins, member):
         s.responses[member].kind = state.JOINED
         s.responses[member].generation = s.group.generation
 
 
 def answer_sync(s: State, member: int) -> None:
-    """Tell a member its assignment. If it no longer waits for that, the response is lost."""
+    """Send a member its assignment. If it no longer waits for that, the response is lost."""
     if s.consumers[member].state == state.SYNCING:
         s.responses[member].kind = state.ASSIGNED
         s.responses[member].generation = s.group.generation

@@ -28,7 +28,7 @@ class Kind(IntEnum):
 
 
 class Channel:
-    """The two ends take turns. A message has a time: the present one, or that until which the process waits."""
+    """The two ends take turns. A message has a time: the current one, or that until which the process waits."""
 
     def __init__(self, connection: socket.socket) -> None:
         self.connection = connection

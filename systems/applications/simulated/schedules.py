@@ -30,7 +30,7 @@ TIMINGS: Final = 1 << 20
 SHORT_SECONDS: Final = 1.0
 LONG_SECONDS: Final = (50.0, 130.0, LONG_OUTAGE_SECONDS)
 AWAY_SECONDS: Final = (0.3, 3.0, 12.0, 50.0, 130.0)
-"""The last three outlast the time-outs of aiokafka's sessions (10 s), requests (40 s) and transactions (60 s)."""
+"""The last three outlast the timeouts of aiokafka's sessions (10 s), requests (40 s) and transactions (60 s)."""
 WORK_SHARES: Final = (0.25, 0.5, 1.0, 1.5)
 SHARING: Final = (Fault("two instances", Point("Fetch", 1)),)
 KIND_SHARE_MIN: Final = 0.025

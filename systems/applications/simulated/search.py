@@ -40,7 +40,7 @@ SEEDS = 300
 DEEP_SEEDS = 3_000
 SEED_MAX: Final = 1 << 62
 REPEATED_EVERY: Final = 50
-"""The first seed is run twice, and then one of so many."""
+"""The first seed is run twice, and then one of this many."""
 PROMISE: Final = Property("application", "promise", "the application keeps its promises", "clients")
 
 
@@ -104,7 +104,7 @@ class SimulatedSearcher:
         self.deadline = clock.now() + (options.budget or inf)
 
     def learn(self) -> bool:
-        """Run without faults. Returns whether faults can tell more."""
+        """Run without faults. Returns whether faults can show more."""
         search = self.search
         self.options.progress(search, "a run without faults")
         rounds = max(ROUNDS, len(self.script.rounds) if self.script else 0) + 1
@@ -244,6 +244,6 @@ class SimulatedSearcher:
         self.options.progress(self.search, f"shrinking the run of seed {failure.seed}")
 
     def cause(self, result: TrialResult) -> tuple[str, str]:
-        """What tells one finding from another."""
+        """What distinguishes one finding from another."""
         assert result.violation is not None
         return result.violation.kind, cause_of(self.search.task, result).name

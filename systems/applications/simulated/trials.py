@@ -22,7 +22,7 @@ from logproof.systems.applications.trial import NO_FAULTS, Trial, TrialResult, o
 
 T = TypeVar("T")
 TIME_OUTS_SECONDS: Final = 135.0
-"""This is added to the patience. It outlasts the time-outs of a session, a request and a transaction in a row."""
+"""This is added to the patience. It outlasts the timeouts of a session, a request and a transaction in a row."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -124,7 +124,7 @@ class Registry:
     offers: Numbering[Offer] = field(default_factory=Numbering)
     assignments: Numbering[bytes] = field(default_factory=lambda: Numbering(b""))
     heard: dict[tuple[str, int], LastHeartbeat] = field(default_factory=dict)
-    """By the group and the member, since clients choose their member ids."""
+    """Keyed by the group and the member, since clients choose their member ids."""
     protocols: dict[str, tuple[int, str, str]] = field(default_factory=dict)
     """The last generation of each classic group, with the type and the name of its protocol."""
     credentials: Credentials = field(default_factory=dict)

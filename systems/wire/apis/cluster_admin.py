@@ -33,7 +33,7 @@ METADATA_LOG: Final = "__cluster_metadata", 0
 
 
 async def describe_cluster(call: Call) -> Fields:
-    """Tell of the brokers."""
+    """Describe the brokers."""
     body = call.body
     fenced = call.metadata.fenced
     if (kind := body.get("endpoint_type", BROKERS)) != BROKERS:
@@ -52,7 +52,7 @@ async def describe_cluster(call: Call) -> Fields:
 
 
 async def describe_quorum(call: Call) -> Fields:
-    """Tell of the only controller, and how far the brokers have read its log. Offsets count batches."""
+    """Describe the only controller, and how far the brokers have read its log. Offsets count batches."""
     model = call.endpoints.cluster.model
     now = call.endpoints.cluster.now
     end = len(model.log)
@@ -76,7 +76,7 @@ async def describe_quorum(call: Call) -> Fields:
 
 
 async def describe_log_dirs(call: Call) -> Fields:
-    """Tell the sizes of the broker's logs."""
+    """Report the sizes of the broker's logs."""
     sizes = [
         (entry, {"partition_size": sum(len(batch.data) for batch in replica.log.batches)})
         for entry in {requested.partition: requested for requested in call.partitions(call.body["topics"])}.values()
@@ -161,7 +161,7 @@ async def alter_partition_reassignments(call: Call) -> Fields:
 
 
 async def list_partition_reassignments(call: Call) -> Fields:
-    """Tell which partitions are being moved."""
+    """Report which partitions are being moved."""
     named = (
         requested
         for requested in call.partitions(call.body["topics"], "partition_indexes")

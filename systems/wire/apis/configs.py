@@ -92,7 +92,7 @@ def entries_of(call: Call, kind: int, name: str) -> list[Fields]:
 
 
 def plain_entries(config: Mapping[str, str], source: int) -> list[Fields]:
-    """Settings of which only the values are known. Those of passwords are not told."""
+    """Settings of which only the values are known. Those of passwords are not reported."""
     entry = {"config_source": source, "config_type": STRING, "documentation": None}
     return [
         entry
@@ -103,7 +103,7 @@ def plain_entries(config: Mapping[str, str], source: int) -> list[Fields]:
 
 
 async def describe_configs(call: Call) -> Fields:
-    """Tell settings."""
+    """Report settings."""
 
     async def describe(resource: Fields) -> Fields:
         wanted = resource["configuration_keys"]
@@ -114,7 +114,7 @@ async def describe_configs(call: Call) -> Fields:
 
 
 async def list_config_resources(call: Call) -> Fields:
-    """Tell what has settings. Version 0 asks only for client metrics."""
+    """Report what has settings. Version 0 asks only for client metrics."""
     kinds = call.body.get("resource_types", (CLIENT_METRICS,)) or RESOURCES
     if not set(kinds) <= set(RESOURCES):
         return {"error_code": ErrorCode.unsupported_version}

@@ -16,7 +16,7 @@ ITERATIONS: Final = range(4096, 16384 + 1)
 
 
 async def describe_credentials(call: Call) -> Fields:
-    """Tell the mechanisms of users, and their iterations."""
+    """Report the mechanisms of users, and their iterations."""
     known = call.registry.credentials
     counts = Counter(
         [user["name"] for user in call.body["users"] or ()]

@@ -45,7 +45,7 @@ def state_of(group: Group) -> str:
 
 
 def summary_of(call: Call, group_id: str, group: Group) -> Fields:
-    """What all responses tell of a group."""
+    """What all responses report of a group."""
     kind = protocol_type = "consumer"
     if isinstance(group, ClassicGroup):  # without a generation, the protocol is that of an earlier group with this id
         kind = "classic"
@@ -65,7 +65,7 @@ async def list_groups(call: Call) -> Fields:
 
 
 def member_of(call: Call, group_id: str, number: int, instance: int | None) -> Fields:
-    """What both protocols tell of a member."""
+    """What both protocols report of a member."""
     registry = call.registry
     heard = registry.heard.get((group_id, number), LastHeartbeat())
     return {

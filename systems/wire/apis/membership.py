@@ -49,7 +49,7 @@ STRANGER: Final = "\0"
 
 
 async def find_coordinator(call: Call) -> Fields:
-    """Tell the coordinator of each key."""
+    """Report the coordinator of each key."""
     coordinators = list[Fields]()
     for key in call.body.get("coordinator_keys", [call.body.get("key")]):
         result: Fields = {"key": key, "node_id": -1, "port": -1, "error_message": None}
@@ -163,7 +163,7 @@ async def join_group(call: Call) -> Fields:
 
 
 def joined(call: Call, offer: Offer, response: JoinGroupResponse) -> Fields:
-    """The response to a member that has joined. All members of a generation are told the same protocol."""
+    """The response to a member that has joined. All members of a generation get the same protocol."""
     registry = call.registry
     group_id = call.body["group_id"]
     if registry.protocols.get(group_id, (None,))[0] != response.generation or len(response.members or ()) == 1:
@@ -203,7 +203,7 @@ def identity(call: Call, fields: Fields) -> tuple[int, int | None]:
 
 
 async def sync_group(call: Call) -> Fields:
-    """Take the assignments of the leader, and tell a member its own."""
+    """Take the assignments of the leader, and send a member its own."""
     body = call.body
     registry = call.registry
     named = (body.get("protocol_type"), body.get("protocol_name"))
@@ -260,7 +260,7 @@ async def leave_group(call: Call) -> Fields:
 
 
 async def consumer_group_heartbeat(call: Call) -> Fields:
-    """Let a member of KIP-848 join, live on or leave, and tell it its partitions."""
+    """Let a member of KIP-848 join, live on or leave, and send it its partitions."""
     body = call.body
     registry = call.registry
     if problem := heartbeat_error(call):

@@ -81,7 +81,7 @@ async def offset_commit(call: Call) -> Fields:
 
 
 async def offset_fetch(call: Call) -> Fields:
-    """Tell the committed offsets of one group, or of several."""
+    """Report the committed offsets of one group, or of several."""
     if "groups" in call.body:
         return {"groups": [await offsets_of(call, group) for group in call.body["groups"]]}
     return await offsets_of(call, call.body)

@@ -9,7 +9,7 @@ from functools import lru_cache
 
 @lru_cache(maxsize=256)
 def matcher(pattern: str) -> Callable[[str], object]:
-    """What tells whether a whole name matches. Raises ValueError if the pattern is none.
+    """A function that checks whether a whole name matches. Raises ValueError if the pattern is invalid.
 
     The workflows that `logproof init` has written install only kio. There, `re` reads the pattern.
     """

@@ -223,7 +223,7 @@ def wrong_records(call: Call, requested: RequestedPartition) -> Iterator[tuple[i
 
 
 def leads(call: Call, requested: RequestedPartition) -> bool:
-    """Whether the broker believes to lead a partition."""
+    """Whether the broker believes that it leads a partition."""
     replica = call.replica(requested.partition)
     return replica is not None and replica.leads
 
@@ -299,7 +299,7 @@ async def fetch(call: Call) -> Fields:
 
 
 async def gather(call: Call, request: FetchRequest, bytes_min: int) -> list[Fetched]:
-    """Fetch on from where the batches end, until there are so many bytes or an error, or the time is up."""
+    """Fetch on from where the batches end, until there are this many bytes or an error, or the time is up."""
     cluster = call.endpoints.cluster
     end_ms = cluster.now + request.max_wait_ms
     parts = request.partitions
@@ -424,7 +424,7 @@ def committed_records(call: Call, partition: PartitionId, offset: int) -> Iterat
 
 
 async def offset_for_leader_epoch(call: Call) -> Fields:
-    """Tell where leader epochs end."""
+    """Report where leader epochs end."""
     named = call.partitions(call.body["topics"], "partitions", "partition")
     queries = tuple(
         EpochQuery(requested.partition, requested.fields["leader_epoch"], requested.fields["current_leader_epoch"])

@@ -1,4 +1,4 @@
-"""The APIs that the brokers serve, with their versions, and ApiVersions, which tells them."""
+"""The APIs that the brokers serve, with their versions, and ApiVersions, which reports them."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def error_code(error: str | int) -> int:
 
 
 async def api_versions(call: Call) -> Fields:
-    """Tell the versions. Produce is offered from version 0, as in Apache Kafka, or librdkafka would not compress."""
+    """Report the versions. Produce is offered from version 0, as in Apache Kafka, or librdkafka would not compress."""
     keys = [
         {"api_key": key, "min_version": api.lowest if key else 0, "max_version": api.highest}
         for key, api in APIS.items()

@@ -42,7 +42,7 @@ def is_internal(name: str) -> bool:
 
 
 async def metadata(call: Call) -> Fields:
-    """Tell of brokers and topics. Topics that are missing are then created, if client and brokers allow that."""
+    """Describe brokers and topics. Topics that are missing are then created, if client and brokers allow that."""
     body = call.body
     requested = call.body["topics"]
     if requested is None or (not requested and call.version == 0):
@@ -92,7 +92,7 @@ def described(call: Call, topic: Fields, indexes: slice = slice(None)) -> Fields
 
 
 async def describe_topic_partitions(call: Call) -> Fields:
-    """Tell of topics in the order of their names, a page at a time."""
+    """Describe topics in the order of their names, a page at a time."""
     cursor = call.body["cursor"] or {"topic_name": "", "partition_index": 0}
     names = sorted({topic["name"] for topic in call.body["topics"]} or call.metadata.topics)
     if cursor["partition_index"] < 0 or (
@@ -120,7 +120,7 @@ async def create(
     config: Mapping[str, str] = {},
     placed: Sequence[Fields] = (),
 ) -> Fields:
-    """Create a topic with so many partitions and replicas, where -1 is the default. Raises Refusal."""
+    """Create a topic with this many partitions and replicas, where -1 is the default. Raises Refusal."""
     require(TOPIC_NAME.fullmatch(name), Error.INVALID_TOPIC_EXCEPTION)
     require(name not in call.metadata.topics, Error.TOPIC_ALREADY_EXISTS, f"Topic '{name}' already exists.")
     if "." in name or "_" in name:
@@ -161,13 +161,13 @@ def placement(size: tuple[int, int], placed: Sequence[Fields]) -> tuple[Replicas
 
 
 def require_room(call: Call, partitions: int) -> None:
-    """Raise Refusal unless the cluster may have so many more partitions."""
+    """Raise Refusal unless the cluster may have this many more partitions."""
     has_room = len(call.metadata.partitions) + partitions <= PARTITIONS_MAX
     require(has_room, ErrorCode.policy_violation, f"The cluster has room for {PARTITIONS_MAX:,} partitions.")
 
 
 async def carry_out(call: Call, request: TopicsRequest, dry_run: Records | Error | None) -> None:
-    """Ask the controller, unless the client only wants to know what it would decide. Raises Refusal."""
+    """Send a request to the controller, unless the client only wants to know what it would decide. Raises Refusal."""
     if dry_run is None:
         await call.send_to_controller(request)
     elif isinstance(dry_run, Error):

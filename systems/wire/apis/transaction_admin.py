@@ -20,7 +20,7 @@ STATES: Final = {state: state.name.title().replace("_", "") for state in State}
 
 
 async def describe_producers(call: Call) -> Fields:
-    """Tell of the producers that a replica knows."""
+    """Describe the producers that a replica knows."""
 
     def producers_of(requested: RequestedPartition) -> Fields:
         if (replica := call.replica(requested.partition)) is None:
@@ -62,7 +62,7 @@ def described(call: Call, name: str, entry: Entry) -> Fields:
 
 
 async def describe_transactions(call: Call) -> Fields:
-    """Tell of transactional ids."""
+    """Describe transactional ids."""
     service = service_of(call)
 
     def describe(name: str) -> Fields:
@@ -84,7 +84,7 @@ async def describe_transactions(call: Call) -> Fields:
 
 
 async def list_transactions(call: Call) -> Fields:
-    """Tell of the transactional ids that this broker coordinates."""
+    """List the transactional ids that this broker coordinates."""
     body = call.body
     coordinators = service_of(call).coordinators.values()
     if not all(coordinator.is_active for coordinator in coordinators):

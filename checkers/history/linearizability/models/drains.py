@@ -129,7 +129,7 @@ def replace_drains(history: History, drains: list[Drain], *, in_order: bool) -> 
 
 
 def has_returned(history: History, drain: Drain) -> bool:
-    """Whether a drain has told what it took."""
+    """Whether a drain has reported what it took."""
     return drain.complete != NONE and bool(history.type[drain.complete] == EventType.OK)
 
 

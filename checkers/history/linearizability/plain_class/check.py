@@ -20,9 +20,9 @@ from logproof.checkers.results.verdict import UserError, worst
 
 CALLS_MAX: Final = 500_000
 STEPS_PER_CALL: Final = 40
-"""A call of Python counts as so many steps of a compiled model, where the user raises the limit."""
+"""A call of Python counts as this many steps of a compiled model, where the user raises the limit."""
 CALLS_MIN: Final = 2_000
-"""Each object gets so many calls, also if another one has used up the limit."""
+"""Each object gets this many calls, also if another one has used up the limit."""
 PROBED_CALLS: Final = 100
 NO_RESULT: Final = "no call has a recorded result that could contradict the model"
 

@@ -62,7 +62,7 @@ class Copier:
 
 
 def fingerprint(state: object, *, has_dict_order: bool = True) -> Hashable:
-    """Two states with the same fingerprint behave alike. It also tells which of their parts are one object."""
+    """Two states with the same fingerprint behave alike. It also shows which of their parts are one object."""
     seen: dict[int, tuple[int, object]] = {}
 
     def of_all(values: Iterable[Any]) -> tuple[Hashable, ...]:

@@ -90,7 +90,10 @@ def place_all(events: Ints, begins: Ints, complete: Ints, operations: Ints) -> I
 def place_objects(
     events: Ints, begins: Ints, complete: Ints, operations: Ints, results: tuple[Ints, Ints, Ints]
 ) -> None:
-    """See `place_all`; `results` has the last open operation of each list, room for slots, and how many there are."""
+    """The compiled part of `place_all`.
+
+    `results` has the last open operation of each list, room for slots, and how many there are.
+    """
     last_open, free, slots = results
     for number in range(slots.shape[0]):
         begin = begins[number]

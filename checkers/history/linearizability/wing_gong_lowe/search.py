@@ -166,7 +166,7 @@ def search_all(problem: Problem, at: Signed, finals: Words, objects: Signed, lim
 def search_objects(
     problem: Problem, at: Signed, room: Room, tables: tuple[Signed, Signed], limits: tuple[int, int]
 ) -> None:
-    """See `search_all`; `tables` are the objects and the reports."""
+    """The compiled part of `search_all`; `tables` are the objects and the reports."""
     objects, reports = tables
     events, operations, _ = problem
     for number in range(objects.shape[0]):

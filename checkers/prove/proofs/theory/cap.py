@@ -33,7 +33,7 @@ UNKNOWN = Replicas(
 )
 """Any protocol."""
 OPERATIONS = 3
-"""In a run of so many operations, one message less can be sent between them."""
+"""The operations of a run. One message can be sent between each two."""
 
 
 def is_linearizable(run: Run, messages: int, *, may_refuse: bool = False) -> Iterator[z3.BoolRef]:
@@ -58,7 +58,7 @@ def is_outdated_at_most(run: Run, messages: int) -> Iterator[z3.BoolRef]:
 
 
 def protocol_exists(operations: int, messages: int, *, may_refuse: bool = False) -> tuple[str, z3.BoolRef]:
-    """The query whether a protocol is linearizable in every run of so many operations."""
+    """The query whether a protocol is linearizable in every run of this many operations."""
     demands = (
         demand
         for run in every_run((ONE, OTHER), operations)

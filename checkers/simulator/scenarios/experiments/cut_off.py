@@ -51,7 +51,7 @@ REPLICAS: Final = 3
 LEADER: Final = 0
 """The leader at first."""
 SEND_INTERVAL_MS: Final = 10
-"""Each application sends a record so often, unless it waits for the outcome of the last one."""
+"""Each application sends a record this often, unless it waits for the outcome of the last one."""
 PRODUCERS, CONSUMERS = (CLIENT, CLIENT + 1), (CLIENT + 2, CLIENT + 3)
 """The clients of the small side, and of the large one."""
 

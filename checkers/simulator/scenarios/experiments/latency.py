@@ -35,7 +35,7 @@ BATCHES_MIN = 20
 REFUSALS = 40
 RESOLUTION = 10
 WORK_MAX: Final = 200_000
-"""In units of what one small record costs the simulation."""
+"""The limit on the work of a run, in units of what one small record costs the simulation."""
 REFUSAL: Final = ProduceResponse(Error.NONE, (Produced(Error.NOT_ENOUGH_REPLICAS),))
 
 
@@ -43,7 +43,7 @@ class Measured(NamedTuple):
     """The mean times of a record. Their sum is the latency from end to end."""
 
     producer: float
-    """Until it is sent for the last time: batching, waiting and retries."""
+    """The time until a record is sent for the last time: batching, waiting and retries."""
     network: float
     replication: float
 
@@ -89,7 +89,7 @@ class WatchedLeader:
 
 
 def measure_latency(load: Load, hardware: Hardware, records: int, seed: int = 0) -> Measured:
-    """Send so many records at random times, and follow each until the consumer has it."""
+    """Send this many records at random times, and follow each until the consumer has it."""
     choices = choices_from_seed(seed)
     settings = producer_settings(
         acks=ACKS_ALL if load.acks_all else 1,

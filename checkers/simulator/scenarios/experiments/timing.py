@@ -26,7 +26,7 @@ from logproof.model.protocol import ACKS_ALL, NO_HINT
 from logproof.model.theory.performance import Hardware
 
 NEVER: Final = 10**12
-"""In µs, longer than any run."""
+"""A duration in µs that is longer than any run."""
 PAUSE_US: Final = 10**9
 WAIT_US: Final = 500_000
 """How long a broker holds a fetch back that finds nothing."""

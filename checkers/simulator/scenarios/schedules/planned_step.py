@@ -28,7 +28,7 @@ class PlannedStep:
     action: str
     arguments: tuple[int, ...]
     journal: list[int]
-    """How an entry of the journal begins that tells of this step."""
+    """The beginning of the journal entry for this step."""
     is_refusal: bool = False
     """Whether a fetch is lost because the receiver of its message refuses it."""
 

@@ -60,7 +60,7 @@ class Source:
         return number
 
     def error(self, field: str, actual: object, expected: str) -> CorruptBatch:
-        """A fault at the present position."""
+        """A fault at the current position."""
         return CorruptBatch(field, actual, expected, self.position, self.within)
 
 
