@@ -8,6 +8,9 @@ from logproof.reproductions.rounds import Request, reproduce
 from logproof.specs.findings import FINDINGS
 from logproof.systems.brokers.kafka_install import VERSION, installed_jars, java
 
+ATTEMPTS = 3
+"""Some findings are races, so a round may miss its moment. One with a violation is never repeated."""
+
 
 def outcome_of(result):
     if result.was_seen:
@@ -28,5 +31,11 @@ def test_a_finding_is_seen_and_its_control_and_remedy_are_clean(finding):
     expected = {"control": "clean", "bug": "seen"}
     if reproduction.has_remedy:
         expected["remedy"] = "clean"
-    results = reproduce(reproduction, Request(VERSION, list(expected)), print)
-    assert dict(zip(expected, map(outcome_of, results), strict=True)) == expected
+    results = {}
+    due = list(expected)
+    for _ in range(ATTEMPTS):
+        results |= zip(due, reproduce(reproduction, Request(VERSION, due), print), strict=True)
+        due = [case for case, result in results.items() if result.problem or (case == "bug" and result.is_clean)]
+        if not due:
+            break
+    assert {case: outcome_of(result) for case, result in results.items()} == expected
