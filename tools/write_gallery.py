@@ -3,19 +3,21 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Sequence
 
 from logproof.checkers.counterexample.file_format import from_violation, save
 from logproof.checkers.evidence.model_checking import expected_violations, search_violation
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import Violated
 from logproof.reports.gallery import path_of
-from logproof.specs.catalogue import all_specs
+from logproof.specs.catalogue import all_specs, find_spec
 
 
-def main() -> int:
-    """Create all files. Returns 1 if some variant doesn't violate its property."""
+def main(names: Sequence[str] = ()) -> int:
+    """Create the files of some specs, or of all. Returns 1 if some variant doesn't violate its property."""
     missing = 0
-    for expected in (expected for spec in all_specs() for expected in expected_violations(spec)):
+    specs = map(find_spec, names) if names else all_specs()
+    for expected in (expected for spec in specs for expected in expected_violations(spec)):
         instance = expected.instance
         breaks = expected.expect.breaks
         verdict = search_violation(expected).verdict
@@ -29,4 +31,4 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(sys.argv[1:]))
