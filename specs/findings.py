@@ -108,7 +108,8 @@ def read_page(path: Path) -> BugReport:
 
 def unlinked(text: str) -> str:
     """Markdown of a page with names in place of the links to other pages, which lead nowhere outside `PAGES`."""
-    return re.sub(r"\[([\w-]+)\]\(\1\.md\)", r"`\1`", text)
+    with_names = re.sub(r"\[([\w-]+)\]\(\1\.md\)", r"`\1`", text)
+    return re.sub(r"\[([^]]+)\]\(\.\./[^)]+\)", r"\1", with_names)
 
 
 FINDINGS = tuple(

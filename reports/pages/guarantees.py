@@ -39,6 +39,7 @@ def guarantees_page(verdict: VerdictName, covered: Sequence[Coverage], results: 
         "What Kafka guarantees, and how far it is checked",
         styles=["guarantees.css"],
         verdict=verdict,
+        all_hold=all(verdict_of(one, results) == "holds" for one in covered),
         headline=headline(verdict, covered, results),
         causes=list(causes(covered, results)),
         summary=summary(covered, results),
@@ -80,7 +81,10 @@ def causes(covered: Sequence[Coverage], results: Sequence[Result]) -> Iterator[s
     for result in sorted(results, key=lambda result: result.outcome.exit_code):
         if result.outcome.problem is not None:
             yield f"{verdict_on(result)}: {result.outcome.problem}"
-    yield from describe_lacks(covered, results)
+    skipped = [result for result in results if result.outcome.figures.get("is_skipped")]
+    yield from (f"{result.check.name}: {result.outcome.summary}" for result in skipped)
+    if not skipped:
+        yield from describe_lacks(covered, results)
 
 
 def cell_of(one: Coverage, kind: Kind, behind: Sequence[Result]) -> Cell:

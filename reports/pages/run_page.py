@@ -21,8 +21,12 @@ def run_page(story: Story, command: str) -> str:
     diagram = lay_out_story(story)
     violation = story.violation
     partition = str(Place(violation.place.topic, violation.place.partition))
-    parts = ("Where", str(violation.place)), ("Step", violation.step), ("Expected", violation.expected)
-    ending = (*parts, ("Found", violation.found), ("Refused by", violation.guard))
+    details = {
+        "Expected": violation.expected,
+        "Where": str(violation.place),
+        "Step": violation.step,
+        "Refused by": violation.guard,
+    }
     return render_page(
         "counterexample.html",
         title_of(story),
@@ -31,7 +35,8 @@ def run_page(story: Story, command: str) -> str:
         data=data_of(diagram),
         story=(f"{violation.guarantee}: {GUARANTEES[violation.guarantee].statement}", f"The system: {story.system}."),
         diagram=diagram,
-        ending=[f"{name}: {text}" for name, text in ending if text],
+        ending=[f"Found: {violation.found}"],
+        details=[f"{name}: {text}" for name, text in details.items() if text],
         outcome=replicas_at_end(story, partition),
         outcome_headings=("node", "state"),
         outcome_caption=f"{partition} in the end",

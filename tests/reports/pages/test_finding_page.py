@@ -37,4 +37,4 @@ def test_a_finding_has_a_page(name: str, tmp_path: Path) -> None:
     }
     assert name in WITHOUT_RECORDING or any(attributes.get("class") == "wrong" for _, attributes in page.elements)
     assert {text for tag, text in page.texts if tag == "h3"} >= {"Cause", "Proposed change"}
-    assert not any(attributes.get("href", "").endswith(".md") for _, attributes in page.elements)
+    assert not any(".md" in attributes.get("href", "") for _, attributes in page.elements)
