@@ -143,8 +143,7 @@ def test_the_gallery_is_written(names, tmp_path, monkeypatch):
     wanted = {path.name for name in names for path in gallery.FOLDER.glob(f"{name}-*.json")}
     assert arguments_of("python tools/write_gallery.py") == [[]]
     monkeypatch.setattr(gallery, "FOLDER", tmp_path)
-    monkeypatch.setattr(catalogue, "all_specs", lambda: map(catalogue.find_spec, names))
-    assert runpy.run_path(str(ROOT / "tools" / "write_gallery.py"))["main"]() == 0
+    assert runpy.run_path(str(ROOT / "tools" / "write_gallery.py"))["main"](names) == 0
     assert {path.name for path in tmp_path.iterdir()} == wanted != set()
 
 

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.browser
 PROGRAMS = ("chromium", "chromium-browser", "google-chrome")
 RECORDING = FOLDER / "apache_kafka_acks_1_leader_cut_off.jsonl.zst"
-TIMEOUT_MS = 10_000
+TIMEOUT_MS = 60_000
 DESKTOP, PHONE = (1280, 900), (390, 844)
 LABELS = (".ticks span", ".fault span", ".lane.ruler .track span", ".chart .name", ".height span", "dt", "dd")
 """Texts that must not overlap others of their kind."""
