@@ -27,7 +27,7 @@ class LogOptions(TypedDict, total=False):
     ends_early: bool
 
 
-def _listed(names: str | Sequence[str]) -> tuple[str, ...]:
+def _as_tuple(names: str | Sequence[str]) -> tuple[str, ...]:
     return (names,) if isinstance(names, str) else tuple(names)
 
 
@@ -41,11 +41,11 @@ def request_of(options: CheckOptions, log: LogOptions) -> Request:
     settings = replace(
         options.settings,
         drained=not log.get("ends_early"),
-        compacted=_listed(log.get("compacted", ())),
-        retention=_listed(log.get("retention", ())),
-        recreated=_listed(log.get("recreated", ())),
+        compacted=_as_tuple(log.get("compacted", ())),
+        retention=_as_tuple(log.get("retention", ())),
+        recreated=_as_tuple(log.get("recreated", ())),
         id=log.get("id"),
-        pipelines=_listed(log.get("pipeline", ())),
+        pipelines=_as_tuple(log.get("pipeline", ())),
         promise=log.get("promise", Settings().promise),
     )
     return Request(replace(options, settings=settings), log.get("partial"), log.get("isolation"))
@@ -58,4 +58,4 @@ def command_words(log: LogOptions) -> Iterator[str]:
         if value is True:
             yield option
         elif isinstance(value, str | list | tuple):
-            yield from (f"{option} {shlex.quote(item)}" for item in _listed(value))
+            yield from (f"{option} {shlex.quote(item)}" for item in _as_tuple(value))

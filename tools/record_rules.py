@@ -66,7 +66,7 @@ class Topic:
         producer = library().Producer(self.cluster.endpoint.config() | {"linger.ms": 0, **(settings or {})})
         for fields in records:
             value = self._sent
-            self._sent = self._sent + 1
+            self._sent += 1
             reports: list[Any] = []
             payload = None if fields.get("tombstone") else str(value)
             producer.produce(

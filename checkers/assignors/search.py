@@ -306,14 +306,16 @@ class Search:
         refutations = []
         try:
             for name in dict.fromkeys((*ALWAYS, *names)):
-                what = self._rules[name](rebalance)
-                if what is not None and is_counted:
+                problem = self._rules[name](rebalance)
+                if problem is not None and is_counted:
                     self.result.rules[name].groups += 1
-                if what:
+                if problem:
                     refutations.append(
-                        Refutation(name, what, rebalance.group, tuple(assignment for _, assignment in rebalance.rounds))
+                        Refutation(
+                            name, problem, rebalance.group, tuple(assignment for _, assignment in rebalance.rounds)
+                        )
                     )
-                if what and name == "valid":
+                if problem and name == "valid":
                     break
         except UnplayableGroup as reason:
             self._skipped[str(reason)] += 1

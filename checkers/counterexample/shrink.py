@@ -35,8 +35,10 @@ def shrink(instance: Instance, trace: Trace, property: str) -> Trace:  # noqa: A
     retry = partial(violating_prefix, instance, trace.initial, property)
     shrunk = retry(steps_of(trace))
     if trace.loop is not None or shrunk is None:
-        what = "a lasso can't be shortened step by step" if trace.loop is not None else "the trace does not violate it"
-        raise UserError(f"{property}: {what}")
+        problem = (
+            "a lasso can't be shortened step by step" if trace.loop is not None else "the trace does not violate it"
+        )
+        raise UserError(f"{property}: {problem}")
 
     def without(steps: Sequence[Step], start: int, end: int) -> Sequence[Step] | None:
         shorter = retry([*steps[:start], *steps[end:]])

@@ -215,7 +215,7 @@ class _Search:
         disk = SimulatedDisk.from_image(start.image, self._medium)
         point = _Point(start, (), outcome_when_idle(start.state.log), start.state)
         if not bounds.prepared:
-            disk.watch = lambda what: self._fail(disk, what, point, bounds.afterwards)
+            disk.watch = lambda operation: self._fail(disk, operation, point, bounds.afterwards)
         writer = Writer(disk, self.recovery, start.state)
         if not bounds.prepared:
             self._fail(disk, END, point, bounds.afterwards)
@@ -241,9 +241,9 @@ class _Search:
         for operation in program[:-1]:
             run(writer, operation)
 
-        def fail(what: str) -> None:
+        def fail(operation: str) -> None:
             point = _Point(start, program, writer.allowed, writer.durable_state)
-            self._fail(disk, what, point, bounds.afterwards)
+            self._fail(disk, operation, point, bounds.afterwards)
 
         disk.watch = fail
         if not run(writer, program[-1]):

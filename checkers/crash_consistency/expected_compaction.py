@@ -34,7 +34,7 @@ def cleanable_end(log: PartitionLog, now: int) -> int:
     return log.segments[-1].base_offset
 
 
-def discarded(log: ExpectedLog, stored: Stored, end: int) -> set[int]:
+def discarded_offsets(log: ExpectedLog, stored: Stored, end: int) -> set[int]:
     """The offsets of the records below `end` that are aborted, or that a later one below it replaces."""
     aborted = aborted_transactions(log.appended_batches)
     latest = dict[bytes | None, int]()
@@ -78,7 +78,7 @@ class Cleanings:
         if subject.do(writer.compact()) is None:
             return
         new = stored_records(subject.expected.batches)
-        replaced = discarded(before, old, self.end)
+        replaced = discarded_offsets(before, old, self.end)
         for offset, (header, record) in new.items():
             was = old.get(offset)
             if was is None or (was[1], identity_of(was[0])) != (record, identity_of(header)):
@@ -86,7 +86,7 @@ class Cleanings:
         for offset in sorted(old.keys() - new.keys() - replaced):
             if offset >= before.start and not self.has_expired(offset, old, new):
                 raise Mismatch(f"compaction has removed the record at offset {offset}")
-        if self.is_thorough and (left := discarded(before, new, end)):
+        if self.is_thorough and (left := discarded_offsets(before, new, end)):
             raise Mismatch(f"compaction has kept the record at offset {min(left)}, which is aborted or replaced")
 
     def compare_dirty_share(self, end: int) -> None:

@@ -126,10 +126,13 @@ def read_aborted_transactions(subject: FailingLog) -> None:
     stable = subject.log.last_stable_offset
     start = subject.expected.start
     aborted = aborted_transactions(subject.expected.appended_batches)
-    for low, high in ((offset, end) for offset in range(start, stable) for end in (offset + 1, stable)):
+    offset_ranges = ((offset, end) for offset in range(start, stable) for end in (offset + 1, stable))
+    for low, high in offset_ranges:
         reported = {(entry.producer_id, entry.last_offset) for entry in subject.log.aborted_transactions(low, high)}
         for producer, first, last in readable_aborted_transactions(aborted, actual):
             if first < high and last >= low and (producer, last) not in reported:
                 raise Mismatch(f"the transaction from {first} to {last} is not named as aborted in {low} to {high}")
-        if wrong := reported - {(producer, last) for producer, first, last in aborted if first < high and last >= low}:
-            raise Mismatch(f"the transaction that ends at {min(wrong)[1]} is named as aborted in {low} to {high}")
+        if unexpected := reported - {
+            (producer, last) for producer, first, last in aborted if first < high and last >= low
+        }:
+            raise Mismatch(f"the transaction that ends at {min(unexpected)[1]} is named as aborted in {low} to {high}")

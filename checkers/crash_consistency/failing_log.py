@@ -31,11 +31,11 @@ def require_equal(what: str, found: object, expected: object) -> None:
         raise Mismatch(f"{what} is {found!r}, where {expected!r} would be right")
 
 
-def require_refusal(what: str, error: type[Exception], act: Callable[[], object]) -> None:
+def require_refusal(operation: str, error: type[Exception], act: Callable[[], object]) -> None:
     """Raise Mismatch unless the log raises an error."""
     with suppress(error):
         act()
-        raise Mismatch(f"the log accepts {what}")
+        raise Mismatch(f"the log accepts {operation}")
 
 
 def generate_config(choices: Choices) -> LogConfig:

@@ -104,9 +104,9 @@ def check_indexes(domain: Domain = SMALL, make: MakeSegment = Segment) -> Indexe
     layouts = lookups = 0
     for layout in domain.layouts():
         layouts += 1
-        for what in _faults(layout, [(shape, encoded[shape]) for shape in layout.batches], make):
-            if what:
-                return IndexesResult(layouts, lookups, WrongIndex(layout, what))
+        for problem in _faults(layout, [(shape, encoded[shape]) for shape in layout.batches], make):
+            if problem:
+                return IndexesResult(layouts, lookups, WrongIndex(layout, problem))
             lookups += 1
     return IndexesResult(layouts, lookups, None)
 
@@ -189,8 +189,8 @@ def indexes(segment: Segment) -> tuple[list[OffsetPosition], list[TimestampOffse
     return [offsets[i] for i in range(len(offsets))], [times[i] for i in range(len(times))], segment.max_timestamp
 
 
-def _difference(what: str, actual: object, expected: object) -> Iterator[str]:
-    yield "" if actual == expected else f"{what} {actual}, not {expected}"
+def _difference(subject: str, actual: object, expected: object) -> Iterator[str]:
+    yield "" if actual == expected else f"{subject} {actual}, not {expected}"
 
 
 def _lookups(segment: Segment, written: Sequence[_WrittenBatch]) -> Iterator[str]:

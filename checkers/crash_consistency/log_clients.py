@@ -102,11 +102,11 @@ class LogClients:
         age_ms = peek_header(data).max_timestamp - headers[0].max_timestamp
         return size > log.config.segment_bytes or age_ms > log.config.segment_ms
 
-    def refuse(self, what: str, error: type[Exception], data: bytes, version: int | None = None) -> None:
+    def refuse(self, description: str, error: type[Exception], data: bytes, version: int | None = None) -> None:
         """Offer a leader's log a batch that it must refuse."""
         writer = self.subject.writer
         act = partial(writer.log.append_as_leader, data, writer.epoch, writer.now, transaction_version=version)
-        require_refusal(what, error, act)
+        require_refusal(description, error, act)
 
     # -- what is appended
 
@@ -226,8 +226,8 @@ class LogClients:
             fetched.append(set_offset_and_epoch(data, end - 1, writer.epoch))
             if writer.epoch > 0:
                 fetched.append(set_offset_and_epoch(data, end, writer.epoch - 1))
-        for wrong in fetched:
-            act_as_follower = partial(log.append_as_follower, wrong, writer.now)
+        for stale in fetched:
+            act_as_follower = partial(log.append_as_follower, stale, writer.now)
             require_refusal("a fetched batch that does not continue it", UnexpectedOffset, act_as_follower)
 
     def expire(self) -> None:

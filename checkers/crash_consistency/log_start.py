@@ -71,7 +71,7 @@ class _LogWithClock:
         """Perform a random operation, and return its name."""
         name = self.choices.pick(OPERATIONS, "operation")
         log = self.log
-        self.now = self.now + self.choices.between(0, 20, "ms")
+        self.now += self.choices.between(0, 20, "ms")
         offset = self.choices.between(0, log.log_end_offset, "offset")
         if name == "append":
             log.append_as_leader(encode(Batch(0, [Record(0, self.now, b"k", b"v" * 20)])), 0, self.now)

@@ -46,10 +46,10 @@ def log_after_crash(recovered: RecoveredLog | UnusableLog, allowed: Allowed) -> 
         return recovered.problem
     problem = "nothing may be left"
     for prefix in allowed:
-        wrong = _problem_against(recovered, prefix)
-        if wrong is None:
+        description = _problem_against(recovered, prefix)
+        if description is None:
             return None if prefix.is_being_deleted else _surviving_log(recovered, prefix.log)
-        problem = wrong
+        problem = description
     return problem
 
 

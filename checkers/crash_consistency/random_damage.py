@@ -123,12 +123,12 @@ def random_damage(choices: Choices, image: Image) -> Damage:
     """A disk with one damaged file."""
     path, content = choices.pick([(path, data) for path, data in image if data is not None], "file")
     position = choices.between(0, max(len(content) - 1, 0), "byte")
-    what, change = choices.pick(DAMAGES, "damage")
+    description, change = choices.pick(DAMAGES, "damage")
     changed = change(choices, content, position)
     left = tuple((name, changed if name == path else data) for name, data in image)
     if changed is None:
         left = tuple(entry for entry in image if entry[0] != path)
-    return Damage(path, f"{what} at byte {position} of {len(content)}", left)
+    return Damage(path, f"{description} at byte {position} of {len(content)}", left)
 
 
 def flip_bit(choices: Choices, content: bytes, position: int) -> bytes:

@@ -173,7 +173,8 @@ class Writer:
     def roll(self) -> PendingOperation:
         """Begin a new segment. This flushes the earlier ones."""
         has_batches = bool(self.log.segments[-1].size_bytes)
-        return (self._flush_by if has_batches else self._change_nothing)(lambda: self.log.roll(self.now))
+        make_step = self._flush_by if has_batches else self._change_nothing
+        return make_step(lambda: self.log.roll(self.now))
 
     def restart(self) -> PendingOperation:
         """Close the log, and open it again."""

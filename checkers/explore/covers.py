@@ -43,7 +43,7 @@ def restrict(graph: Graph, allowed: Array) -> Graph:
     """The part of a graph that can be reached by some edges alone. The nodes keep their numbers."""
     sources = np.repeat(np.arange(graph.nodes), np.diff(graph.indptr))
     part = select_edges(graph, sources, allowed)
-    return select_edges(graph, sources, allowed & (part.depths[0] >= 0)[sources])
+    return select_edges(graph, sources, allowed & (part.depths.distance >= 0)[sources])
 
 
 def select_edges(graph: Graph, sources: Array, kept: Array) -> Graph:

@@ -68,7 +68,7 @@ def writer_of(path: Path) -> Callable[[nx.MultiDiGraph[int]], bytes]:
 
 def to_networkx(graph: StateGraph) -> nx.MultiDiGraph[int]:
     """Convert the graph for networkx."""
-    depths = graph.graph.depths[0]
+    depths = graph.graph.depths.distance
     order = np.argsort(depths, kind="stable")
     number = np.empty(len(order), np.int64)
     number[order] = np.arange(len(order))

@@ -88,12 +88,12 @@ def script_of(record: Record) -> dict[str, list[int]]:
     for alternatives in script.values():
         while alternatives and alternatives[-1] == 0:
             alternatives.pop()
-    return {what: alternatives for what, alternatives in script.items() if alternatives}
+    return {label: alternatives for label, alternatives in script.items() if alternatives}
 
 
 def choices_from_script(script: Script) -> Choices:
     """Choices that follow a script as far as it fits. They take only alternatives that a seed could take."""
-    remaining = {what: iter(alternatives) for what, alternatives in script.items()}
+    remaining = {label: iter(alternatives) for label, alternatives in script.items()}
 
     def choose(what: str, count: int, weights: Sequence[int] | None) -> int:
         wanted = next(remaining[what], 0) if what in remaining else 0

@@ -67,7 +67,7 @@ def read_choices(node: Node) -> SavedChoices:
     fields = node.fields(FIELDS)
     fields["format"].require(FORMAT)
     fields["version"].require(VERSION)
-    script = {what: list(map(read_alternative, taken.items())) for what, taken in fields["choices"].mapping().items()}
+    script = {label: list(map(read_alternative, taken.items())) for label, taken in fields["choices"].mapping().items()}
     return SavedChoices(fields["fuzzer"], fields["options"], fields["property"].text(), script)
 
 

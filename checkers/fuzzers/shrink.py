@@ -63,8 +63,8 @@ class ChoiceShrinker:
     def reset_kinds(self) -> None:
         """Take the first alternative in all choices of a kind, such as all latencies. The commonest come first."""
         kinds = Counter(choice.what for choice in self.best.record if choice.taken)
-        for what, _ in kinds.most_common():
-            self.attempt(tuple(choice for choice in self.best.record if choice.what != what))
+        for label, _ in kinds.most_common():
+            self.attempt(tuple(choice for choice in self.best.record if choice.what != label))
 
     def change_spans(self) -> None:
         """Leave out, or else reset, shorter and shorter spans of the choices that are not at their simplest."""

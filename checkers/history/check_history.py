@@ -264,8 +264,10 @@ def unchecked_operations(result: CheckResult, ignored: Sequence[str]) -> Iterato
         why = f"No operation of the model {model} succeeded that could show a violation, such as a read or a poll."
         yield NotExamined(f"the model {model}", f"{why} So the history says nothing about that model.")
     if count := result.linearizability.sends_without_offset:
-        what = f"the real-time order of {quantity(count, 'acknowledged send')}"
-        yield NotExamined(what, "no operation reveals the offset", "a send without an offset has no place in the log")
+        subject = f"the real-time order of {quantity(count, 'acknowledged send')}"
+        yield NotExamined(
+            subject, "no operation reveals the offset", "a send without an offset has no place in the log"
+        )
 
 
 def check_models(

@@ -129,7 +129,9 @@ def _read_tools(recordings: Recordings, histories: Collection[History], request:
     builder = LedgerBuilder([file.name for file in recordings.files])
     is_partial = request.partial is not False
     for history, used in zip(histories, map(names_in, histories), strict=True):
-        for name in (name for name in history.keys.names if str(name) in used):
+        for name in history.keys.names:
+            if str(name) not in used:
+                continue
             builder.log(Log(name, topic_of(name)))
     has_console = any(file.format == "console-consumer" for file in recordings.files) and len(recordings.files) > 1
     builder.strips_line_ends = has_console

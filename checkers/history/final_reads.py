@@ -41,7 +41,7 @@ def final_reads(history: History) -> FinalReads | None:
     is_certain = (outcome[added_at] == EventType.OK) & (added_at < begun)
     is_possible = ~is_certain & (outcome[added_at] != EventType.FAIL)
     values = list[Json]()
-    wrong = list[Json]()
+    bad_values = list[Json]()
     sums = (0, 0)
     for key in np.unique(history.key[finals]).tolist()[::-1]:
         certain, possible = (
@@ -53,11 +53,11 @@ def final_reads(history: History) -> FinalReads | None:
         sums = low, low + sum(map(abs, possible))
         own = [history.decode_value(int(code)) for code in history.value[finals[history.key[finals] == key]]]
         values += own
-        wrong += unexplained(own, low, possible)
-    return FinalReads(tuple(values), tuple(wrong), sums) if values else None
+        bad_values += unexplained_values(own, low, possible)
+    return FinalReads(tuple(values), tuple(bad_values), sums) if values else None
 
 
-def unexplained(values: list[Json], low: int, possible: list[int]) -> list[Json]:
+def unexplained_values(values: list[Json], low: int, possible: list[int]) -> list[Json]:
     """The values that are not the lowest sum plus the sizes of some of the possible adds."""
     span = sum(map(abs, possible))
     reachable = 1

@@ -50,8 +50,8 @@ def _look_up(value: Any, name: str) -> Json:
 
 def lacks_id(field: str, file: str) -> UserError:
     """The error for a file in which no message has an id."""
-    what = "a key" if field == KEY else "a JSON field or a header of this name"
-    return UserError(f"--id {field}: no message in {file} has {what}; --id offset compares no payloads at all")
+    expected = "a key" if field == KEY else "a JSON field or a header of this name"
+    return UserError(f"--id {field}: no message in {file} has {expected}; --id offset compares no payloads at all")
 
 
 def identify_by_field(history: History, settings: Settings) -> History:

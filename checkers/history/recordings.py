@@ -75,7 +75,8 @@ class Recordings:
             for name, value in values.items():
                 if not any(name in ("", *self._names(number)) for number, _ in self.tool_files()):
                     where = f"{name} is none of the files that a tool wrote" if name else "all files are histories"
-                    raise UserError(f"--{option} {f'{name}=' if name else ''}{value}: {where}")
+                    argument = f"{name}={value}" if name else value
+                    raise UserError(f"--{option} {argument}: {where}")
 
     def _refuse_copies(self) -> None:
         """Raise UserError if two files begin with the same acknowledgements, at the same times."""

@@ -110,7 +110,9 @@ def _match_records(
     A record is older than its poll only if the consumer had not got that far, and no other send can have written it.
     """
     read: dict[int, tuple[int, int]] = {}
-    for mention in (mention for mention in mentions if mention.kind == Kind.RECORD):
+    for mention in mentions:
+        if mention.kind != Kind.RECORD:
+            continue
         value, offset = mention.content
         process = int(history.process[history.event[mention.row]])
         lifetimes = {send.lifetime for send in sent.get(mention.content, ()) if send.begin < mention.end}

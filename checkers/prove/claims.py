@@ -123,9 +123,11 @@ def prove_claims(claims: Sequence[Claim], broken: Sequence[tuple[str, Claim]]) -
     started = now()
     results = [check_claim(claim) for claim in claims]
     controls = []
-    for what, claim in broken:
+    for description, claim in broken:
         control = check_claim(claim)
-        controls.append(NegativeControl(what, control.verdict == "violated", f"{control.name}: {control.detail}"))
+        controls.append(
+            NegativeControl(description, control.verdict == "violated", f"{control.name}: {control.detail}")
+        )
     verdict = worst(result.verdict for result in results) if results else "unknown"
     detail = "\n".join(
         f"{result.name}: {result.verdict}: {result.detail}" for result in results if result.verdict != "holds"

@@ -164,9 +164,9 @@ class ProgramInStep:
         name, expected, actual = difference
         spec = self._schedule.instance.spec.name
         state = "(await system.state())" if "state" in self._awaited else "system.state()"
-        what = f"after {self.steps[-1]}" if self.steps else "initially"
+        when = f"after {self.steps[-1]}" if self.steps else "initially"
         return (
-            f"{name_of(self._adapter)} is out of step with {spec}: {what}, {name} is {actual!r}, not {expected!r}\n"
+            f"{name_of(self._adapter)} is out of step with {spec}: {when}, {name} is {actual!r}, not {expected!r}\n"
             + self._program(f"    assert {state}[{name!r}] == {expected!r}")
         )
 

@@ -178,11 +178,11 @@ class QuorumStates(Observer, Journal):
         before = len(self.committed) // WIDTH
         if node.high_watermark <= before:
             return ()
-        news = self.entries(node.log.read(before, node.high_watermark - before), before)
-        self.committed += news
+        new_entries = self.entries(node.log.read(before, node.high_watermark - before), before)
+        self.committed += new_entries
         self.committed_voters = spec_set(node.log.voters_at(node.high_watermark))
         end = self.committed_end, 2, node.high_watermark, self.committed_voters
-        return (self.committed_log + WIDTH * before, len(news), *news), end
+        return (self.committed_log + WIDTH * before, len(new_entries), *new_entries), end
 
     # -- the changes
 
@@ -203,8 +203,8 @@ class QuorumStates(Observer, Journal):
         node = self.quorum.nodes[number]
         if not node.leads:
             return ()
-        news = self.log_part(number, node.epoch_start_offset)
-        return news, (self.leaders + node.epoch, 1, number - CONTROLLER)
+        new_log_part = self.log_part(number, node.epoch_start_offset)
+        return new_log_part, (self.leaders + node.epoch, 1, number - CONTROLLER)
 
     def election_parts(self, number: int) -> tuple[tuple[int, ...], ...]:
         """All that an election may touch."""

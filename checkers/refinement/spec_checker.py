@@ -148,12 +148,14 @@ class SpecChecker:
             row = self.states.full_row(self.trace_check.reported.columns)
             assert row is not None
             differences = self.list_differences(self.trace_check.reported.columns, row)
-            what = f"the {self.system} did not tell of a change: {differences}"
+            problem = f"the {self.system} did not tell of a change: {differences}"
             expected = "each change is a step of the spec"
-            return Violation(guarantee_of(spec, ""), "changes_are_steps", self.place, expected, what, "journal", event)
+            return Violation(
+                guarantee_of(spec, ""), "changes_are_steps", self.place, expected, problem, "journal", event
+            )
         action = self.oracle.instance.actions[self.states.journal[wrong_step.position]].name
-        what = FOUND.get(wrong_step.reason, "the result differs")
-        return replace(self.property_of(action).violated(what, self.place), event=event)
+        problem = FOUND.get(wrong_step.reason, "the result differs")
+        return replace(self.property_of(action).violated(problem, self.place), event=event)
 
     def property_of(self, action: str) -> Property:
         """The property that the system takes an action only when and as the spec does."""

@@ -94,9 +94,9 @@ class Replay:
         effects = self.effects
         queue = deque[Effect]()
         for _ in range(SETTLING_EVENTS_MAX):
-            news = effects[first:]
+            new_effects = effects[first:]
             effects[first:] = ()
-            for effect in news:
+            for effect in new_effects:
                 is_prompt = isinstance(effect, Message) or not effect.delay_ms
                 is_meant = step.settles is Settles.EVERYTHING or not isinstance(event_of(effect), ClientEvent)
                 (queue if is_prompt and is_meant else effects).append(effect)

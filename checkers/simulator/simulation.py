@@ -224,8 +224,8 @@ class Simulation:
         for check in self.checks:
             for checker in check.spec_checkers:
                 is_due = is_last or len(checker.states.journal) > checker.checked + NEWS_MIN
-                if is_due and checker not in self._refused and (wrong := checker.find_wrong_step(is_last=is_last)):
-                    self._refused[checker] = wrong, checker.violation_of(wrong)
+                if is_due and checker not in self._refused and (wrong_step := checker.find_wrong_step(is_last=is_last)):
+                    self._refused[checker] = wrong_step, checker.violation_of(wrong_step)
         names = [*self.state.violations, *(violation.property for _, violation in self._refused.values())]
         return self.scheduler.error is not None or (self.wanted in names if self.wanted else bool(names))
 

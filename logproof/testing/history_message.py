@@ -89,7 +89,7 @@ def require_evidence(history: History, names: Sequence[str], options: LogOptions
     if not missing:
         return None
     needs, unseen = (list(dict.fromkeys(column)) for column in zip(*missing, strict=True))
-    lacks = " and ".join(f"no {need if need in KINDS else f'successful {need}'}" for need in needs)
+    lacks = " and ".join(f"no {need}" if need in KINDS else f"no successful {need}" for need in needs)
     return f"no verdict: the history has {lacks}, so it can't show {', '.join(unseen)}"
 
 

@@ -135,20 +135,20 @@ class KafkaCluster:
 
     def kill_broker(self, broker: int) -> None:
         """Stop a broker. Others take over its partitions at once."""
-        self._run(self._control.cluster.kill, self._checked(broker))
+        self._run(self._control.cluster.kill, self._require_broker(broker))
 
     def restart_broker(self, broker: int) -> None:
         """Start a broker that was killed, and wait until it is in sync."""
-        self._run(self._control.cluster.restart, self._checked(broker))
+        self._run(self._control.cluster.restart, self._require_broker(broker))
         self._run(self._catch_up, broker)
 
     def cut_off(self, broker: int) -> None:
         """Cut a broker off from the other brokers. Clients still reach it, and it believes that it still leads."""
-        self._run(self._control.cluster.cut_off, self._checked(broker))
+        self._run(self._control.cluster.cut_off, self._require_broker(broker))
 
     def reconnect(self, broker: int) -> None:
         """End a cut, and wait until the broker is in sync."""
-        self._run(self._control.cluster.reconnect, self._checked(broker))
+        self._run(self._control.cluster.reconnect, self._require_broker(broker))
         self._run(self._catch_up, broker)
 
     def move_leader(self, topic: str, partition: int = 0) -> int:
@@ -209,7 +209,7 @@ class KafkaCluster:
 
         return self._driver.run(call())
 
-    def _checked(self, broker: int) -> int:
+    def _require_broker(self, broker: int) -> int:
         if broker not in self._control.cluster.brokers:
             raise UserError(f"kafka_cluster has the brokers 0, 1 and 2, not {broker!r}")
         return broker

@@ -62,11 +62,11 @@ def assert_holds(
     if isinstance(result.verdict, Unknown):
         raise AssertionError(f"{instance.spec.name}: no verdict: {result.verdict.reason}")
     if not (result.properties or result.reached or (options and options.deadlock) or has_assertion(instance)):
-        what = (
+        problem = (
             "the spec has no property" if options is None or options.properties is None else "no property is selected"
         )
         advice = "name one in Spec(..., invariants=(...)), or assert in an action what must never happen"
-        raise AssertionError(f"{instance.spec.name}: no verdict: {what}, and no action has an assert; {advice}")
+        raise AssertionError(f"{instance.spec.name}: no verdict: {problem}, and no action has an assert; {advice}")
     return result
 
 

@@ -23,10 +23,10 @@ class ClientMetadata:
 
     def update(self, response: MetadataResponse) -> list[tuple[PartitionId, Leader]]:
         """Take a response. Returns the leaders that are news."""
-        news = list[tuple[PartitionId, Leader]]()
+        new_leaders = list[tuple[PartitionId, Leader]]()
         self.is_needed = False
         if response is self.last:
-            return news
+            return new_leaders
         self.last = response
         self.topics = {}
         for topic in response.topics:
@@ -34,6 +34,6 @@ class ClientMetadata:
             self.topics[topic.name] = self.newest[topic.name] = max(ids, self.newest.get(topic.name, ()))
             for part in topic.partitions:
                 if part.leader.epoch > self.leaders.get(part.partition, NO_HINT).epoch:
-                    news.append((part.partition, part.leader))
-        self.leaders.update(news)
-        return news
+                    new_leaders.append((part.partition, part.leader))
+        self.leaders.update(new_leaders)
+        return new_leaders

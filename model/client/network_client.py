@@ -171,8 +171,8 @@ class NetworkClient:
         """Learn of topics and leaders. While there is no news, the client asks less and less often."""
         self.is_requesting = False
         if isinstance(response, MetadataResponse):
-            news = self.metadata.update(response)
-            self.learn(news)
-            self.backoff_ms = METADATA_BACKOFF_MS if news else min(2 * self.backoff_ms, METADATA_BACKOFF_MAX_MS)
+            new_leaders = self.metadata.update(response)
+            self.learn(new_leaders)
+            self.backoff_ms = METADATA_BACKOFF_MS if new_leaders else min(2 * self.backoff_ms, METADATA_BACKOFF_MAX_MS)
             self.request_ms = now + self.backoff_ms
             self.refresh_ms = now + self.metadata_max_age_ms

@@ -213,9 +213,9 @@ class Cluster:
         count = len(self.log) - self.brokers[broker].metadata_offset
         if count:
             self.sent_offsets[broker] = len(self.log)
-            news = events.ReadMetadata(broker, count)
+            delivery = events.ReadMetadata(broker, count)
             again = events.SendMetadata(broker)
-            self.effects.append(Message(self.controllers.newest, broker, news, again))
+            self.effects.append(Message(self.controllers.newest, broker, delivery, again))
         return count > 0
 
     def read_metadata(self, broker: int, count: int, now: int = 0) -> bool:

@@ -427,8 +427,8 @@ class Partition:
         self.requests[request.leader] = request, error
         if error is Error.INELIGIBLE_REPLICA:
             self.observer.alter_partition(request.leader)
-            news = events.TakeRefusal(self.id, request.leader)
-            self.effects.append(Message(controller, request.leader, news, news))
+            delivery = events.TakeRefusal(self.id, request.leader)
+            self.effects.append(Message(controller, request.leader, delivery, delivery))
 
     def take_refusal(self, leader: int, _now: int = 0) -> bool:
         """Deliver the controller's refusal."""

@@ -103,8 +103,8 @@ class Quorum:
     def inform(self, sender: int, receiver: int) -> None:
         """Tell another node the epoch, and its leader if it is known, as every response does."""
         node = self.nodes[sender]
-        news = events.LearnEpoch if node.leader is None else events.LearnLeader
-        self.send(sender, receiver, news(receiver, node.epoch))
+        event_type = events.LearnEpoch if node.leader is None else events.LearnLeader
+        self.send(sender, receiver, event_type(receiver, node.epoch))
 
     def leave_role(self, number: int) -> None:
         """Ignore the response to an earlier fetch from now on, and refuse the fetches that wait for new entries."""

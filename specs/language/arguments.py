@@ -30,12 +30,12 @@ def instance_of(kind: type, text: str) -> Kind:
 
 def check_arguments(part: object, single: dict[str, Kind], many: dict[str, Kind]) -> None:
     """Raise SpecError unless all arguments of a part have the right kind. The arguments in `many` are tuples."""
-    wrong = [
+    problems = [
         *wrong_values(part, single),
         *(text for name, kind in many.items() for text in wrong_tuple(part, name, kind)),
     ]
-    if wrong:
-        raise SpecError(f"{type(part).__name__}({getattr(part, 'name', '...')!r}, ...): {'; '.join(wrong)}")
+    if problems:
+        raise SpecError(f"{type(part).__name__}({getattr(part, 'name', '...')!r}, ...): {'; '.join(problems)}")
 
 
 def wrong_values(part: object, single: dict[str, Kind]) -> Iterator[str]:

@@ -128,7 +128,7 @@ class _Layout:
 
     def place(self, bits: int) -> tuple[int, int]:
         if self.used + bits > WORD_BITS:
-            self.word = self.word + 1
+            self.word += 1
             self.used = 0
         self.used += bits
         return self.word, min(self.used - bits, WORD_BITS - 1)  # a leaf without bits may follow a full word

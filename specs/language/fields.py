@@ -237,9 +237,9 @@ class Record:
     def __init_subclass__(cls) -> None:
         """Collect the declared fields. Each class has its own descriptors."""
         super().__init_subclass__()
-        wrong = [f"{cls.__name__}.{text}" for text in wrong_declarations(cls)]
-        if wrong:
-            raise SpecError("; ".join(wrong))
+        problems = [f"{cls.__name__}.{text}" for text in wrong_declarations(cls)]
+        if problems:
+            raise SpecError("; ".join(problems))
         cls.fields = dict(cls.fields)
         for name, value in list(vars(cls).items()):
             if isinstance(value, FieldType):

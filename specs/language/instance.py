@@ -232,7 +232,8 @@ class Instance:
         where = f"{self.spec.name}.{function.__name__}"
         domains = declared_domains(function, self.spec.name).items()
         shapes = tuple((name, resolve(domain, self.bounds, f"{where}({name})")) for name, domain in domains)
-        for name in (name for name, shape in shapes if not holds_only_numbers(shape)):
+        invalid_names = (name for name, shape in shapes if not holds_only_numbers(shape))
+        for name in invalid_names:
             raise SpecError(f"{where}({name}): a parameter holds numbers, ids and sets, and no records")
         check_kinds([(self.struct.name, self.struct), *((f"{where}({name})", shape) for name, shape in shapes)])
         numbers = tuple((show_path(path), leaf) for name, shape in shapes for path, leaf in shape.leaves((name,)))

@@ -402,7 +402,8 @@ def not_scalar(field: object) -> str:
         return f"{field.__name__} is no type of a field: write OneOf({field.__name__})"
     if is_record(field):
         return f"{cast('type', field).__name__} is a record, and only numbers, ids and sets of these can stand here"
-    return f"{f'{type(field).__name__}(...)' if isinstance(field, FieldType) else repr(field)} is not a scalar type"
+    shown = f"{type(field).__name__}(...)" if isinstance(field, FieldType) else repr(field)
+    return f"{shown} is not a scalar type"
 
 
 def is_record(declared: object) -> bool:

@@ -224,7 +224,7 @@ class Planner:
         )
         overtaking = list(self._overtaken_writes(firsts if self._commits_rarely else points))
         likeliest = (*singles[:1], *self._lasting(), *overtaking[:1], *self._large_batches())
-        scenarios = (*likeliest, *singles, *self._split_inputs(), *overtaking, *self._combined(firsts))
+        scenarios = (*likeliest, *singles, *self._split_inputs(), *overtaking, *self._two_instance_scenarios(firsts))
         possible = [
             scenario
             for scenario in dict.fromkeys(scenarios)
@@ -319,11 +319,13 @@ class Planner:
     def _overtaken_writes(self, points: Sequence[Point]) -> Iterator[Scenario]:
         """A write is slow, and the process dies as soon as it has committed. A correct one waits for the write."""
         last = next((point for point in reversed(self.requests) if point.api in COMMITS), None)
-        for point in (point for point in points if point.api == "Produce"):
+        for point in points:
+            if point.api != "Produce":
+                continue
             if commit := after(self.requests, point, COMMITS) or last:
                 yield Fault("hold", point, until=commit), Fault("kill after", commit)
 
-    def _combined(self, points: Sequence[Point]) -> Iterator[Scenario]:
+    def _two_instance_scenarios(self, points: Sequence[Point]) -> Iterator[Scenario]:
         """A second instance joins, or takes over from one whose request arrives late. Or one fault follows another."""
         if (offsets := Point("TxnOffsetCommit", 1)) in points:  # the next transaction may commit what was aborted
             yield Fault("refuse", offsets, "GROUP_AUTHORIZATION_FAILED"), Fault("kill after", Point("EndTxn", 2))

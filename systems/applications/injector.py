@@ -140,13 +140,17 @@ class FaultInjector:
         self._note_work(instance, point)
         faults = [fault for fault in self.scenario if fault.at == point and fault.is_possible(traits)]
         try:
-            for fault in (fault for fault in faults if fault.action not in (*AFTERWARDS, *OF_ROUNDS)):
+            for fault in faults:
+                if fault.action in (*AFTERWARDS, *OF_ROUNDS):
+                    continue
                 await self._before(fault, instance, call)
             await self._apply_lasting(call)
             self.traffic.note_sequences(call)
             if faults or call.api != "Fetch":
                 response = await self._serve(call, serve, point)
-            for fault in (fault for fault in faults if fault.action in AFTERWARDS):
+            for fault in faults:
+                if fault.action not in AFTERWARDS:
+                    continue
                 await self._after(fault, instance)
         finally:
             self._done.add(point)

@@ -118,11 +118,11 @@ class Instance:
 
     def _start(self, now: float) -> None:
         places = {"{bootstrap}": self.listeners.bootstrap_servers, "{directory}": str(self.directory / "files")}
-        command = [filled(argument, places) for argument in self.application.command]
-        environment = {name: filled(value, places) for name, value in self.application.environment.items()}
+        command = [fill_placeholders(argument, places) for argument in self.application.command]
+        environment = {name: fill_placeholders(value, places) for name, value in self.application.environment.items()}
         variables = {"KAFKA_BOOTSTRAP_SERVERS": places["{bootstrap}"], **self.variables}
         self.listeners.drop_connections()
-        self.starts = self.starts + 1
+        self.starts += 1
         self.started_at = now
         self.process = self.runtime.start(command, variables | environment, self.output, self.listeners)
         self.note(f"{self.name} starts")
@@ -168,7 +168,7 @@ class Instance:
         self.positions.clear()
 
 
-def filled(text: str, places: dict[str, str]) -> str:
+def fill_placeholders(text: str, places: dict[str, str]) -> str:
     """An argument with its placeholders replaced."""
     for place, value in places.items():
         text = text.replace(place, value)

@@ -46,7 +46,8 @@ def name_of(task: Task, output: Output) -> str:
     identity = identity_of(output.value, task.id_of_outputs)
     if task.expect == "input" or not output.topic:
         return identity
-    return f"{output.topic}{'' if output.key is None else f'[{text_of(output.key)}]'} = {identity}"
+    shown_key = "" if output.key is None else f"[{text_of(output.key)}]"
+    return f"{output.topic}{shown_key} = {identity}"
 
 
 def due_like_input(task: Task, messages: Sequence[Message], codec: Codec | None = None) -> list[Due]:
@@ -61,7 +62,7 @@ def key_of(record: Message | Output) -> str | None:
     return None if record.key is None else f"{record.topic} {record.key!r}"
 
 
-def squeezed(value: object) -> str:
+def normalize_payload(value: object) -> str:
     """A payload without what changes when it is written again, or inside another one."""
     return re.sub(r"[\s\\]", "", text_of(value) if isinstance(value, bytes) else str(value))
 
@@ -107,12 +108,12 @@ class Ledger:
         self, letters: Sequence[object], messages: Sequence[Message], refused: Collection[str]
     ) -> None:
         """Tolerate the missing outputs that are among some dead letters, or whose input is."""
-        texts = [squeezed(letter) for letter in letters]
+        texts = [normalize_payload(letter) for letter in letters]
         fields = (self.task.id_field, self.task.id_of_outputs)
         identities = {identity_of(letter, field) for letter in letters for field in fields}
 
         def has(message: Message) -> bool:
-            is_inside = any(squeezed(message.value) in text for text in texts)
+            is_inside = any(normalize_payload(message.value) in text for text in texts)
             return is_inside or identity_of(message.value, self.task.id_field) in identities
 
         for due in self.missing:

@@ -456,9 +456,8 @@ class Searcher:
         if again and kind == "stuck" and self.search.planned and not again[0].happened and len(script.rounds) == 1:
             advice = "if it has a fixed port, or files outside LOGPROOF_DIRECTORY, use --jobs 1"
             last_line = again[0].printed.rpartition("\n")[2]
-            self.search.doubt = (
-                f"it worked at first, but not in later trials{last_line and f' ({last_line})'}; {advice}"
-            )
+            detail = f" ({last_line})" if last_line else ""
+            self.search.doubt = f"it worked at first, but not in later trials{detail}; {advice}"
         elif again or kind != "stuck":
             self.search.findings = [finding for finding in self.search.findings if finding.outcome is not suspect]
             self.keep(FoundViolation(again[0] if again else suspect, len(again), REPEATS))

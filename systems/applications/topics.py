@@ -141,7 +141,8 @@ class Topics:
         def text(data: bytes | None) -> str | None:
             return None if data is None else data.decode(errors="surrogateescape")
 
-        for topic in (name for name in self.control.cluster.model.metadata.topics if not is_internal(name)):
+        user_topics = (name for name in self.control.cluster.model.metadata.topics if not is_internal(name))
+        for topic in user_topics:
             self.read([topic])
             lines = (
                 {"topic": topic, "partition": record.partition, "offset": record.offset, "ts": record.timestamp}

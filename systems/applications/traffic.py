@@ -204,7 +204,9 @@ class Traffic:
         for topic, error, message in errors_in(response):
             errors[error] = None
             if error not in USUAL_ERRORS:
-                self.refusals[f"{call.api}{topic and f' of {topic}'} with {error}{message and f' ({message})'}"] = None
+                of_topic = f" of {topic}" if topic else ""
+                detail = f" ({message})" if message else ""
+                self.refusals[f"{call.api}{of_topic} with {error}{detail}"] = None
         for error in errors:
             if error != "MEMBER_ID_REQUIRED":
                 self.recent_errors[call.api, error] += 1

@@ -94,7 +94,7 @@ class ClientAssignor:
             member: self._subscription.decode(self._metadata(assignors[member.id], member)) for member in group.members
         }
         returned = assignors[min(assignors)].assign(self._cluster(group), self._members(metadata))
-        decoded = {member: self._assignment.decode(encoded(message)) for member, message in returned.items()}
+        decoded = {member: self._assignment.decode(as_bytes(message)) for member, message in returned.items()}
         assignment = read_assignment(group, {member: message.partitions() for member, message in decoded.items()})
         for member, partitions in assignment.owned:
             if member in decoded and decoded[member].user_data:
@@ -119,7 +119,7 @@ class ClientAssignor:
             user_data = self._user_data.get((member.id, frozenset(member.owned)), b"")
             if self._user_data and not user_data:
                 raise UnplayableGroup("its assignments carry user data, which can't be made up for other claims")
-            last = self._assignment.decode(encoded(self._assignment(0, numbers_by_topic(member.owned), user_data)))
+            last = self._assignment.decode(as_bytes(self._assignment(0, numbers_by_topic(member.owned), user_data)))
             if self._is_version_3:
                 assignor.on_assignment(last, member.generation)
             else:
@@ -127,7 +127,7 @@ class ClientAssignor:
             if hasattr(assignor, "on_generation_assignment"):
                 assignor.on_generation_assignment(member.generation)
         # The clients pass a set, which has another order in each process. This one has the member's order.
-        return encoded(assignor.metadata(dict.fromkeys(member.topics).keys()))
+        return as_bytes(assignor.metadata(dict.fromkeys(member.topics).keys()))
 
     def _members(self, metadata: dict[Member, Any]) -> object:
         if self._is_version_3:
@@ -158,6 +158,6 @@ class ClientAssignor:
         return cluster
 
 
-def encoded(message: Any) -> bytes:
+def as_bytes(message: Any) -> bytes:
     """A subscription or an assignment as bytes. An assignor may have encoded it itself."""
     return message if isinstance(message, bytes) else bytes(message.encode())

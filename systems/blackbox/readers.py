@@ -70,7 +70,8 @@ class Reader:
         stage = self.stage
         has_id = self.stage.described.get("topic_id")
         versions = stage.cluster.common_versions("Fetch")
-        for version in (version for version in versions if has_id or version < FETCH_BY_ID or version == versions[0]):
+        usable_versions = (version for version in versions if has_id or version < FETCH_BY_ID or version == versions[0])
+        for version in usable_versions:
             for size, how in ((FETCH_BYTES, ""), (1, ", a batch at a time")):
                 try:
                     summary = Reader(stage, version, size).read()

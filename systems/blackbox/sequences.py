@@ -62,7 +62,7 @@ class Player:
         """Have a request sent. Returns its response in the form that can be compared."""
         if api == "ConsumerGroupHeartbeat" and not self.known["$member"]:
             self.known["$member"] = "first"
-        self.count, fields = 0, self._filled(template)
+        self.count, fields = 0, self._fill_template(template)
         response = send_request(fields)
         self._learn(api, fields, response)
         return self.normal(response)
@@ -90,14 +90,14 @@ class Player:
                 (topic["topic_id"] for topic in response["topics"] if topic.get("topic_id")), known["$id$u"]
             )
 
-    def _filled(self, value: Any) -> Any:
+    def _fill_template(self, value: Any) -> Any:
         if isinstance(value, list):
-            return [self._filled(item) for item in value]
+            return [self._fill_template(item) for item in value]
         if isinstance(value, dict):
             if "index" in value:
                 self.index = value["index"]
                 self.known["$sequence"] = self.sent[value["index"]]
-            fields = {name: self._filled(item) for name, item in value.items()}
+            fields = {name: self._fill_template(item) for name, item in value.items()}
             return self._batch(**fields["$batch"]) if "$batch" in fields else fields
         if isinstance(value, str) and (match := re.fullmatch(r"(\$[a-z$]+)([-+]1)?", value)):
             return self.known[match[1]] + int(match[2]) if match[2] else self.known[match[1]]
@@ -111,7 +111,7 @@ class Player:
         data = encode(Batch(0, records, -1, producer, Compression(codec), is_transactional=is_transactional))
         return {"crc": data[:-1] + bytes([data[-1] ^ 1]), "cut": data[:-3], "twice": data * 2}.get(damage, data)
 
-    def _numbered(self, kind: str, value: object) -> str:
+    def _numbered_id(self, kind: str, value: object) -> str:
         """The k-th id of a kind that the cluster has chosen."""
         ids = self.seen.setdefault(kind, {})
         return f"{kind} {ids.setdefault(value, len(ids))}"
@@ -148,7 +148,7 @@ class Player:
             or (name in ("member_id", "leader") and value)
             or (name == "producer_id" and value >= 0)
         ):
-            return self._numbered(name.replace("leader", "member_id"), value)
+            return self._numbered_id(name.replace("leader", "member_id"), value)
         if isinstance(value, bytes | str):
             return value.hex() if isinstance(value, bytes) else value.replace(self.prefix, "$")
         return "now" if "time" in name and isinstance(value, int) and 10**12 < value < 10**13 else value

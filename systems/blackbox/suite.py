@@ -151,14 +151,14 @@ def merge_symptoms(runner: Runner, results: Sequence[Played]) -> None:
     violations = [(result, result.violation) for result in results if result.violation]
     violated = {violation.property for _, violation in violations}
     suspects = [pair for pair in violations if PLAIN_FORMS.get(pair[1].property) in violated]
-    controls = runner.play([undisturbed(result.cut_short) for result, _ in suspects])
+    controls = runner.play([without_faults(result.cut_short) for result, _ in suspects])
     for (result, violation), control in zip(suspects, controls, strict=True):
         if control.violation and control.violation.property == PLAIN_FORMS[violation.property]:
             plain = PROPERTIES[control.violation.property].violated(violation.found, violation.place)
             result.violation = replace(plain, event=violation.event, step=violation.step)
 
 
-def undisturbed(script: Script) -> Script:
+def without_faults(script: Script) -> Script:
     """A script without faults, elections and cleanups, which ends with a read."""
     kept = (step for step in script if step.client and step.action not in (*CLEANUPS, "elect"))
     return (*(step._replace(fault="") for step in kept), Step("reader", "read"))

@@ -283,20 +283,20 @@ class TransactionalProducer:
         self.stage.eventually(look, seconds)
         return f"{summary}, which times out"
 
-    def _interrupted(self) -> Session:
+    def _zombie_session(self) -> Session:
         if self.zombie is None or self.zombie.transaction is None or self.zombie.transaction.state != "aborted":
             raise Skipped("no earlier instance was in a transaction")
         return self.zombie
 
     def zombie_send(self, partition: int) -> str:
         """The instance before the current one goes on with its transaction."""
-        if error := self._add(zombie := self._interrupted(), partition):
+        if error := self._add(zombie := self._zombie_session(), partition):
             return f"refused with {error_name(error)}"
         return self.producer.expect_refusal(self.producer.build(zombie, partition), "zombie_accepted")
 
     def zombie_commit(self) -> str:
         """The zombie commits its transaction."""
-        return self._expect_fenced("EndTxn", self._interrupted(), {"committed": True})
+        return self._expect_fenced("EndTxn", self._zombie_session(), {"committed": True})
 
     def zombie_init(self) -> str:
         """The zombie asks for its next epoch, as after an error."""

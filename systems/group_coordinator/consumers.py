@@ -76,39 +76,39 @@ class Consumers:
     def perform(self, step: Step) -> None:
         """Carry out a step."""
         self.steps.append(step)
-        what, which = step
-        if what == "wait":
+        action, which = step
+        if action == "wait":
             self.take(self.coordinator.wait(which))
-        elif what == "commit as nobody":
+        elif action == "commit as nobody":
             self.commit(None)
-        elif what == "delete the group":
+        elif action == "delete the group":
             self.send(None, "DeleteGroups", 2, {"group": GROUP})
-        elif what == "fail over":
+        elif action == "fail over":
             self.coordinator.load([record for batch in self.log for record in batch], GROUP)
             for consumer in self.consumers:
                 consumer.give_up()
-        elif what == "miss an answer":
+        elif action == "miss an answer":
             self.miss_response(which)
         else:
-            self.act(self.consumers[which], what)
+            self.act(self.consumers[which], action)
 
-    def act(self, consumer: Consumer, what: str) -> None:
+    def act(self, consumer: Consumer, action: str) -> None:
         """Let a consumer do something."""
-        if what == "restart":
+        if action == "restart":
             consumer.restart()
-        elif what == "upgrade":
+        elif action == "upgrade":
             consumer.is_modern = not consumer.is_modern
             consumer.restart()
-        elif what == "commit":
+        elif action == "commit":
             if consumer.owned:
                 self.commit(consumer)
-        elif what == "repeat":
+        elif action == "repeat":
             if consumer.sent:
                 self.send(consumer, *consumer.sent.popleft(), is_awaited=False)
         elif consumer.is_modern:
-            self.send_modern(consumer, what)
+            self.send_modern(consumer, action)
         elif consumer.awaited is None:
-            self.send_classic(consumer, what)
+            self.send_classic(consumer, action)
 
     def miss_response(self, number: int) -> None:
         """Let a consumer send its next request, and wait in vain for the response."""
@@ -183,15 +183,15 @@ class Consumers:
 
     # -- KIP-848
 
-    def send_modern(self, consumer: Consumer, what: str) -> None:
+    def send_modern(self, consumer: Consumer, action: str) -> None:
         """Send a heartbeat, which says what the consumer owns, or that it leaves."""
         for_a_while = -2 if consumer.instance else -1
         leaves: dict[str, int] = {"leave": -1, "go away": for_a_while, "unsubscribe": for_a_while}
-        epoch = leaves.get(what, consumer.epoch)
+        epoch = leaves.get(action, consumer.epoch)
         if epoch < 0 and consumer.epoch <= 0:
             return
         sends_all_fields = epoch == 0 or (epoch > 0 and consumer.must_send_all_fields)
-        if what == "give up":
+        if action == "give up":
             consumer.owned = consumer.assigned
         owned = consumer.owned if epoch > 0 else []
         topics = [{"topicId": id_text(topic_id(TOPIC)), "partitions": owned}] if owned else []
@@ -207,21 +207,21 @@ class Consumers:
             "topicPartitions": topics if epoch >= 0 else None,
         }
         self.send(consumer, "ConsumerGroupHeartbeat", 1, data)
-        if what == "unsubscribe":
+        if action == "unsubscribe":
             consumer.abandon()
         elif epoch < 0:
             consumer.restart()
 
     # -- the classic protocol
 
-    def send_classic(self, consumer: Consumer, what: str) -> None:
+    def send_classic(self, consumer: Consumer, action: str) -> None:
         """Join, ask for the assignment, or leave."""
-        if what in {"leave", "unsubscribe"}:
+        if action in {"leave", "unsubscribe"}:
             if consumer.member:
                 identity = {"memberId": consumer.member, "groupInstanceId": consumer.instance, "reason": None}
                 self.send(consumer, "LeaveGroup", 5, {"members": [identity]}, is_awaited=False)
             consumer.restart()
-        elif what == "go away":
+        elif action == "go away":
             consumer.restart()
         elif consumer.must_sync:
             consumer.must_sync = False
@@ -231,7 +231,7 @@ class Consumers:
                 for number, member in enumerate(consumer.others)
             ]
             self.send(consumer, "SyncGroup", 5, data | self.identity(consumer) | {"assignments": assignments})
-        elif consumer.epoch > 0 and what == "heartbeat":
+        elif consumer.epoch > 0 and action == "heartbeat":
             self.send(consumer, "Heartbeat", 4, {"generationId": consumer.epoch} | self.identity(consumer))
         else:
             self.join(consumer)

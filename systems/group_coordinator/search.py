@@ -80,15 +80,15 @@ class Plan(NamedTuple):
     def describe(self) -> Iterator[str]:
         """The steps in words."""
         modern = list(self.modern)
-        for what, which in self.steps:
-            if what == "wait":
+        for action, which in self.steps:
+            if action == "wait":
                 yield f"{which // 1000} s pass"
-            elif what in OF_NOBODY:
-                yield OF_NOBODY[what]
+            elif action in OF_NOBODY:
+                yield OF_NOBODY[action]
             else:
                 kind = f"group.protocol={'consumer' if modern[which] else 'classic'}{', static' * self.static[which]}"
-                yield f"consumer {which} ({kind}) {ACTS[what]}"
-                modern[which] ^= what == "upgrade"
+                yield f"consumer {which} ({kind}) {ACTS[action]}"
+                modern[which] ^= action == "upgrade"
 
 
 @dataclass(frozen=True, slots=True)
@@ -132,7 +132,7 @@ def draw_plan(choices: Choices) -> Plan:
     """A random run."""
     static = tuple(choices.flag(f"consumer {number} is static") for number in range(MEMBERS))
     modern = tuple(choices.flag(f"consumer {number} uses KIP-848") for number in range(MEMBERS))
-    left_out = {what for what in dict(STEPS) if what not in COMMON and choices.flag(f"there is no {what!r}")}
+    left_out = {action for action in dict(STEPS) if action not in COMMON and choices.flag(f"there is no {action!r}")}
     steps = [step for step in STEPS for _ in range(COMMON.get(step[0], step[0] not in left_out))]
     return Plan(static, modern, tuple(choices.pick(steps, "step") for _ in range(STEPS_OF_A_RUN)))
 

@@ -118,7 +118,7 @@ def read_log(folder: Path) -> StoredLog:
             for record in batch:
                 refuse_other_topic(path, record)
             stored_records += batch
-            position = position + header.size_bytes
+            position += header.size_bytes
             end = header.next_offset
     return StoredLog(stored_records, None)
 

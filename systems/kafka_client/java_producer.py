@@ -45,8 +45,8 @@ class JavaProducer(Service):
         results = []
         for _, value in records:
             line = self.log.wait_for(rf"^{value} (offset|failed) ", seconds=RESPONSE_SECONDS)
-            _, outcome, what = line.split(" ", 2)
-            results.append(SendResult("ok", int(what)) if outcome == "offset" else SendResult("info", error=what))
+            _, outcome, detail = line.split(" ", 2)
+            results.append(SendResult("ok", int(detail)) if outcome == "offset" else SendResult("info", error=detail))
         return results
 
     def transaction(self, step: Literal["begin", "commit", "abort"]) -> None:

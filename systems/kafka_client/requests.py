@@ -97,11 +97,11 @@ def errors_in(response: Any) -> Iterator[int]:
         yield from errors_in(part)
 
 
-def require_success(response: dict[str, Any], what: str, harmless: int = 0) -> dict[str, Any]:
+def require_success(response: dict[str, Any], description: str, harmless: int = 0) -> dict[str, Any]:
     """Raise Refused if a response has an error anywhere."""
     for error in errors_in(response):
         if error != harmless:
-            raise Refused(f"{what}: error {error}")
+            raise Refused(f"{description}: error {error}")
     return response
 
 

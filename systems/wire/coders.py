@@ -166,7 +166,7 @@ def sized_coder(schema: Any, field: Field, element: Coder | None) -> Coder:
     def read(frame: bytes, position: int, elements: list[int]) -> tuple[Any, int]:
         if not is_compact:
             (size,) = fixed.unpack_from(frame, position)
-            position = position + fixed.size
+            position += fixed.size
         else:
             size, position = (frame[position], position + 1) if frame[position] < 0x80 else read_varint(frame, position)
             size -= 1

@@ -99,8 +99,8 @@ class Control:
             await create(self._call(), name, (partitions, replicas), config or {})
         except Refusal as refusal:
             size = "".join(
-                f", {count} {what}"
-                for count, what in ((partitions, "partitions"), (replicas, "replicas"))
+                f", {count} {noun}"
+                for count, noun in ((partitions, "partitions"), (replicas, "replicas"))
                 if count != -1
             )
             raise UserError(f"topic {name!r}{size}: {refusal}") from None
@@ -236,7 +236,7 @@ class Control:
         return True
 
 
-async def until(is_so: Callable[[], bool], what: str) -> None:
+async def until(is_so: Callable[[], bool], description: str) -> None:
     """Wait for something that the cluster does by itself. Raises TimeoutError."""
     waited = 0.0
     while waited < WAIT_SECONDS:
@@ -245,4 +245,4 @@ async def until(is_so: Callable[[], bool], what: str) -> None:
         pause = max(waited / 8, 0.001)
         await asyncio.sleep(pause)
         waited += pause
-    raise TimeoutError(f"waited {WAIT_SECONDS:.0f} s for {what}")
+    raise TimeoutError(f"waited {WAIT_SECONDS:.0f} s for {description}")

@@ -82,21 +82,21 @@ class PartitionChecker:
         self.checker = checker if self.checked > len(states.initial) else None
         if step is None:
             return None
-        wrong = checker.describe(step)
+        problem = checker.describe(step)
         self.has_failed = True
         states.stop("the spec has refused a step")
-        return f"{self.name}: {wrong.step}: {wrong.found}"
+        return f"{self.name}: {problem.step}: {problem.found}"
 
     def renew(self, offset: int) -> str | None:
         """Check the journal to its end, and begin another one at the partition's `settled_offset`."""
         old = self.states
-        if (wrong := self.find_wrong_step(is_last=True)) is None:
+        if (problem := self.find_wrong_step(is_last=True)) is None:
             self.states = PartitionStates(old.partition, old.committed, offset=offset)
             self.earlier_steps = self.steps
             self.checker = None
             self.checked = 0
             self.lapse = self.lapse or old.stopped
-        return wrong
+        return problem
 
 
 class LiveCheckers(Observer):
@@ -156,13 +156,13 @@ class LiveCheckers(Observer):
 
     def check(self, *, is_last: bool = False) -> None:
         """Check the steps since the last time. The last check also looks for changes that no step has reported."""
-        news = {
+        changed = {
             partition_id: partition
             for partition_id, partition in self.partitions.items()
             if is_last or len(partition.states.journal) > partition.checked
         }
-        self.wrong += filter(None, (partition.find_wrong_step(is_last=is_last) for partition in news.values()))
-        self.changed.update(news)
+        self.wrong += filter(None, (partition.find_wrong_step(is_last=is_last) for partition in changed.values()))
+        self.changed.update(changed)
         self.renew()
         for name, group in self.groups.items():
             self.wrong += (f"group {name!r}: {problem}" for problem in group.wrong)

@@ -50,7 +50,7 @@ def content_of(key: str, record: Record | StoredRecord) -> Content:
     return Content(key, record.timestamp, record.key, record.value)
 
 
-def untimed(content: Content) -> Content:
+def without_timestamp(content: Content) -> Content:
     """What is left of the content in a topic whose leader sets the timestamps."""
     return Content(content.history_key, NO_TIMESTAMP, content.key, content.value)
 
@@ -77,17 +77,21 @@ class Recording:
         ids = self._topics[topic]
         if topic_id not in ids:
             ids.append(topic_id)
-        return f"{topic}{f'.{ids.index(topic_id) + 1}' if ids.index(topic_id) else ''}-{index}"
+        incarnation = ids.index(topic_id) + 1
+        return f"{topic}-{index}" if incarnation == 1 else f"{topic}.{incarnation}-{index}"
 
     def send(self, key: str, batch: bytes) -> list[Send]:
         """A batch has arrived."""
         sends = list[Send]()
-        for content in (content_of(key, record) for record in records(batch)):
+        for record in records(batch):
+            content = content_of(key, record)
             if self._awaiting_response[content]:
                 sends.append(self._awaiting_response[content].popleft())
                 continue
             text = (content.value or b"")[:TEXT_MAX].decode(errors="replace")
-            message = self._latest[content] = self._latest[untimed(content)] = f"{next(self._messages)}: {text}"
+            message = self._latest[content] = self._latest[without_timestamp(content)] = (
+                f"{next(self._messages)}: {text}"
+            )
             sends.append(Send(content, message, self._idle.pop() if self._idle else next(self._processes)))
             self.record(Event("invoke", sends[-1].process, "send", [["send", key, message]]))
         return sends
@@ -96,7 +100,7 @@ class Recording:
         """The broker has put a batch at an offset, or (-1) does not say so."""
         for place, send in enumerate(sends, offset):
             if offset >= 0:
-                self._places[send.content, place] = self._places[untimed(send.content), place] = send.message
+                self._places[send.content, place] = self._places[without_timestamp(send.content), place] = send.message
             if offset >= 0 and is_acknowledged:
                 self.record(
                     Event("ok", send.process, "send", [["send", send.content.history_key, [place, send.message]]])
@@ -109,7 +113,10 @@ class Recording:
         """A client has got records from an offset on."""
         contents = [(content_of(key, record), record.offset) for record in found if record.offset >= offset]
         polled: list[Json] = [
-            [record_offset, self._message(content, record_offset) or self._message(untimed(content), record_offset)]
+            [
+                record_offset,
+                self._message(content, record_offset) or self._message(without_timestamp(content), record_offset),
+            ]
             for content, record_offset in contents
         ]
         if polled:

@@ -60,7 +60,7 @@ def test_each_excluded_branch_exists():
 def test_a_fuzzer_takes_the_branches_and_catches_the_mutants_of_its_own_code_only():
     own, other = (
         next(mutant for mutant in mutants_of(file, source_of(file)) if mutant.after == "pass" and call in mutant.before)
-        for file, call in (("client/metadata.py", "news.append"), ("log/log_directory.py", "commit"))
+        for file, call in (("client/metadata.py", "new_leaders.append"), ("log/log_directory.py", "commit"))
     )
     runner = MutationRunner([task for task in all_tasks() if task.kind == "client-metadata"], [own, other])
     runner.run_without_mutants()

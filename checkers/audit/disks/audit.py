@@ -146,7 +146,8 @@ def conclusion_of(partitions: Sequence[PartitionAudit], others: Sequence[Finding
     for name, count in Counter(partition.partition.directory for partition in partitions).items():
         if count > 1:
             unread.skip(name, "other id")
-    for unreplicated in (partition for partition in partitions if len(partition.audits) == 1):
+    single_copies = (partition for partition in partitions if len(partition.audits) == 1)
+    for unreplicated in single_copies:
         unread.skip(unreplicated.partition.directory, "single")
     findings = (*others, *(audit.findings for audit in audits), unread)
     examined = (
@@ -221,7 +222,9 @@ def check_commits(partitions: Sequence[PartitionAudit]) -> None:
     by_name: dict[TopicPartition, list[CopyAudit]] = defaultdict(list)
     for audited in partitions:
         by_name[audited.partition] += audited.audits
-    for audited in (audited for audited in partitions if audited.partition.topic == OFFSETS_TOPIC):
+    for audited in partitions:
+        if audited.partition.topic != OFFSETS_TOPIC:
+            continue
         from logproof.checkers.audit.disks.committed_offsets import commits_in  # noqa: PLC0415 - it loads slowly
 
         source = max(audited.audits, key=lambda audit: (audit.findings.is_faithful, audit.epoch, audit.end))

@@ -27,7 +27,7 @@ KEY_TYPES: Final = (b"\0\0", b"\0\1")
 """How the key of a committed offset begins."""
 Stored = tuple[bytes | None, Path, int, int]
 """A value, with its file, the position of its batch, and its offset."""
-STORED_OFFSET = 3
+STORED_OFFSET: Final = 3
 
 
 @dataclass(frozen=True, slots=True)

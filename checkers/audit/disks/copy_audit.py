@@ -116,11 +116,11 @@ class CopyAudit:
             self.note_gap(path, 0, self.end, base_offset)
             self.end = base_offset
 
-    def report(self, kind: str, table: Table, wrong: Table, text: str) -> None:
+    def report(self, kind: str, table: Table, bad_rows: Table, text: str) -> None:
         """Report the first of some rows of a table, and count the others."""
-        row = table[wrong[0]].tolist()
+        row = table[bad_rows[0]].tolist()
         self.findings.add(
-            DiskFinding(kind, self.copy.file(row[SEGMENT]), text, row[POSITION], row[BASE]), len(wrong) - 1
+            DiskFinding(kind, self.copy.file(row[SEGMENT]), text, row[POSITION], row[BASE]), len(bad_rows) - 1
         )
 
     def check_offsets(self, table: Table, base_offset: int) -> Table:
@@ -135,9 +135,11 @@ class CopyAudit:
             self.end = int(table[-1, LAST]) + 1
             return table
         is_outside = (table[:, BASE] < base_offset) | (table[:, LAST] - base_offset >= 1 << 31)
-        if len(wrong := np.flatnonzero((table[:, BASE] < expected) | is_outside)):
-            text = f"the batches before it end at offset {expected[wrong[0]] - 1}, and the file is for {base_offset} on"
-            self.report("offsets go back", table, wrong, text)
+        if len(bad_rows := np.flatnonzero((table[:, BASE] < expected) | is_outside)):
+            text = (
+                f"the batches before it end at offset {expected[bad_rows[0]] - 1}, and the file is for {base_offset} on"
+            )
+            self.report("offsets go back", table, bad_rows, text)
         table = table[~is_outside]
         reached = np.maximum.accumulate(np.concatenate(([self.end], table[:, LAST] + 1)))
         gaps = np.flatnonzero(table[:, BASE] > reached[:-1])
@@ -182,17 +184,19 @@ class CopyAudit:
         epochs = table[:, EPOCH]
         before = np.concatenate(([self.epoch], epochs[:-1]))
         self.epoch = int(epochs[-1])
-        if len(wrong := np.flatnonzero(leader_epoch_goes_back(epochs, before))):
-            self.report("epochs go back", table, wrong, f"leader epoch {epochs[wrong[0]]} follows {before[wrong[0]]}")
+        if len(bad_rows := np.flatnonzero(leader_epoch_goes_back(epochs, before))):
+            self.report(
+                "epochs go back", table, bad_rows, f"leader epoch {epochs[bad_rows[0]]} follows {before[bad_rows[0]]}"
+            )
         elif len(self.epoch_starts):
             entries = np.searchsorted(self.epoch_starts[:, 1], table[:, BASE], side="right") - 1
             noted = self.epoch_starts[entries, 0]
             is_newer = (epochs > self.epoch_starts[-1, 0]) & (not self.copy.directory.is_clean)
-            if len(wrong := np.flatnonzero((entries >= 0) & (noted != epochs) & ~is_newer)):
-                epoch = epochs[wrong[0]]
-                other = noted[wrong[0]]
+            if len(bad_rows := np.flatnonzero((entries >= 0) & (noted != epochs) & ~is_newer)):
+                epoch = epochs[bad_rows[0]]
+                other = noted[bad_rows[0]]
                 text = f"the batch has leader epoch {epoch}, but {LEADER_EPOCH_CHECKPOINT} says {other}"
-                self.report("wrong index", table, wrong, text)
+                self.report("wrong index", table, bad_rows, text)
 
     def check_start(self) -> None:
         """The log must begin where the broker has noted that it does, unless the rest is in tiered storage.

@@ -90,9 +90,9 @@ class Findings:
             self.shown.append(finding)
         self.counts[finding.kind] += 1 + more
 
-    def skip(self, what: object, why: str) -> None:
+    def skip(self, subject: object, why: str) -> None:
         """Note something that is not examined, for one of the `SKIP_REASONS`."""
-        self.skipped.append(NotExamined(str(what), *SKIP_REASONS[why]))
+        self.skipped.append(NotExamined(str(subject), *SKIP_REASONS[why]))
 
     def read(self, path: Path, bytes_max: int = 1 << 28) -> bytes | None:
         """The content of a file that a broker can do without. None if it is missing or unreadable, which is noted."""

@@ -72,11 +72,11 @@ class Index:
 
     def finish(self, end_offset: int | None, says: str) -> None:
         """Report the entries that no batch has confirmed, up to an offset."""
-        wrong = np.flatnonzero(~self.is_right & (True if end_offset is None else self.offsets < end_offset))
-        if len(wrong) and self.is_sorted:
-            entry = self.entries[wrong[0]]
+        bad_slots = np.flatnonzero(~self.is_right & (True if end_offset is None else self.offsets < end_offset))
+        if len(bad_slots) and self.is_sorted:
+            entry = self.entries[bad_slots[0]]
             text = says.format(**{name: entry[name] for name in self.names})
-            self.report(int(wrong[0]), text, int(self.offsets[wrong[0]]), len(wrong) - 1)
+            self.report(int(bad_slots[0]), text, int(self.offsets[bad_slots[0]]), len(bad_slots) - 1)
 
 
 def without_zeros(data: bytes, entry_bytes: int) -> bytes:

@@ -72,8 +72,8 @@ class Comparison:
         overlaps = (theirs[:, BASE] <= own[:, LAST]) & (theirs[:, LAST] >= own[:, BASE])
         is_same = (own[:, HEADER] == theirs[:, HEADER]).all(axis=1)
         is_same &= (own[:, CRC] == theirs[:, CRC]) | is_rewritten(own) | is_rewritten(theirs)
-        if len(wrong := np.flatnonzero(overlaps & ~is_same)):
-            self.differences[pair] = own[wrong[0]].tolist(), theirs[wrong[0]].tolist()
+        if len(differing := np.flatnonzero(overlaps & ~is_same)):
+            self.differences[pair] = own[differing[0]].tolist(), theirs[differing[0]].tolist()
         elif len(missing := np.flatnonzero(~overlaps & (own[:, BASE] >= self.audits[pair[1]].start))):
             self.lacking[pair] = own[missing[-1]].tolist()
 
@@ -87,7 +87,9 @@ class Comparison:
                 present = [k for k, other in enumerate(self.audits) if other.start <= offset < other.end]
                 if 2 * len(differing) >= len(present):
                     self.add("replicas differ", (number, differing[0]), "")
-            for pair in (pair for pair in self.differences.keys() - faults.keys() if pair[0] == number):
+            for pair in self.differences.keys() - faults.keys():
+                if pair[0] != number:
+                    continue
                 own, theirs = self.differences[pair]
                 if own[EPOCH] < theirs[EPOCH] and not audit.findings.counts["uncommitted tail"]:
                     is_known = audit.high_watermark is not None

@@ -253,7 +253,7 @@ def read_batches(buffer: Any, cursor: Any, table: Any) -> int:
         row[SEQUENCE], row[COUNT] = big_endian(data, start + 53, 4), big_endian(data, start + 57, 4)
         row[MARKER] = control_type(data, start + HEADER_BYTES, end) if row[ATTRIBUTES] & CONTROL_BIT else -1
         start = end
-        rows = rows + 1
+        rows += 1
     cursor[CURSOR_POSITION] = position + start
     cursor[CURSOR_ROWS] = rows
     return reason

@@ -36,9 +36,9 @@ def check_snapshot(path: Path, findings: Findings) -> bool:
                 if isinstance(part, Break):
                     reader.report(part, path, findings, may_be_unfinished=False)
                     return False
-                if len(wrong := np.flatnonzero(part[:, BASE] != np.append(end, part[:-1, LAST] + 1))):
+                if len(gaps := np.flatnonzero(part[:, BASE] != np.append(end, part[:-1, LAST] + 1))):
                     text = "its offsets do not follow each other"
-                    findings.add(DiskFinding("damaged file", path, text, int(part[wrong[0], POSITION])))
+                    findings.add(DiskFinding("damaged file", path, text, int(part[gaps[0], POSITION])))
                     return False
                 markers, end = [*(markers or part[:1, MARKER].tolist())[:1], int(part[-1, MARKER])], part[-1, LAST] + 1
     except OSError as error:

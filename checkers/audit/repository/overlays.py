@@ -132,7 +132,8 @@ def _patches(document: Properties, path: Path) -> Iterator[tuple[Path, NotExamin
     """The patches of Kustomize or Flux that may reach a cluster or a topic, each after the file that has it."""
     if path.stem.lower() != "kustomization" and "kustomize" not in text_in(document, "apiVersion"):
         return
-    for patch in (item for name in PATCH_LISTS for item in items_of(document, name)):
+    patches = (item for name in PATCH_LISTS for item in items_of(document, name))
+    for patch in patches:
         text = "\n".join(f"{key}: {setting.value}" for key, setting in patch.items())
         name = text_in(patch, "path") or text_in(patch, "")
         file = path.parent / name if re.fullmatch(r"[\w./-]{1,200}", name) else path

@@ -78,8 +78,8 @@ class Repository:
         candidates = [path for path in (*named, *files, *overrides) if path.suffix.lower() in YAML]
         self.declarations = with_overlays(self.declarations, candidates)
 
-    def _skip(self, what: object, reason: str, rule: str = "") -> None:
-        self.declarations.append(NotExamined(str(what), reason, rule))
+    def _skip(self, subject: object, reason: str, rule: str = "") -> None:
+        self.declarations.append(NotExamined(str(subject), reason, rule))
 
     def _files_below(self, root: Path) -> Iterator[Path]:
         for folder, folders, names in os.walk(

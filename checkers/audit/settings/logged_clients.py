@@ -62,7 +62,8 @@ def read_logged(path: Path, named: str | None) -> tuple[list[Client], Scope] | N
             why = "this version prints true, but is idempotent only if the application sets that (KAFKA-13598)"
             skipped.append(NotExamined(block[IDEMPOTENCE].place, why))
         name = block["client.id"].value if "client.id" in block else ""
-        client = client_of(f"{path}, producer {name or f'of line {line}'}", library, settings, is_producer=True)
+        producer_name = name or f"of line {line}"
+        client = client_of(f"{path}, producer {producer_name}", library, settings, is_producer=True)
         if not (named or logged) and values.get(IDEMPOTENCE) == "true":
             note = f"{path} was assumed not to be of Kafka 3.0.0 or 3.1.0; if it is, use --client java-3.0.0:{path}."
             client = replace(client, notes=(note,))

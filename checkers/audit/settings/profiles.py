@@ -69,20 +69,21 @@ def spring_profiles(path: Path) -> Iterator[tuple[str, Properties]]:
             documents.append(Document(tuple(filter(None, conditions)), settings))
     common = settings_with(documents, None)
 
-    def listed(name: str) -> list[str]:
+    def profiles_in(name: str) -> list[str]:
         return PROFILE.findall(common[name].value) if name in common else []
 
-    usual = listed("spring.profiles.active") or listed("spring.profiles.default") or [DEFAULT]
+    usual = profiles_in("spring.profiles.active") or profiles_in("spring.profiles.default") or [DEFAULT]
     choices = [usual] if profile_of(path) is None else []
-    for conditions in (document.conditions for document in documents if document.conditions):
+    all_conditions = (document.conditions for document in documents if document.conditions)
+    for conditions in all_conditions:
         names = PROFILE.findall(" ".join(conditions))
         choices += [[name] for name in names]
         if "&" in "".join(conditions) or len(conditions) > 1:
             choices.append(names)
     groups = [name.removeprefix("spring.profiles.group.") for name in common if ".profiles.group." in name]
     for chosen in dict.fromkeys(map(tuple, choices + [[name] for name in groups])):
-        active = [*listed("spring.profiles.include"), *chosen]
-        active += [member for name in active for member in listed(spring_name(f"spring.profiles.group.{name}"))]
+        active = [*profiles_in("spring.profiles.include"), *chosen]
+        active += [member for name in active for member in profiles_in(spring_name(f"spring.profiles.group.{name}"))]
         yield "+".join(chosen), settings_with(documents, active)
 
 
@@ -120,7 +121,8 @@ def quarkus_profiles(path: Path) -> dict[str, Properties]:
     """The settings with each profile, `prod` first. A name that begins with `%PROFILE.` counts only with that."""
     layers: dict[str, dict[str, Property]] = {"": {}, QUARKUS_DEFAULT: {}}
     for file in files_of(path):
-        for name, setting in (pair for document in read_documents(file) for pair in document.items()):
+        all_settings = (pair for document in read_documents(file) for pair in document.items())
+        for name, setting in all_settings:
             profiles, _, rest = name[1:].partition(".") if name.startswith("%") else (profile_of(file) or "", "", name)
             for profile in profiles.split(","):
                 layers.setdefault(profile, {})[rest.replace('"', "")] = setting

@@ -311,24 +311,24 @@ class SimulatedDisk:
         if self._begin(kind):
             raise DiskError(errno.EIO, f"{kind} failed", path)
 
-    def _end(self, what: str, *details: object) -> None:
+    def _end(self, operation: str, *details: object) -> None:
         """End an operation whose effect programs see, but which is not durable yet."""
         self.done = self.operations
-        self._power_may_fail(what, *details)
+        self._power_may_fail(operation, *details)
 
-    def _power_may_fail(self, what: str, *details: object) -> None:
+    def _power_may_fail(self, operation: str, *details: object) -> None:
         """The point of an operation where power may fail. Its description is formatted only if somebody reads it."""
         if self.watch is None and self.operations != self.crash_at:
             return
-        described = what.format(*details)
+        described = operation.format(*details)
         if self.watch is not None:
             self.watch(described)
         if self.operations == self.crash_at:
             self._crashed = True
             raise Crashed(f"in operation {self.operations}, {described}")
 
-    def _change(self, kind: str, what: str, *entries: Entry) -> None:
-        self._begin_whole(kind, what)
-        self._names.change(NameChange(f"{kind} of {what}", entries))
+    def _change(self, kind: str, operation: str, *entries: Entry) -> None:
+        self._begin_whole(kind, operation)
+        self._names.change(NameChange(f"{kind} of {operation}", entries))
         self._files_by_path.clear()
-        self._end("{} of {}", kind, what)
+        self._end("{} of {}", kind, operation)

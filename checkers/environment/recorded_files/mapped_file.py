@@ -28,7 +28,7 @@ def mapping_class(check_of: Callable[[int], Callable[[], None] | None]) -> type:
             mapping.check = None if fileno == -1 else check_of(fileno)
             return mapping
 
-    def checked(name: str) -> Callable[..., Any]:
+    def with_check(name: str) -> Callable[..., Any]:
         def method(self: Map, *arguments: Any) -> Any:
             result = getattr(original, name)(self, *arguments)
             if self.check is not None:
@@ -38,5 +38,5 @@ def mapping_class(check_of: Callable[[int], Callable[[], None] | None]) -> type:
         return method
 
     for name in CHECKED:
-        setattr(Map, name, checked(name))
+        setattr(Map, name, with_check(name))
     return Map

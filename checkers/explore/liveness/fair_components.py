@@ -20,6 +20,7 @@ from typing import Any
 import numpy as np
 
 from logproof.checkers.explore.liveness import graph_algorithms
+from logproof.checkers.explore.liveness.graph_algorithms import ShortestPaths
 
 Array = np.ndarray[Any, np.dtype[Any]]
 WORD_BITS = 64
@@ -54,14 +55,13 @@ class Graph:
         return len(self.targets)
 
     @cached_property
-    def depths(self) -> tuple[Array, Array]:
+    def depths(self) -> ShortestPaths:
         """The distance of each node from an initial one, and the edge by which it was first reached (-1: none)."""
         return self.distances(self.initial, np.zeros(len(self.initial), np.int32), np.ones(self.nodes, np.bool_))
 
-    def distances(self, sources: Array, levels: Array, within: Array) -> tuple[Array, Array]:
+    def distances(self, sources: Array, levels: Array, within: Array) -> ShortestPaths:
         """See graph_algorithms.distances."""
-        distance, via = graph_algorithms.distances(self.indptr, self.targets, sources.astype(np.int32), levels, within)
-        return distance, via
+        return graph_algorithms.distances(self.indptr, self.targets, sources.astype(np.int32), levels, within)
 
     def source(self, edge: int) -> int:
         """The node where an edge starts."""

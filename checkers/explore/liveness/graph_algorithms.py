@@ -9,7 +9,7 @@ for model checking (1987), for strong fairness (Streett's condition) by removal 
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -66,17 +66,25 @@ def position_of(rows: Array, n: int, hashed: np.uint64, table: Array, states: Ar
     return -1
 
 
-def distances(indptr: Array, targets: Array, sources: Array, levels: Array, within: Array) -> tuple[Array, Array]:
+class ShortestPaths(NamedTuple):
+    """The result of a breadth-first search, with an entry for each node."""
+
+    distance: Array
+    """The node's distance, or -1 if it was not reached."""
+    via: Array
+    """The edge by which the node was first reached, or -1 for a source."""
+
+
+def distances(indptr: Array, targets: Array, sources: Array, levels: Array, within: Array) -> ShortestPaths:
     """Breadth-first search from several sources, each of which starts at its own level. Sources are sorted by level.
 
-    Returns the distance of each node (-1: not reached), and the edge by which it was first reached (-1: a source). Only
-    nodes that are `within` are visited.
+    Only nodes that are `within` are visited.
     """
     nodes = len(indptr) - 1
     distance = np.full(nodes, -1, np.int32)
     via = np.full(nodes, -1, np.int64)
     _measure((indptr, targets), (sources, levels), within, (distance, via, np.empty(nodes, np.int32)))
-    return distance, via
+    return ShortestPaths(distance, via)
 
 
 @machine_code

@@ -19,6 +19,7 @@ import numpy as np
 
 from logproof.checkers.compiler.llvm.kernel import machine_code
 from logproof.checkers.explore.liveness.fair_components import Array, Fairness, Graph
+from logproof.checkers.explore.liveness.graph_algorithms import ShortestPaths
 from logproof.checkers.explore.search.memory import reserve_array
 
 ENTRIES_MAX = 2000
@@ -55,9 +56,9 @@ class LassoSearch:
     fairness: Fairness
     components: Array
     trigger: Array | None
-    reached: tuple[Array, Array]
+    reached: ShortestPaths
 
-    def ways(self, *, triggered: bool) -> tuple[Array, Array]:
+    def ways(self, *, triggered: bool) -> ShortestPaths:
         """The distances and last edges of the paths that have met the trigger, or of all paths."""
         return self.reached if triggered or self.trigger is None else self.graph.depths
 
@@ -66,7 +67,7 @@ class LassoSearch:
         start, edges = self.graph.path(node, self.ways(triggered=triggered)[1])
         if not triggered:
             return start, edges
-        start, before = self.graph.path(start, self.graph.depths[1])
+        start, before = self.graph.path(start, self.graph.depths.via)
         return start, before + edges
 
 
@@ -92,10 +93,12 @@ def shortest_lasso(search: LassoSearch) -> Lasso:
 
 def best_stutter(search: LassoSearch) -> Lasso | None:
     """The lasso with the shortest path to a state where a fair behaviour may stutter forever."""
-    nodes = np.flatnonzero((search.components >= 0) & search.fairness.may_stutter & (search.reached[0] < NO_LIMIT))
+    nodes = np.flatnonzero(
+        (search.components >= 0) & search.fairness.may_stutter & (search.reached.distance < NO_LIMIT)
+    )
     if not len(nodes):
         return None
-    node = int(nodes[np.argmin(search.reached[0][nodes])])
+    node = int(nodes[np.argmin(search.reached.distance[nodes])])
     start, prefix = search.prefix(node, triggered=True)
     return Lasso(start, tuple(prefix), ())
 
@@ -108,7 +111,7 @@ def entries(search: LassoSearch, parts: ComponentNodes) -> Iterator[tuple[int, i
     members = np.flatnonzero(search.components >= 0)
     members = members[np.diff(parts.starts)[search.components[members]] > 1]
     near = search.ways(triggered=False)[0][members]
-    far = search.reached[0][members]
+    far = search.reached.distance[members]
     sooner = near < far
     distances = np.concatenate([far, near[sooner]])
     nodes = np.concatenate([members, members[sooner]])

@@ -32,6 +32,7 @@ from logproof.checkers.compiler.specs.renaming import symmetry_of
 from logproof.checkers.counterexample.fairness import Promise, fairness_group_key, promises_of
 from logproof.checkers.explore.explore import vacuity
 from logproof.checkers.explore.liveness.fair_components import Array, Fairness, Graph, Group, fair_components
+from logproof.checkers.explore.liveness.graph_algorithms import ShortestPaths
 from logproof.checkers.explore.liveness.lasso import NO_LIMIT, Lasso, LassoSearch, shortest_lasso
 from logproof.checkers.explore.liveness.state_graph import (
     PredicateFault,
@@ -180,7 +181,8 @@ def verdict_for_all_values(graph: StateGraph, promises: Iterable[Promise], held:
         if promise.trigger is not None and not held.by_key[promise.trigger.key].any():
             vacuous.append(Unknown(f"vacuous at these bounds: the trigger {promise.trigger.name} is never met"))
             continue
-        verdicts.append((verdict_on_staying if promise.property.stays else verdict_on)(graph, promise, held))
+        decide = verdict_on_staying if promise.property.stays else verdict_on
+        verdicts.append(decide(graph, promise, held))
         if isinstance(verdicts[-1], Violated):
             return verdicts[-1]
     return worst_verdict(verdicts) if verdicts else vacuous[0]
@@ -211,7 +213,7 @@ def verdict_on_staying(graph: StateGraph, promise: Promise, held: HoldingStates)
     components[~np.isin(components, components[fails])] = -1
     if components.max() < 0:
         return verdict_without_lasso(graph, promise, held.outside)
-    reached = np.where(fails, graph.graph.depths[0], NO_LIMIT), np.full(graph.graph.nodes, -1)
+    reached = ShortestPaths(np.where(fails, graph.graph.depths.distance, NO_LIMIT), np.full(graph.graph.nodes, -1))
     lasso = shortest_lasso(LassoSearch(graph.graph, fairness, components, fails, reached))
     return Violated(promise.property.name, trace_of(graph, lasso), explanation(promise, lasso))
 
@@ -223,13 +225,13 @@ def verdict_without_lasso(graph: StateGraph, promise: Promise, undecided: Array)
     return Unknown(
         f"{promise.property.name} has no counterexample within the constraint, but {promise.goal.name} is still due "
         f"after {quantity(int(undecided.sum()), 'state')} outside, the first at depth "
-        f"{graph.graph.depths[0][undecided].min()}; to decide it, bound the spec by guards"
+        f"{graph.graph.depths.distance[undecided].min()}; to decide it, bound the spec by guards"
     )
 
 
 def states_that_may_violate(
     graph: Graph, pending: Array, trigger: Array | None, *, once: bool
-) -> tuple[Array, tuple[Array, Array]]:
+) -> tuple[Array, ShortestPaths]:
     """The states where a behaviour that violates a property may stay in the end, and their distances.
 
     `pending` are the states in which the goal fails. The result has those that are reached from a trigger while the
@@ -240,9 +242,9 @@ def states_that_may_violate(
     if trigger is None and not once:
         return pending, depths
     sources = graph.initial[pending[graph.initial]] if trigger is None else np.flatnonzero(trigger)
-    sources = sources[np.argsort(depths[0][sources], kind="stable")]
-    reached = graph.distances(sources, depths[0][sources], pending)
-    return reached[0] >= 0, reached
+    sources = sources[np.argsort(depths.distance[sources], kind="stable")]
+    reached = graph.distances(sources, depths.distance[sources], pending)
+    return reached.distance >= 0, reached
 
 
 def groups_of(graph: StateGraph, promise: Eventually) -> list[Group]:

@@ -64,7 +64,7 @@ class StateGraph:
 
     def trace_to(self, node: int) -> Trace:
         """A shortest trace to a node."""
-        start, edges = self.graph.path(node, self.graph.depths[1])
+        start, edges = self.graph.path(node, self.graph.depths.via)
         return Trace(self.state(start), tuple(self.entry(edge) for edge in edges))
 
     def holds(self) -> Array:
@@ -149,8 +149,8 @@ class _Builder:
                 indptr[low + 1 : low + 1 + len(degrees)] = degrees
                 targets[edges : edges + len(to)] = to
                 names[edges : edges + len(to)] = by
-                low = low + len(degrees)
-                edges = edges + len(to)
+                low += len(degrees)
+                edges += len(to)
         np.cumsum(indptr, out=indptr)
         return indptr, targets[:edges], names[:edges]
 

@@ -208,8 +208,8 @@ class Checkpoint:
                 else name
                 for name in differences
             ]
-            what = shown[0] if differences[0] == "spec" else ", ".join(shown)
-            raise self.refusal(f"its search differs in: {what}; use the same spec and arguments, or another file")
+            subject = shown[0] if differences[0] == "spec" else ", ".join(shown)
+            raise self.refusal(f"its search differs in: {subject}; use the same spec and arguments, or another file")
 
     def restore(self, header: dict[str, Any], file: Any) -> None:
         """Restore the state of the search."""

@@ -56,8 +56,8 @@ def lack_of_room(instance: Instance, refinement: Refinement, trace: Trace) -> Vi
 def check_in_python(instance: Instance, refinement: Refinement) -> Violated | None:
     """Check one refinement in plain Python."""
     check = RefinementCheck(instance, refinement)
-    wrong = (state for state in instance.initial_states() if not check.allows_initial(state))
-    return next((Violated(refinement.name, Trace(state, ()), DETAIL) for state in wrong), None)
+    refused = (state for state in instance.initial_states() if not check.allows_initial(state))
+    return next((Violated(refinement.name, Trace(state, ()), DETAIL) for state in refused), None)
 
 
 def check_compiled(instance: Instance, index: int) -> Violated | None:
@@ -75,9 +75,9 @@ def check_compiled(instance: Instance, index: int) -> Violated | None:
             compiled.module.map_rows(rows, images, states, uppers[index], scratch, control, cursor)
         except FAULTS:
             count = int(cursor[0])
-        wrong = first_not_in(images[:count], allowed)
-        if wrong is not None or count < len(rows):
-            words = tuple(int(word) for word in rows[count if wrong is None else wrong])
+        refused = first_not_in(images[:count], allowed)
+        if refused is not None or count < len(rows):
+            words = tuple(int(word) for word in rows[count if refused is None else refused])
             return Violated(instance.spec.refines[index].name, Trace(instance.packing.decode(words), ()), DETAIL)
     return None
 

@@ -341,7 +341,8 @@ class Store:
         """The packed states of an exact store, one partition after the other."""
         states = np.empty((self.count, self.words), np.uint64)
         count = 0
-        for piece in (piece for partition in self.partitions for piece in partition.pieces(0, partition.known)):
+        all_pieces = (piece for partition in self.partitions for piece in partition.pieces(0, partition.known))
+        for piece in all_pieces:
             states[count : count + len(piece)] = piece
             count += len(piece)
         return states

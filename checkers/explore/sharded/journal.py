@@ -185,6 +185,6 @@ def checksum_of(path: Path, length: int) -> tuple[int, int] | None:
     done = checksum = 0
     with path.open("rb") as file:
         while block := file.read(min(BLOCK_BYTES, length - done)):
-            done = done + len(block)
+            done += len(block)
             checksum = zlib.crc32(block, checksum)
     return done, checksum

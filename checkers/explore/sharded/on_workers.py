@@ -129,7 +129,9 @@ class OnWorkers:
         parts: dict[str, States] = defaultdict(dict)
         size = 0
         none = np.zeros((0, self.program.words), np.uint64)
-        for shard in (shard for shard in range(SHARDS) if not self.loaded[shard] and size < ROUND_BYTES):
+        for shard in range(SHARDS):
+            if self.loaded[shard] or size >= ROUND_BYTES:
+                continue
             states = np.concatenate([none, *(block.copy() for block in self.journal.read(shard_file(shard)))])
             parts[self.owners[shard]][shard] = states
             size += states.nbytes
@@ -137,7 +139,8 @@ class OnWorkers:
             self.cluster.submit_to(to, Holder.load, self.holders[to], self.cluster.send(to, parts[to])) for to in parts
         ]
         self.cluster.results(sent, self.holders)
-        for shard in (shard for part in parts.values() for shard in part):
+        sent_shards = (shard for part in parts.values() for shard in part)
+        for shard in sent_shards:
             self.loaded[shard] = True
 
 

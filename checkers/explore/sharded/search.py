@@ -138,7 +138,8 @@ class ShardedSearch:
             [partition.pieces(0, partition.begin) for partition in partitions],
             [partition.pieces(partition.begin, partition.end) for partition in partitions],
         ):
-            for states in (states for pieces in level for states in pieces):
+            blocks_in_memory = (states for pieces in level for states in pieces)
+            for states in blocks_in_memory:
                 buckets.add_states(states)
             buckets.flush()
             journal.end_level()
@@ -197,7 +198,8 @@ class ShardedSearch:
         """The first state of a level that has a step to a given one."""
         expander = Expander(self.search.compiled.program)
         expander.begin_level(np.array(Properties(self.search.instance, (), (), ()).control(deadlock=False), np.int64))
-        for states in (block for span in self.journal.spans(level) for block in self.journal.read(*span)):
+        blocks = (block for span in self.journal.spans(level) for block in self.journal.read(*span))
+        for states in blocks:
             for task in expander.pieces(states):
                 if (parent := task.parent_of(words)) is not None:
                     return tuple(states[parent].tolist())

@@ -88,7 +88,7 @@ class FailedDriver:
 
 def follow_spec(spec: SpecChecker, *, is_last: bool = False) -> None:
     """Let a spec check the new steps in its journal. Raises PropertyViolated."""
-    if (wrong := spec.find_wrong_step(is_last=is_last)) is not None:
-        raise PropertyViolated(spec.describe(wrong))
+    if (wrong_step := spec.find_wrong_step(is_last=is_last)) is not None:
+        raise PropertyViolated(spec.describe(wrong_step))
     if is_last:
         spec.count_steps()

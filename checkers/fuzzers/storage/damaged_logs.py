@@ -132,8 +132,8 @@ class DamagedLogDriver:
         for _ in range(DAMAGES):
             damaged = SimulatedDisk.from_image(tuple(self.damage_an_index().items()))
             log = PartitionLog.open(damaged, DIRECTORY, self.config, 0, was_clean=self.was_closed)
-            for what, response in responses_of(log).items():
-                SAME_READS.require_equal(what, response, expected[what])
+            for subject, response in responses_of(log).items():
+                SAME_READS.require_equal(subject, response, expected[subject])
         tails = list(tails_at(self.log.log_end_offset, epoch, self.choices.between(1, 120, "bytes of a torn tail")))
         for _ in range(DAMAGES // 3):
             self.add_tail(self.choices.pick(tails, "tail"))
@@ -219,16 +219,16 @@ class DamagedLogDriver:
 
     def expect_refusal(self, damage: Callable[[Files], str | None]) -> None:
         files = dict(self.disk.image)
-        if (what := damage(files)) is None:
+        if (description := damage(files)) is None:
             return
-        self.announce(f"open a copy in which {what}")
+        self.announce(f"open a copy in which {description}")
         disk = SimulatedDisk.from_image(tuple(files.items()))
         try:
             PartitionLog.open(disk, DIRECTORY, self.config, 0, was_clean=self.was_closed)
         except (CorruptBatch, CorruptCheckpoint):
             LOSSES.require(dict(disk.image) == files, "it is refused, but its files have changed")
         else:
-            LOSSES.require(holds=False, found=f"it opens, although {what}")
+            LOSSES.require(holds=False, found=f"it opens, although {description}")
 
     def lose_a_segment(self, files: Files) -> str:
         path = self.choices.pick(self.log.segments, "segment").log_path

@@ -141,9 +141,9 @@ class Fates:
         shares = runs.shares[rows] | runs.shares[rows - 1]
         low = runs.high[rows - 1]
         after = runs.end[rows - 1]
-        return self._unexplained(Moves(runs.client[rows], low, runs.low[rows], after, runs.begin[rows], shares))
+        return self._unexplained_moves(Moves(runs.client[rows], low, runs.low[rows], after, runs.begin[rows], shares))
 
-    def _unexplained(self, moves: Moves) -> Moves:
+    def _unexplained_moves(self, moves: Moves) -> Moves:
         """Moves without what had been removed, and without those that an unrecorded transaction may explain."""
         start = self.removal.log_start_at(self.messages.log[moves.low], moves.place)
         moves = replace(moves, low=np.maximum(moves.low, start))
@@ -271,7 +271,7 @@ class Fates:
         runs = self.runs
         place = self.commits.place[rows]
         after = np.minimum(runs.end[run], place)
-        return self._unexplained(
+        return self._unexplained_moves(
             Moves(runs.client[run], runs.high[run], self.committed[rows], after, place, runs.shares[run])
         )
 
@@ -298,7 +298,7 @@ class Fates:
         if self.settings.partial:
             members = np.bincount(self.group_of[np.unique(self.runs.client)], minlength=len(self.ledger.groups))
             moves = moves.where(members[self.group_of[client]] > 1)
-        return self._unexplained(moves)
+        return self._unexplained_moves(moves)
 
     @cached_property
     def _before_files(self) -> Ranges:
@@ -332,7 +332,9 @@ class Fates:
             np.unique(np.append(runs.client, self.ledger.assignments.client)).tolist() if self.settings.partial else []
         )
         files = Counter(group for group, _ in {(clients[member].group, clients[member].file) for member in members})
-        for member in (member for member in members if files[clients[member].group] > 1):
+        for member in members:
+            if files[clients[member].group] <= 1:
+                continue
             client = clients[member]
             is_own = runs.client == member
             base = clients[member].group * self.size

@@ -62,6 +62,7 @@ class RecordColumns:
         for name, column in self._columns.items():
             values = getattr(rows, name)
             if name in USUAL and not column:
+                # A stride of 0 means that the column is a view of `USUAL`, so nothing needs to be compared.
                 if values.strides == (0,) or np.all(values == USUAL[name][0]):
                     continue
                 column.extend(USUAL[name][: self._count].tobytes())
@@ -304,6 +305,7 @@ class LedgerBuilder:
             marks += [
                 (summary.client, summary.log, known_offset, summary.place) for known_offset in offset[low:high].tolist()
             ]
+            # The count includes the first and the last message, whose offsets were printed.
             unknown += max(summary.count - 2 - int(high - low), 0)
             if np.count_nonzero(rows[low:high] < len(acknowledged)) > summary.count - 2 and not removable(
                 self.logs[summary.log]

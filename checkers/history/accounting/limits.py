@@ -88,8 +88,8 @@ def _unread_messages(fates: Fates) -> Iterator[NotExamined]:
     )
     if count := int(np.count_nonzero(is_unread)):
         first = evidence.describe(fates, int(np.argmax(is_unread)))
-        what = quantity(count, "acknowledged message")
-        yield NotExamined(f"{what}, from offset {first['offset']} of {first['key']}", why)
+        subject = quantity(count, "acknowledged message")
+        yield NotExamined(f"{subject}, from offset {first['offset']} of {first['key']}", why)
     if len(fates.unplaced):
         yield NotExamined(f"{quantity(len(fates.unplaced), 'acknowledged message')} without an offset", why)
 
@@ -101,18 +101,18 @@ def _open_transactions(fates: Fates) -> Iterator[NotExamined]:
     dumps = [number for number, source in enumerate(ledger.sources) if source.format == "dump-log"]
     for transaction in ledger.open_transactions:
         kind, text = transaction.finding()
-        what = f"the open transaction at offset {transaction.offset} of {ledger.logs[transaction.log].name}"
+        subject = f"the open transaction at offset {transaction.offset} of {ledger.logs[transaction.log].name}"
         is_behind = (rows.log == transaction.log) & (rows.offset >= transaction.offset)
         places = rows.place[is_behind & (rows.status == Status.CERTAIN)]
         places = places[~np.isin(places >> LINE_BITS, dumps)]
         if len(places) and fates.settings.isolation == "read_committed":
             yield NotExamined(
-                what,
+                subject,
                 f"it has no marker, and the read_committed reader at {ledger.locate(places[0])} did not wait for one. "
                 "That breaks isolation, unless the marker was written after the dump: dump the log again",
             )
         elif kind != HANGING:
-            yield NotExamined(what, text, "it may still be running" if kind == OPEN else "")
+            yield NotExamined(subject, text, "it may still be running" if kind == OPEN else "")
 
 
 def _unread_files(fates: Fates) -> Iterator[NotExamined]:
@@ -223,7 +223,7 @@ def not_examined(fates: Fates, jumps: int) -> Iterator[NotExamined]:
     is_unread = messages.is_acknowledged & ~messages.is_seen & ~fates.is_gone
     is_early = (settings.partial or not settings.drained) and not any(_unread_messages(fates))
     early = WINDOW if settings.partial else "the consumers stopped early (--ends-early)"
-    for chosen, what, reason, rule in (
+    for chosen, subject, reason, rule in (
         (is_unread & fates.removal.is_removable, "acknowledged message", "nobody read that", "it may be removed"),
         (is_unread & ~fates.removal.is_removable & is_early, "acknowledged message", "nobody read that", early),
         (messages.is_seen & ~messages.is_acknowledged & settings.partial, "delivered message",
@@ -231,16 +231,18 @@ def not_examined(fates: Fates, jumps: int) -> Iterator[NotExamined]:
     ):  # fmt: skip
         if count := int(np.count_nonzero(chosen)):
             first = evidence.describe(fates, int(np.argmax(chosen)))
-            yield NotExamined(f"{quantity(count, what)}, from offset {first['offset']} of {first['key']}", reason, rule)
+            yield NotExamined(
+                f"{quantity(count, subject)}, from offset {first['offset']} of {first['key']}", reason, rule
+            )
     if is_early and len(fates.unplaced):
-        what = f"{quantity(len(fates.unplaced), 'acknowledged message')} without an offset"
-        yield NotExamined(what, "nobody read that", early)
+        subject = f"{quantity(len(fates.unplaced), 'acknowledged message')} without an offset"
+        yield NotExamined(subject, "nobody read that", early)
     rows = ledger.deliveries
     files = rows.place[(rows.payload == UNKNOWN) & (rows.status != Status.POSITION)] >> LINE_BITS
     for file, count in enumerate(np.bincount(files).tolist()):
         if count:
-            what = f"{quantity(count, 'payload')} of {ledger.sources[file].name}"
-            yield NotExamined(what, "not printed, or not exactly", "a message is identified by its offset")
+            subject = f"{quantity(count, 'payload')} of {ledger.sources[file].name}"
+            yield NotExamined(subject, "not printed, or not exactly", "a message is identified by its offset")
     if (
         len(ledger.sources) > 1
         and settings.id is None

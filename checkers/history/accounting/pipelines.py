@@ -134,9 +134,9 @@ class Pipeline:
         has_all_outputs = has_senders or (settings.drained and not fates.removal.is_removable[self._outputs].any())
         if not settings.partial and has_all_outputs and (settings.drained or self._group != NONE):
             return is_due
-        return is_due & (self._processed() | self._enclosed())
+        return is_due & (self._processed_inputs() | self._enclosed_inputs())
 
-    def _processed(self) -> Bools:
+    def _processed_inputs(self) -> Bools:
         """The inputs that a recorded process which sends outputs was given, and committed in the same turn."""
         fates = self._fates
         runs = self._fates.runs
@@ -146,7 +146,7 @@ class Pipeline:
         is_own = self._sends_outputs[runs.client] & (fates.group_of[runs.client] == self._group)
         return union(runs.low[is_own], np.minimum(runs.high, highest[runs.turn])[is_own]).fold(len(fates.messages))
 
-    def _enclosed(self) -> Bools:
+    def _enclosed_inputs(self) -> Bools:
         """The inputs between two others from whose outputs a reader went to the other."""
         fates = self._fates
         messages = self._fates.messages

@@ -100,8 +100,8 @@ def sequence_steps(batches: Batches, among: Ints) -> tuple[Ints, Ints, Ints]:
     after = among[near + 1]
     expected = (batches.base[before] + batches.count[before]) % SEQUENCES
     missed = (batches.base[after] - expected + SEQUENCES // 2) % SEQUENCES - SEQUENCES // 2
-    wrong = missed != 0
-    return after[wrong], before[wrong], missed[wrong]
+    is_gap = missed != 0
+    return after[is_gap], before[is_gap], missed[is_gap]
 
 
 def find_repeats(batches: Batches) -> tuple[Ints, Ints]:

@@ -41,7 +41,7 @@ def of_messages(name: str, analysis: Analysis) -> Sequence[Evidence]:
     return OF_ORDER[name](analysis.order) if name in OF_ORDER else OF_MESSAGES[name](analysis.fates)
 
 
-def accounted(name: str, severity: Severity, explanation: str, *guarantees: str) -> dict[str, Anomaly]:
+def accounting_entry(name: str, severity: Severity, explanation: str, *guarantees: str) -> dict[str, Anomaly]:
     """The entry for an anomaly that the accounting finds."""
     return {name: Anomaly(severity, partial(of_messages, name), explanation, guarantees)}
 
@@ -52,18 +52,18 @@ def cycle(name: str, explanation: str, *guarantees: str) -> Anomaly:
 
 
 ANOMALIES: Mapping[str, Anomaly] = {
-    **accounted(
+    **accounting_entry(
         "inconsistent_offsets",
         "loss",
         "Different messages were seen at one offset of a log, so a record below the high watermark changed.",
         "LOG-1",
         "REP-2",
     ),
-    **accounted(
+    **accounting_entry(
         "duplicate", "loss", "A message that was sent once is at several offsets of its log.", "TXN-1", "LOG-1"
     ),
-    **accounted("phantom_read", "loss", "A consumer polled a message that nobody ever sent.", "LOG-1", "LOG-8"),
-    **accounted(
+    **accounting_entry("phantom_read", "loss", "A consumer polled a message that nobody ever sent.", "LOG-1", "LOG-8"),
+    **accounting_entry(
         "aborted_read", "isolation", "A consumer polled a message whose send or transaction had failed (G1a).", "TXN-3"
     ),
     "precommitted_read": Anomaly(
@@ -72,44 +72,44 @@ ANOMALIES: Mapping[str, Anomaly] = {
         "A transaction polled a message that it had sent itself and not yet committed.",
         ("TXN-3",),
     ),
-    **accounted(
+    **accounting_entry(
         "lost_write",
         "loss",
         "An acknowledged message was never polled, although a later one of its log was: it is gone.",
         "REP-1",
         "LOG-1",
     ),
-    **accounted(
+    **accounting_entry(
         "unseen", "loss", "Nobody polled some acknowledged messages before the history ended.", "REP-1", "REP-8"
     ),
-    **accounted(
+    **accounting_entry(
         "poll_skip", "order", "A consumer's poll skipped messages that follow its previous poll.", "OFF-4", "OFF-2"
     ),
-    **accounted(
+    **accounting_entry(
         "nonmonotonic_poll", "order", "A consumer's poll began at or before the end of its previous one.", "OFF-4"
     ),
-    **accounted(
+    **accounting_entry(
         "nonmonotonic_send",
         "order",
         "A producer's later message is at or before its earlier one in the same log.",
         "LOG-2",
         "TXN-1",
     ),
-    **accounted("int_poll_skip", "order", "Within one transaction, polls skipped messages of a log.", "OFF-4"),
-    **accounted(
+    **accounting_entry("int_poll_skip", "order", "Within one transaction, polls skipped messages of a log.", "OFF-4"),
+    **accounting_entry(
         "int_nonmonotonic_poll",
         "order",
         "Within one transaction, polls returned records out of order, or one record twice.",
         "OFF-4",
         "LOG-2",
     ),
-    **accounted(
+    **accounting_entry(
         "int_send_skip",
         "order",
         "Messages of others are between two that a transaction sent one after the other.",
         "TXN-3",
     ),
-    **accounted(
+    **accounting_entry(
         "int_nonmonotonic_send",
         "order",
         "Two messages of one transaction are in a log in the reverse of the order in which it sent them.",

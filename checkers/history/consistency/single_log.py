@@ -50,9 +50,9 @@ def _conflicting_offsets(observed: ObservedLogs) -> Iterator[Inconsistency]:
         other = int(event[after[pair]])
         where = int(entry[before[pair]])
         values = [format_value(observed.history.decode_value(int(value[of]))) for of in (before[pair], after[pair])]
-        what = "hold " + (" and ".join(values) if values[0] != values[1] else f"{values[0]} twice")
+        predicate = "hold " + (" and ".join(values) if values[0] != values[1] else f"{values[0]} twice")
         operations = "; ".join(format_operation(observed, operation) for operation in (one, other))
-        sentence = f"{format_entry(observed, where)} would {what}: {operations}"
+        sentence = f"{format_entry(observed, where)} would {predicate}: {operations}"
         key = observed.history.decode_key(int(observed.entries.key[where]))
         yield Inconsistency(LEVEL, key, (int(observed.entries.offset[where]),), (one, other), sentence)
 
@@ -102,7 +102,8 @@ def _unsent_violation(observed: ObservedLogs, record: int, entries: list[int], s
     who = format_operation(observed, reader)
     if sent:
         places = ", ".join(format_entry(observed, entry) for entry in entries)
-        sentence = f"{value} was sent {'once' if sent == 1 else f'{sent} times'} but is at {places}: {who}"
+        how_often = "once" if sent == 1 else f"{sent} times"
+        sentence = f"{value} was sent {how_often} but is at {places}: {who}"
     elif failed != NONE:
         sentence = f"{who} returned {value}, but the send of it failed: {format_operation(observed, failed)}"
     else:

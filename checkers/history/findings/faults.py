@@ -97,13 +97,13 @@ def _nemesis_faults(history: History) -> list[Fault]:
     done = ""
     for event in events:
         name = history.function_name(event)
-        action, _, what = name.partition("_")
+        action, _, target = name.partition("_")
         begun = next((begun for begun, end in ENDED_BY.items() if end == action), None)
-        if name != done and begun is not None and (begun, what) in open_faults:
-            number = open_faults.pop((begun, what))
+        if name != done and begun is not None and (begun, target) in open_faults:
+            number = open_faults.pop((begun, target))
             faults[number] = replace(faults[number], end=event)
-        elif name != done and action in ENDED_BY and (action, what) not in open_faults:
-            open_faults[action, what] = len(faults)
+        elif name != done and action in ENDED_BY and (action, target) not in open_faults:
+            open_faults[action, target] = len(faults)
             faults.append(Fault(name.replace("_", " "), event))
         done = name
     return faults

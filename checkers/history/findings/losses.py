@@ -125,7 +125,7 @@ def _example(fates: Fates) -> LostMessage | None:
     message = int(gone[chosen])
     other = int(successor[chosen]) if is_replaced[chosen] else None
 
-    def polled(message: int) -> int | None:
+    def first_poll(message: int) -> int | None:
         return int(ledger.deliveries.place[fates.reader[message]]) if fates.is_read[message] else None
 
     writer = NONE if other is None else fates.writer[other]
@@ -134,9 +134,9 @@ def _example(fates: Fates) -> LostMessage | None:
         value=value_of(fates, message),
         offset=int(messages.offset[message]),
         acknowledged=int(acknowledged_at[chosen]),
-        polled=polled(message),
+        polled=first_poll(message),
         successor=None if other is None else value_of(fates, other),
         successor_sent=None if writer == NONE else int(ledger.sends.place[writer]),
-        successor_polled=None if other is None else polled(other),
+        successor_polled=None if other is None else first_poll(other),
         later_polled=int(ledger.deliveries.place[fates.reader[later[chosen]]]),
     )

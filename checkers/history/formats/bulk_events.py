@@ -132,6 +132,7 @@ class BulkEvents:
         errors = [line.error for line in lines]
         without_error = errors.count(msgspec.UNSET)
         rows = rows_of(list(lines), types)
+        # A line has the names process, type and f, and may have error, index and time.
         names = (
             4 * len(lines) - without_error + int(np.count_nonzero(index != NO_INDEX) + np.count_nonzero(time != NIL))
         )

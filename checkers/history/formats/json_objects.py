@@ -62,7 +62,7 @@ class JsonObjects:
         """Each object with the line where it begins. Raises UserError if there is other text between them."""
         for chunk in chunks:
             self._data = self._data[self._begin :] + chunk
-            self._scanned = self._scanned - self._begin
+            self._scanned -= self._begin
             self._begin = 0
             yield from self._complete_objects()
             if len(self._data) - self._begin > EVENT_BYTES_MAX:

@@ -173,15 +173,17 @@ def _check_with_drains(history: History, check: Callable[[History], Linearizabil
     if ordered.verdict == "holds" or all(is_undisturbed(history, drain) for drain in returned):
         return ordered
     loose = _check_with_dequeues(history, drains, check, in_order=False)
-    partitions = tuple(
-        one
-        if one.verdict == "holds"
-        else other
-        if other.verdict == "violated"
-        else replace(other, verdict="unknown", reason=UNKNOWN_ORDER)
-        for one, other in zip(ordered.partitions, loose.partitions, strict=True)
-    )
+    partitions = tuple(_combine_orders(*pair) for pair in zip(ordered.partitions, loose.partitions, strict=True))
     return replace(loose, verdict=loose.verdict if loose.verdict == "violated" else "unknown", partitions=partitions)
+
+
+def _combine_orders(ordered: PartitionResult, loose: PartitionResult) -> PartitionResult:
+    """A queue holds if its drains fit in their recorded order, and is violated only if they fit in no order."""
+    if ordered.verdict == "holds":
+        return ordered
+    if loose.verdict == "violated":
+        return loose
+    return replace(loose, verdict="unknown", reason=UNKNOWN_ORDER)
 
 
 def _check_with_dequeues(

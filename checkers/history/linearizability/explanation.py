@@ -74,7 +74,8 @@ def explain(model: Model, calls: Calls, history: History, algorithm: str, budget
         return explain_versions(model, calls, history, budget)
     if algorithm in tuple(Discipline):
         return calls, explain_queue(model, calls, history, budget)
-    return calls, (explain_zones if algorithm == ZONES else explain_by_search)(model, calls, history, budget)
+    explain_calls = explain_zones if algorithm == ZONES else explain_by_search
+    return calls, explain_calls(model, calls, history, budget)
 
 
 def last_call(calls: Calls) -> int:
@@ -324,9 +325,9 @@ def _has_single_contradiction(calls: Calls, core: Positions) -> bool:
 def _describe_queue_violation(faults: QueueFaults, calls: Calls, history: History) -> str:
     """What is wrong with the dequeue that completes last, or with another dequeue that it affects."""
     call = last_call(calls)
-    wrong = call if faults.fault[call] else int(np.argmax(faults.fault > 0))
-    other = int(faults.witness[wrong])
-    value = format_content(history, calls.value[wrong])
+    faulty_call = call if faults.fault[call] else int(np.argmax(faults.fault > 0))
+    other = int(faults.witness[faulty_call])
+    value = format_content(history, calls.value[faulty_call])
     earlier = "" if other < 0 else format_content(history, calls.value[other])
     sentences = {
         NEVER_ENQUEUED: f"{value} was dequeued, and nobody had enqueued it",
@@ -335,9 +336,9 @@ def _describe_queue_violation(faults: QueueFaults, calls: Calls, history: Histor
         OVERTOOK_DEQUEUED: f"{earlier} was enqueued before {value}, and dequeued only after it",
         OVERTOOK_WAITING: f"{earlier} was enqueued before {value}, and no dequeue can have taken it by then",
     }
-    if faults.fault[wrong] == NEVER_EMPTY:
-        return _describe_unread(calls, history, wrong, "it" if wrong == call else "another dequeue")
-    return sentences[int(faults.fault[wrong])]
+    if faults.fault[faulty_call] == NEVER_EMPTY:
+        return _describe_unread(calls, history, faulty_call, "it" if faulty_call == call else "another dequeue")
+    return sentences[int(faults.fault[faulty_call])]
 
 
 def _describe_unread(calls: Calls, history: History, dequeue: int, subject: str) -> str:

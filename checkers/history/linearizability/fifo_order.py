@@ -107,8 +107,8 @@ def rules_decide(calls: Calls, discipline: Discipline) -> Bools:
     if discipline == Discipline.AT_LEAST_ONCE:
         # If a history holds without the dequeues that never returned, it holds with them.
         sure = calls.select(~(nothing & still_open))
-        wrong = np.unique(sure.object[check_queue_order(sure, discipline).fault > 0])
-        is_decidable &= ~(np.isin(objects, calls.object[nothing & still_open]) & np.isin(objects, wrong))
+        violating = np.unique(sure.object[check_queue_order(sure, discipline).fault > 0])
+        is_decidable &= ~(np.isin(objects, calls.object[nothing & still_open]) & np.isin(objects, violating))
     return never_empty | is_decidable
 
 
@@ -147,9 +147,9 @@ class _QueueChecker:
         self._check_empty_dequeues(values, stayed)
         return QueueFaults(self.fault, self.witness)
 
-    def report(self, calls: Ints, wrong: int, other: Ints | int = -1) -> None:
+    def report(self, calls: Ints, fault: int, other: Ints | int = -1) -> None:
         """Record a fault of some calls."""
-        self.fault[calls] = wrong
+        self.fault[calls] = fault
         self.witness[calls] = other
 
     def _values_put_once(self) -> _Values:
@@ -257,8 +257,8 @@ class _QueueChecker:
         )
         before = np.concatenate([[0], np.cumsum(may_be_empty)])
         first, last = (np.searchsorted(moments, ends[self.found_nothing]) for ends in (self.begin, self.end))
-        wrong = self.found_nothing[before[first] == before[last]]
-        self.report(wrong, NEVER_EMPTY)
+        violating = self.found_nothing[before[first] == before[last]]
+        self.report(violating, NEVER_EMPTY)
 
 
 def _count_certainly_queued(values: _Values, which: Ints, moments: Ints) -> Ints:

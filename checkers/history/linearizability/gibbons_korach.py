@@ -40,9 +40,9 @@ def zones_apply(calls: Calls, is_read: NDArray[np.bool_]) -> NDArray[np.bool_]:
     writes = np.flatnonzero(~is_read)
     order = writes[np.lexsort((calls.value[writes], number[writes]))]
     again = ~is_group_start(number[order], calls.value[order])
-    wrong = np.concatenate([order[again], np.flatnonzero(calls.compares), writes[calls.value[writes] == NIL]])
+    excluded = np.concatenate([order[again], np.flatnonzero(calls.compares), writes[calls.value[writes] == NIL]])
     applies = np.ones(len(bounds) - 1, bool)
-    applies[number[wrong]] = False
+    applies[number[excluded]] = False
     return applies
 
 

@@ -56,8 +56,10 @@ def find_impossible_reads(encoded: Encoded, *, overwrites: bool) -> ImpossibleRe
     overwriter, moment = _latest_overwriters(encoded, objects, asking) if overwrites else _no_overwriters(len(asking))
     last_written = _last_completion(written, objects[asking] * span + required[asking], encoded.complete[asking])
     last_written = np.where((last_written < 0) & (required[asking] == INITIAL_CONTENT), -1, last_written)
-    wrong = last_written <= moment
-    return ImpossibleReads(asking[wrong], np.where(last_written[wrong] < -1, -1, overwriter[wrong]))
+    is_impossible = last_written <= moment
+    return ImpossibleReads(
+        asking[is_impossible], np.where(last_written[is_impossible] < -1, -1, overwriter[is_impossible])
+    )
 
 
 def _collect_writes(encoded: Encoded, objects: Ints, span: int) -> _Writes:

@@ -195,8 +195,8 @@ class _LogChecker:
     def _check_values(self, records: Ints) -> None:
         """Check that no two calls have different values at the same offset."""
         holders = self.holder[self.slots.of[records]]
-        wrong = records[self.calls.value[records] != self.calls.value[holders]]
-        for call in self.first_of_each_log(wrong):
+        mismatched = records[self.calls.value[records] != self.calls.value[holders]]
+        for call in self.first_of_each_log(mismatched):
             other = int(self.holder[self.slots.of[call]])
             self.report((other, int(call)), f"another value was reported at {self.place} {self.calls.offset[call]}")
 

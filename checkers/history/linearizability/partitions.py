@@ -117,11 +117,11 @@ class PartitionChecker:
         chosen = np.repeat(checkable, np.diff(self.bounds))
         result = check_log_order(versions.as_log_calls(self.calls.select(chosen), reads[chosen]))
         keys = self.calls.key[self.bounds[:-1]]
-        wrong = checkable & np.isin(keys, list(result.conflicts))
-        fully_versioned &= ~np.isin(keys, list(result.ambiguous)) | wrong
-        self.breaks_condition |= wrong & ~fully_versioned
-        self._set_verdicts(fully_versioned | wrong, wrong, VERSIONS)
-        return fully_versioned | wrong
+        is_violated = checkable & np.isin(keys, list(result.conflicts))
+        fully_versioned &= ~np.isin(keys, list(result.ambiguous)) | is_violated
+        self.breaks_condition |= is_violated & ~fully_versioned
+        self._set_verdicts(fully_versioned | is_violated, is_violated, VERSIONS)
+        return fully_versioned | is_violated
 
     def _check_zones(self, among: Bools) -> Bools:
         """Check those of some objects to which zones apply. Returns which these are."""
@@ -134,15 +134,17 @@ class PartitionChecker:
     def _check_queues(self, discipline: Discipline) -> Bools:
         """Check the queues that the rules decide, and those that break the rules. Returns which are decided."""
         is_decidable = rules_decide(self.calls, discipline)
-        wrong = np.isin(self._object_numbers(), self.calls.object[check_queue_order(self.calls, discipline).fault > 0])
-        wrong &= is_decidable | self.checks_conditions
-        self.breaks_condition |= wrong & ~is_decidable
-        self._set_verdicts(is_decidable | wrong, wrong, discipline.value)
-        return is_decidable | wrong
+        is_violated = np.isin(
+            self._object_numbers(), self.calls.object[check_queue_order(self.calls, discipline).fault > 0]
+        )
+        is_violated &= is_decidable | self.checks_conditions
+        self.breaks_condition |= is_violated & ~is_decidable
+        self._set_verdicts(is_decidable | is_violated, is_violated, discipline.value)
+        return is_decidable | is_violated
 
-    def _set_verdicts(self, objects: Bools, wrong: Bools, algorithm: str) -> None:
+    def _set_verdicts(self, objects: Bools, is_violated: Bools, algorithm: str) -> None:
         self.algorithm[objects] = algorithm
-        self.verdict[objects] = np.where(wrong[objects], "violated", "holds")
+        self.verdict[objects] = np.where(is_violated[objects], "violated", "holds")
 
     def _object_numbers(self) -> NDArray[np.int64]:
         """The number of each object in `calls.object`."""
@@ -178,17 +180,17 @@ class PartitionChecker:
             self.reason[objects] = str(error)
             return np.array([OUT_OF_MEMORY])
         number = np.repeat(np.arange(len(objects)), np.diff(encoded.bounds))
-        wrong = self._has_impossible_reads(encoded, objects, number)
+        is_impossible = self._has_impossible_reads(encoded, objects, number)
         if self.model.narrow is not None:
             encoded = self.model.narrow(encoded, calls)
-        if wrong.any():
-            encoded = encoded.select(np.flatnonzero(~wrong[number]))
+        if is_impossible.any():
+            encoded = encoded.select(np.flatnonzero(~is_impossible[number]))
         result = search(encoded, steps_max, BYTES_MAX)
         if (result.outcome == FAULTY).any():
             key = self.key(int(objects[np.flatnonzero(result.outcome == FAULTY)[0]]))
             name = encoded.stepper.instance.spec.name
             raise UserError(f"{name}: an assertion fails or a field leaves its range with the operations on {key!r}")
-        outcome = np.where(wrong, NOT_LINEARIZABLE, result.outcome)
+        outcome = np.where(is_impossible, NOT_LINEARIZABLE, result.outcome)
         self.steps[objects] = result.visited
         budget.spend(int(result.visited.sum()))
         self.verdict[objects[outcome == LINEARIZABLE]] = "holds"
@@ -202,13 +204,13 @@ class PartitionChecker:
 
     def _has_impossible_reads(self, encoded: Encoded, objects: NDArray[np.intp], number: NDArray[np.intp]) -> Bools:
         """Whether each object has an impossible read. `number` maps each operation to its object."""
-        wrong = np.zeros(len(objects), bool)
+        is_impossible = np.zeros(len(objects), bool)
         if self.checks_conditions:
             impossible = find_impossible_reads(encoded, overwrites=self.model.sources_suffice).operations
-            wrong[number[impossible]] = True
-            self.breaks_condition[objects[wrong]] = True
+            is_impossible[number[impossible]] = True
+            self.breaks_condition[objects[is_impossible]] = True
             np.minimum.at(self.violation_events, objects[number[impossible]], encoded.complete[impossible])
-        return wrong
+        return is_impossible
 
     # ------------------------------------------------------------------------------------------------- where they end
 
@@ -222,13 +224,13 @@ class PartitionChecker:
 
     def find_first_violation(self, budget: Budget) -> FirstViolation:
         """The object that stops being linearizable first, and where. At least one object must be violated."""
-        wrong = np.flatnonzero(self.verdict == "violated")
-        for number in wrong[self.violation_events[wrong] == OPEN].tolist():
+        violated = np.flatnonzero(self.verdict == "violated")
+        for number in violated[self.violation_events[violated] == OPEN].tolist():
             holds = PREFIX_CHECKS[str(self.algorithm[number])]
             self.violation_events[number] = find_violating_completion(self.calls_of(number), self.history, holds)
         earliest: FirstViolation | None = None
         known = "unknown" not in self.verdict
-        for number in wrong[np.argsort(self.violation_events[wrong], kind="stable")].tolist():
+        for number in violated[np.argsort(self.violation_events[violated], kind="stable")].tolist():
             if earliest is None or self.violation_events[number] < earliest.event or self.breaks_condition[number]:
                 end = self._find_violation(number, OPEN if earliest is None else earliest.event, budget)
                 known &= end.is_exact

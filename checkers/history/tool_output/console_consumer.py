@@ -111,7 +111,7 @@ def _records(
         if match := pattern.fullmatch(text):
             yield from [last] if last else []
             last = (line, match, [])
-            printed = printed + 1
+            printed += 1
         elif BEGINNING.match(text):
             advice = "run the tool with the properties print.partition=true and print.offset=true"
             file.refuse(line, f"{shorten_value(text)}: has no offset; {advice}")
@@ -126,5 +126,5 @@ def _records(
             file.skip(line, text, "cut" if line == 1 and not is_chatter(text) else None)
     yield from [last] if last else []
     if counted > printed:
-        what = f"{quantity(counted - printed, 'message')} of {file.name}"
-        file.builder.unread.append(NotExamined(what, f"the tool counts {counted:,}, and the file has {printed:,}"))
+        subject = f"{quantity(counted - printed, 'message')} of {file.name}"
+        file.builder.unread.append(NotExamined(subject, f"the tool counts {counted:,}, and the file has {printed:,}"))

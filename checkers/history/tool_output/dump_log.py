@@ -140,8 +140,8 @@ class DumpReader:
         if match and len(whole) != len(text):
             self._indent = whole[: len(whole) - len(text)]
 
-    def _doubt(self, line: int, what: str, reason: str) -> None:
-        self._file.builder.unread.append(NotExamined(f"{self._file.name}, line {line}, {what}", reason))
+    def _doubt(self, line: int, subject: str, reason: str) -> None:
+        self._file.builder.unread.append(NotExamined(f"{self._file.name}, line {line}, {subject}", reason))
 
     def _report_damage(self, line: int, offset: int, problem: str) -> None:
         log = self._file.builder.logs[self._log(line)].name

@@ -235,7 +235,7 @@ class ToolFile:
         topic = np.fromiter(map({name: code for code, name in enumerate(topics)}.__getitem__, batch.topics), np.int64)
         pairs = number_pairs(topic, np.maximum(partition, NONE))
         named = zip(pairs.major.tolist(), pairs.minor.tolist(), strict=True)
-        return np.array([self.log(topics[code], each, line) for code, each in named], np.int32)[pairs.number]
+        return np.array([self.log(topics[code], log_code, line) for code, log_code in named], np.int32)[pairs.number]
 
     def _ids(self, batch: Batch) -> list[Any]:
         assert self.options.id is not None

@@ -199,8 +199,8 @@ class VerifiableReader:
                 done = end
             if event is not None:
                 if self._run.has_start and event.acked > self._run.count:
-                    what = f"{quantity(event.acked - self._run.count, 'acknowledgement')} of {self._file.name}"
-                    self._file.builder.unread.append(NotExamined(what, f"line {line} counts more than are printed"))
+                    subject = f"{quantity(event.acked - self._run.count, 'acknowledgement')} of {self._file.name}"
+                    self._file.builder.unread.append(NotExamined(subject, f"line {line} counts more than are printed"))
                 self._run.end()
                 self._run = RisingNumbers(self._file, has_start=event.name != TOTALS)
 
@@ -268,7 +268,7 @@ def _places_of_others(names: list[str], main: str) -> list[int]:
     end = 0
     for name, same in groupby(names):
         begin = end
-        end = end + len([*same])
+        end += len([*same])
         places += range(begin, begin if name == main else end)
     return places
 
@@ -282,7 +282,8 @@ def read_verifiable(file: ToolFile, start: bytes, chunks: Iterable[bytes]) -> No
     else:
         converted = ((line, reader.convert(decoded, line)) for line, decoded in decode_objects(file, chunks))
         while batch := list(islice(converted, BATCH_ROWS)):
-            for line in (line for line, event in batch if event is None):
+            other_lines = (line for line, event in batch if event is None)
+            for line in other_lines:
                 file.skip(line, "", "unknown")
             reader.add([event for _, event in batch if event], int_column([line for line, event in batch if event]))
     reader.finish()

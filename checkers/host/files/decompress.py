@@ -65,7 +65,7 @@ def read_chunks(
             size = path.stat().st_size if name != STDIN and path.is_file() else 0
             if size and _unpacks_to_more(file, size, bytes_max):
                 raise _too_large(name, bytes_max)
-            for chunk in _as_utf8(_limited(decompress(file, name), name, bytes_max), name):
+            for chunk in _as_utf8(_limit_size(decompress(file, name), name, bytes_max), name):
                 yield chunk
                 if progress is not None:
                     progress(file.tell() / size if size else None)
@@ -102,7 +102,7 @@ def _unpacks_to_more(file: BufferedReader, size: int, bytes_max: int) -> bool:
     return unpacked > bytes_max
 
 
-def _limited(chunks: Iterable[bytes], name: str, bytes_max: int) -> Iterator[bytes]:
+def _limit_size(chunks: Iterable[bytes], name: str, bytes_max: int) -> Iterator[bytes]:
     size = 0
     for chunk in chunks:
         size += len(chunk)

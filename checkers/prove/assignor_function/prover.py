@@ -179,7 +179,7 @@ class FunctionProver:
         if self._plain(group) != rebalance.rounds[0][1]:
             self._attempt.sizes.clear()
             raise Unsupported("the function gives different results for the same group")
-        return {name: not what for name, what in violations.items() if what is not None}
+        return {name: not problem for name, problem in violations.items() if problem is not None}
 
     def _prove_size(
         self, size: str, unknown: UnknownGroup, counts: Sequence[SymbolicInt], check: Callable[[Group], dict[str, bool]]

@@ -88,7 +88,8 @@ class Failure:
 
     def __str__(self) -> str:
         shown = f"\n{self.counterexample}" if self.counterexample is not None else ""
-        return f"{self.section}: {self.goal}: {self.verdict}{f' ({self.reason})' if self.reason else ''}{shown}"
+        reason = f" ({self.reason})" if self.reason else ""
+        return f"{self.section}: {self.goal}: {self.verdict}{reason}{shown}"
 
 
 @dataclass(frozen=True, slots=True)

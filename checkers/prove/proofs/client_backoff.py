@@ -37,7 +37,7 @@ def unknown(name: str) -> Any:
     return SymbolicInt(z3.Int(name))
 
 
-def assumed(*conditions: object) -> tuple[z3.BoolRef, ...]:
+def assumption_terms(*conditions: object) -> tuple[z3.BoolRef, ...]:
     """Some assumptions as terms."""
     return tuple(bool_term(condition) for condition in conditions)
 
@@ -49,7 +49,7 @@ def first_interval_claim() -> Claim:
     """After the first failure, the interval is the first one times 2^0."""
     first = unknown("first_ms")
     most = unknown("max_ms")
-    return Claim("the first interval", lambda: is_doubled(first, first, most), assumed(first >= 0, most >= 0))
+    return Claim("the first interval", lambda: is_doubled(first, first, most), assumption_terms(first >= 0, most >= 0))
 
 
 def is_doubled(interval: Any, power: Any, most: Any) -> object:
@@ -62,7 +62,7 @@ def next_interval_claim(next_interval: NextInterval) -> Claim:
     interval = unknown("interval_ms")
     power = unknown("power")
     most = unknown("max_ms")
-    assumptions = assumed(interval >= 0, power >= 0, most >= 0, is_doubled(interval, power, most))
+    assumptions = assumption_terms(interval >= 0, power >= 0, most >= 0, is_doubled(interval, power, most))
     return Claim("one more failure", lambda: is_doubled(next_interval(interval, most), 2 * power, most), assumptions)
 
 
@@ -78,7 +78,7 @@ def jitter_claim(with_jitter: WithJitter) -> Claim:
         usual = min(power, most)
         return all_of([wait <= most, 5 * (wait + 1) > 4 * usual, 5 * wait <= 6 * usual])
 
-    assumptions = assumed(
+    assumptions = assumption_terms(
         interval >= 0, power >= 0, most >= 0, draw >= 0, draw < DRAWS, is_doubled(interval, power, most)
     )
     return Claim("the jitter", check, assumptions)
@@ -121,7 +121,7 @@ class Moment:
     def assumptions(self) -> tuple[z3.BoolRef, ...]:
         """No setting is negative, and delivery.timeout.ms is large enough, as Kafka demands."""
         is_valid = self.linger >= 0, self.request >= 1, self.delivery >= self.linger + self.request
-        return assumed(*is_valid, self.created >= 0, self.now >= self.created)
+        return assumption_terms(*is_valid, self.created >= 0, self.now >= self.created)
 
     def producer(self) -> Producer:
         """The producer at this time."""
@@ -162,7 +162,7 @@ def wake_up_claim(make: MakeProducer, *, is_sent: bool) -> Claim:
         producer: Any = moment.producer()
         return producer.next_poll_ms(moment.now) <= moment.end
 
-    assumptions = (*moment.assumptions(), *assumed(moment.now < moment.end))
+    assumptions = (*moment.assumptions(), *assumption_terms(moment.now < moment.end))
     return Claim(f"the next poll with a batch {where(is_sent=is_sent)}", check, assumptions)
 
 

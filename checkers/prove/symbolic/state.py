@@ -373,7 +373,8 @@ class MaybeValues(list[Any]):
 def copy_value(value: Any) -> Any:
     """The values in a record or an array, or the scalar itself."""
     if isinstance(value, SymbolicRecord | SymbolicArray):
-        return (MaybeValues if isinstance(value, SymbolicMaybe) else list)(cell.value for cell in cells_of(value))
+        container = MaybeValues if isinstance(value, SymbolicMaybe) else list
+        return container(cell.value for cell in cells_of(value))
     if isinstance(value, Row):
         return [getattr(value, name) for name in value._table.columns]
     if isinstance(value, View):

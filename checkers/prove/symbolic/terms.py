@@ -89,7 +89,8 @@ def simplify(condition: z3.BoolRef) -> z3.BoolRef:
     context = condition.ctx
     simple = z3.Z3_simplify(context.ref(), condition.ast)
     is_quantifier = z3.Z3_get_ast_kind(context.ref(), simple) == z3.Z3_QUANTIFIER_AST
-    return (z3.QuantifierRef if is_quantifier else z3.BoolRef)(simple, context)
+    wrapper = z3.QuantifierRef if is_quantifier else z3.BoolRef
+    return wrapper(simple, context)
 
 
 def add(solver: z3.Solver, conditions: Iterable[z3.BoolRef]) -> None:

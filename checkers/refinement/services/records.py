@@ -179,8 +179,8 @@ class RecordRules:
         if FENCED.fails_if(verdict is Error.INVALID_PRODUCER_EPOCH):
             self.report(FENCED, "a leader has appended a batch of a fenced producer")
         elif not header.is_control and partition.state.topic.name != OFFSETS_TOPIC and IN_SEQUENCE.fails_if(verdict):
-            what = "a duplicate" if verdict is Error.DUPLICATE_SEQUENCE_NUMBER else "a batch out of sequence"
-            self.report(IN_SEQUENCE, f"a leader has appended {what}")
+            subject = "a duplicate" if verdict is Error.DUPLICATE_SEQUENCE_NUMBER else "a batch out of sequence"
+            self.report(IN_SEQUENCE, f"a leader has appended {subject}")
 
     def check_timestamp(self, partition: Partition, batch: EncodedBatch, now: int) -> None:
         """A batch has the leader's time if and only if its topic says so. Coordinators write their own time."""
@@ -252,8 +252,8 @@ class RecordRules:
             producers = self.producers.at(log, replica.log.end_offset)
             verdict = producers.verdict_on(EncodedBatch.of(data).header, self.logs.cluster.settings.first_sequence)
             if ONLY_GAPS.fails_if(verdict is not result.error):
-                what = "a duplicate" if verdict is Error.DUPLICATE_SEQUENCE_NUMBER else "a batch"
-                self.report(ONLY_GAPS, f"a leader refuses {what} that leaves no gap")
+                subject = "a duplicate" if verdict is Error.DUPLICATE_SEQUENCE_NUMBER else "a batch"
+                self.report(ONLY_GAPS, f"a leader refuses {subject} that leaves no gap")
         if result.error is Error.DUPLICATE_SEQUENCE_NUMBER and is_replicated:
             headers = (batch.header for batch in replica.log.batches if is_stored_as(data, batch))
             if COMMITTED.fails_if(any(header.next_offset > replica.high_watermark for header in headers)):

@@ -42,8 +42,8 @@ def changes_between(before: States, after: States) -> Iterator[tuple[int, str, s
     for node, subjects in after.items():
         for name, facts in subjects.items():
             old = before.get(node, {}).get(name) or metadata.get(name, ())
-            if news := [fact for fact in facts if fact and fact not in old]:
-                yield node, name, ", ".join(news)
+            if new_facts := [fact for fact in facts if fact and fact not in old]:
+                yield node, name, ", ".join(new_facts)
 
 
 def of_controller(node: Node) -> Iterator[Facts]:

@@ -61,10 +61,10 @@ def parse_lines(data: bytes, path: str, numbers: int) -> list[list[str]]:
         lines = data.decode("utf-8").splitlines()
     except UnicodeDecodeError as error:
         raise CorruptCheckpoint(f"{path}: byte {error.start} is not UTF-8") from None
-    for index, what in enumerate(("the version, 0", "the number of lines")):
+    for index, expected in enumerate(("the version, 0", "the number of lines")):
         if len(lines) <= index or not is_number(lines[index]) or (index == 0 and int(lines[0]) != VERSION):
             shown = repr(lines[index]) if len(lines) > index else "missing"
-            raise CorruptCheckpoint(f"{path}: line {index + 1} is {shown}; it should be {what}")
+            raise CorruptCheckpoint(f"{path}: line {index + 1} is {shown}; it should be {expected}")
     entries = [line.split() for line in lines[2:]]
     if len(entries) != int(lines[1]):
         raise CorruptCheckpoint(f"{path}: it has {len(entries)} entries, and line 2 says {lines[1]}")

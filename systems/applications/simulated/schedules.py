@@ -78,7 +78,7 @@ class Schedules:
             if "aborted input" in map(kind_of, parts):  # fetches are different from then on
                 break
         if not has_long_outages:
-            rounds = [list(map(shortened, parts)) for parts in rounds]
+            rounds = [list(map(shorten_outage, parts)) for parts in rounds]
         faults = tuple(tuple(fault for part in parts for fault in part) for parts in rounds)
         script = Script(faults or ((),), choices.pick(self._versions, "version of transactions"))
         return Schedule(script, choices.choose(TIMINGS, TIMING)), rounds
@@ -87,9 +87,9 @@ class Schedules:
         count = len(self.scenarios)
         parts = []
         for name, weight_of_none in (("faults", 1), ("more faults", 2 * sum(self._weights) + 1)):
-            what = f"{name} of round {number}"
-            index = choices.choose(count, what, [weight_of_none, *self._weights])
-            if scenario := some_faults(choices, self.scenarios[index], what):
+            label = f"{name} of round {number}"
+            index = choices.choose(count, label, [weight_of_none, *self._weights])
+            if scenario := some_faults(choices, self.scenarios[index], label):
                 parts.append(scenario)
         if len(parts) == 2 and not go_together(*parts):
             parts.pop()
@@ -109,15 +109,15 @@ def timed_scenarios(baseline: Baseline) -> Iterator[Scenario]:
             yield (Fault("kill later", point, seconds=round(share * baseline.work_seconds, 3)),)
 
 
-def some_faults(choices: Choices, scenario: Scenario, what: str) -> Scenario:
+def some_faults(choices: Choices, scenario: Scenario, label: str) -> Scenario:
     """A seed nearly always takes all faults of a scenario. Shrinking can leave each one out."""
     if len(scenario) == 1:
         return scenario
     numbered = enumerate(scenario, 1)
-    return tuple(fault for number, fault in numbered if choices.choose(2, f"{what}, part {number}", (1, WEIGHT)))
+    return tuple(fault for number, fault in numbered if choices.choose(2, f"{label}, part {number}", (1, WEIGHT)))
 
 
-def shortened(scenario: Scenario) -> Scenario:
+def shorten_outage(scenario: Scenario) -> Scenario:
     """Clients retry all through an outage of minutes, which takes the CPU of many runs. So most runs have none."""
     return tuple(
         fault._replace(seconds=SHORT_SECONDS) if fault.seconds in LONG_SECONDS else fault for fault in scenario

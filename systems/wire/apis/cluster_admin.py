@@ -61,7 +61,7 @@ async def describe_quorum(call: Call) -> Fields:
         times = dict.fromkeys(("last_fetch_timestamp", "last_caught_up_timestamp"), now if offset == end else -1)
         return {"replica_id": number, "log_end_offset": offset, **times}
 
-    def described(topic: Fields, partition: Fields) -> Fields:
+    def describe_partition(topic: Fields, partition: Fields) -> Fields:
         if (topic["topic_name"], partition["partition_index"]) != METADATA_LOG:
             return partition | failure(Error.UNKNOWN_TOPIC_OR_PARTITION)
         observers = [replica(broker.number, broker.metadata_offset) for broker in model.brokers]
@@ -69,7 +69,7 @@ async def describe_quorum(call: Call) -> Fields:
         return partition | nodes | {"leader_epoch": 1, "high_watermark": end}
 
     topics = [
-        topic | {"partitions": [described(topic, partition) for partition in topic["partitions"]]}
+        topic | {"partitions": [describe_partition(topic, partition) for partition in topic["partitions"]]}
         for topic in call.body["topics"]
     ]
     return {"topics": topics, "nodes": [{"node_id": CONTROLLER}]}

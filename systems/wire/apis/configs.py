@@ -139,7 +139,7 @@ async def alter_configs(call: Call) -> Fields:
             return
         old = call.config_of(name)
         defaults = call.settings.of_topics
-        overrides = applied(old if call.api == "IncrementalAlterConfigs" else {}, changes, defaults)
+        overrides = apply_changes(old if call.api == "IncrementalAlterConfigs" else {}, changes, defaults)
         new = defaults | overrides
         require(TOPIC_NAME.fullmatch(name), ErrorCode.invalid_topic_exception)
         if problem := config_error(new):
@@ -164,7 +164,7 @@ def alter_without_effect(call: Call, kind: int, name: str, changes: list[Fields]
         is_known, ErrorCode.invalid_request, "Here, only the settings of topics, brokers and groups can be changed."
     )
     old = call.registry.configs.get((kind, name), {})
-    new = applied(old if call.api == "IncrementalAlterConfigs" else {}, changes)
+    new = apply_changes(old if call.api == "IncrementalAlterConfigs" else {}, changes)
     fixed = ", ".join(key for key in new if kind == BROKER and key in OF_BROKERS)
     require(not fixed, ErrorCode.invalid_request, f"Here, {fixed} can only be set when the brokers start.")
     if kind == GROUP:
@@ -182,7 +182,7 @@ def alter_without_effect(call: Call, kind: int, name: str, changes: list[Fields]
         call.endpoints.cluster.warn_of(f"{who}: {text} has no effect here" for text in changed)
 
 
-def applied(old: Mapping[str, str], changes: list[Fields], defaults: Mapping[str, str] = {}) -> dict[str, str]:
+def apply_changes(old: Mapping[str, str], changes: list[Fields], defaults: Mapping[str, str] = {}) -> dict[str, str]:
     """A configuration after some changes. Raises Refusal."""
     config = dict(old)
     require(

@@ -23,7 +23,7 @@ async def describe_credentials(call: Call) -> Fields:
         or [user for user, credentials in known.items() if credentials]
     )
 
-    def described(user: str) -> Fields:
+    def describe_user(user: str) -> Fields:
         if counts[user] > 1 or not known.get(user):
             return failure(ErrorCode.duplicate_resource if counts[user] > 1 else ErrorCode.resource_not_found)
         infos = (
@@ -32,7 +32,7 @@ async def describe_credentials(call: Call) -> Fields:
         )
         return {"credential_infos": sorted(infos, key=lambda info: info["mechanism"])}
 
-    return {"results": [{"user": user} | described(user) for user in counts]}
+    return {"results": [{"user": user} | describe_user(user) for user in counts]}
 
 
 async def alter_credentials(call: Call) -> Fields:

@@ -93,7 +93,7 @@ def offers_in(call: Call, group_id: str) -> dict[int, Offer]:
     return {number: call.registry.offers.values[member.owned] for number, member in members.items()}
 
 
-def elected(offers: Sequence[Offer]) -> str | None:
+def elect_protocol(offers: Sequence[Offer]) -> str | None:
     """The protocol that most members prefer among those that all support. None if they have none in common."""
     if len({offer.protocol_type for offer in offers}) != 1 or not offers[0].protocol_type:
         return None
@@ -111,7 +111,7 @@ def changes_protocol(call: Call, instance: int | None, offer: Offer) -> bool:
         return False
     before = offers_in(call, group_id)
     after = before | {member: offer}
-    return elected([*after.values()]) != elected([*before.values()])
+    return elect_protocol([*after.values()]) != elect_protocol([*before.values()])
 
 
 def subscription_in(offer: Offer) -> tuple[str, ...]:
@@ -136,7 +136,7 @@ async def join_group(call: Call) -> Fields:
     if not least_ms <= body["session_timeout"] <= most_ms:
         return refused | {"error_code": ErrorCode.invalid_session_timeout}
     is_stranger = member != NO_MEMBER and not exists(hosted_group(call, group_id))
-    if not is_stranger and elected([offer, *offers_in(call, group_id).values()]) is None:
+    if not is_stranger and elect_protocol([offer, *offers_in(call, group_id).values()]) is None:
         return refused | {"error_code": Error.INCONSISTENT_GROUP_PROTOCOL}
     spare = registry.new_member(body.get("group_instance_id") or call.client_id) if member == NO_MEMBER else member
     call.endpoints.members.add((group_id, spare))
@@ -159,15 +159,15 @@ async def join_group(call: Call) -> Fields:
         response = await call.send_request(structs.replace(request, member_id=spare))
     if response.error == Error.MEMBER_ID_REQUIRED:
         refused["member_id"] = registry.member_id(spare)
-    return refused | {"error_code": response.error} if response.error else joined(call, offer, response)
+    return refused | {"error_code": response.error} if response.error else join_response(call, offer, response)
 
 
-def joined(call: Call, offer: Offer, response: JoinGroupResponse) -> Fields:
+def join_response(call: Call, offer: Offer, response: JoinGroupResponse) -> Fields:
     """The response to a member that has joined. All members of a generation get the same protocol."""
     registry = call.registry
     group_id = call.body["group_id"]
     if registry.protocols.get(group_id, (None,))[0] != response.generation or len(response.members or ()) == 1:
-        name = elected([*offers_in(call, group_id).values()] or [offer]) or ""
+        name = elect_protocol([*offers_in(call, group_id).values()] or [offer]) or ""
         registry.protocols[group_id] = response.generation, offer.protocol_type, name
     _, protocol_type, name = registry.protocols[group_id]
     group = classic_group(call, group_id)

@@ -101,7 +101,7 @@ class Write(NamedTuple):
     def response(self, call: Call, results: Iterator[Produced]) -> Fields:
         """The response. It takes the next result for each of its batches."""
         responses = [
-            (requested, produced(call, requested, Produced(cast("Error", error)) if error else next(results)))
+            (requested, produce_result(call, requested, Produced(cast("Error", error)) if error else next(results)))
             for requested, error in self.named
         ]
         return {"responses": by_topic(responses, "partition_responses")}
@@ -228,7 +228,7 @@ def leads(call: Call, requested: RequestedPartition) -> bool:
     return replica is not None and replica.leads
 
 
-def produced(call: Call, requested: RequestedPartition, result: Produced) -> Fields:
+def produce_result(call: Call, requested: RequestedPartition, result: Produced) -> Fields:
     """What became of a batch."""
     if result.error:
         is_of_records = result.error in (Error.INVALID_RECORD, ErrorCode.invalid_timestamp) and not call.refusal
@@ -293,7 +293,7 @@ async def fetch(call: Call) -> Fields:
     results = ((requested, result or Fetched(requested.unknown)) for requested, result in paired(named, gathered))
     return {
         "responses": by_topic(
-            (requested, fetched(call, requested, result)) for requested, result in within(bytes_max, results)
+            (requested, fetch_result(call, requested, result)) for requested, result in within(bytes_max, results)
         )
     }
 
@@ -303,23 +303,25 @@ async def gather(call: Call, request: FetchRequest, bytes_min: int) -> list[Fetc
     cluster = call.endpoints.cluster
     end_ms = cluster.now + request.max_wait_ms
     parts = request.partitions
-    fetched = news = list((await call.send_request(request)).partitions)
+    fetched = latest = list((await call.send_request(request)).partitions)
     while sum(len(result.records) for result in fetched) < bytes_min and cluster.now < end_ms:
-        if any(result.error for result in news) or not any(result.records for result in news):
+        if any(result.error for result in latest) or not any(result.records for result in latest):
             break
-        ends = (max((header.next_offset for header, _ in split_batches(result.records)), default=0) for result in news)
+        ends = (
+            max((header.next_offset for header, _ in split_batches(result.records)), default=0) for result in latest
+        )
         parts = tuple(
             structs.replace(part, fetch_offset=max(part.fetch_offset, end))
             for part, end in zip(parts, ends, strict=True)
         )
-        news = (
+        latest = (
             await call.send_request(structs.replace(request, partitions=parts, max_wait_ms=end_ms - cluster.now))
         ).partitions
-        fetched = [new if new.error else continued(old, new) for old, new in zip(fetched, news, strict=True)]
+        fetched = [new if new.error else join_fetches(old, new) for old, new in zip(fetched, latest, strict=True)]
     return fetched
 
 
-def continued(old: Fetched, new: Fetched) -> Fetched:
+def join_fetches(old: Fetched, new: Fetched) -> Fetched:
     """What two fetches in a row have read of a partition."""
     aborted = tuple(dict.fromkeys(old.aborted_transactions + new.aborted_transactions))
     return structs.replace(new, records=old.records + new.records, aborted_transactions=aborted)
@@ -346,7 +348,7 @@ def stable(call: Call, requested: RequestedPartition, high_watermark: int) -> in
     return high_watermark if replica is None else min(high_watermark, replica.last_stable_offset)
 
 
-def fetched(call: Call, requested: RequestedPartition, result: Fetched) -> Fields:
+def fetch_result(call: Call, requested: RequestedPartition, result: Fetched) -> Fields:
     """What was read of a partition."""
     if result.error:
         refused = {"error_code": requested.error_for_client(result.error), "high_watermark": NO_OFFSET, "records": b""}

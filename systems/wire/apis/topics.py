@@ -50,7 +50,9 @@ async def metadata(call: Call) -> Fields:
     if call.version < 12 and any(topic.get("topic_id") or topic["name"] is None for topic in requested):
         return {"topics": [topic | {"error_code": ErrorCode.invalid_request} for topic in requested]}
     brokers = (await call.send_request(MetadataRequest())).brokers
-    topics = {call.topic_name(topic) or topic.get("topic_id"): described(call, topic) for topic in requested}.values()
+    topics = {
+        call.topic_name(topic) or topic.get("topic_id"): describe_topic(call, topic) for topic in requested
+    }.values()
     if body.get("allow_auto_topic_creation", True) and call.settings.is_on("auto.create.topics.enable"):
         for name in [topic["name"] for topic in topics if topic.get("error_code") == Error.UNKNOWN_TOPIC_OR_PARTITION]:
             await outcome_of(create(call, name))
@@ -64,7 +66,7 @@ async def metadata(call: Call) -> Fields:
     return response | {"topics": list(topics)}
 
 
-def described(call: Call, topic: Fields, indexes: slice = slice(None)) -> Fields:
+def describe_topic(call: Call, topic: Fields, indexes: slice = slice(None)) -> Fields:
     """A topic with some of its partitions, as the broker knows them."""
     name = call.topic_name(topic)
     known = call.metadata
@@ -101,11 +103,13 @@ async def describe_topic_partitions(call: Call) -> Fields:
         return {"topics": [{"name": name, "error_code": ErrorCode.invalid_request} for name in names]}
     room = max(min(call.body["response_partition_limit"], PAGE_MAX), 1)
     topics = list[Fields]()
-    for name in (name for name in names if name >= cursor["topic_name"]):
+    for name in names:
+        if name < cursor["topic_name"]:
+            continue
         first = cursor["partition_index"] if name == cursor["topic_name"] else 0
         end = first + room
         if room:
-            topics.append(described(call, {"name": name}, slice(first, end)))
+            topics.append(describe_topic(call, {"name": name}, slice(first, end)))
             topics[-1]["topic_authorized_operations"] = TOPIC_OPERATIONS
         if not room or end < len(call.metadata.topics.get(name, ())):
             return {"topics": topics, "next_cursor": {"topic_name": name, "partition_index": end}}

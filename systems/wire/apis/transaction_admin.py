@@ -47,7 +47,7 @@ def service_of(call: Call) -> TransactionService:
     return service
 
 
-def described(call: Call, name: str, entry: Entry) -> Fields:
+def describe_transaction(call: Call, name: str, entry: Entry) -> Fields:
     """A transactional id. The coordinator knows when a transaction has begun only while it is open."""
     current = entry.current
     return {
@@ -73,7 +73,7 @@ async def describe_transactions(call: Call) -> Fields:
             return failure(Error.COORDINATOR_LOAD_IN_PROGRESS)
         if name not in coordinator.entries or coordinator.entries[name].current.state is State.DEAD:
             return failure(ErrorCode.transactional_id_not_found)
-        return described(call, name, coordinator.entries[name])
+        return describe_transaction(call, name, coordinator.entries[name])
 
     return {
         "transaction_states": [
@@ -100,7 +100,7 @@ async def list_transactions(call: Call) -> Fields:
     transactions = [
         transaction
         for transaction in (
-            described(call, name, entry) for name, entry in entries if entry.current.state is not State.DEAD
+            describe_transaction(call, name, entry) for name, entry in entries if entry.current.state is not State.DEAD
         )
         if (not states or transaction["transaction_state"] in states) and (not ids or transaction["producer_id"] in ids)
         if age_ms < 0 or call.endpoints.cluster.now - transaction["transaction_start_time"] > age_ms

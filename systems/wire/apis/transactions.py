@@ -72,7 +72,8 @@ async def add_partitions_to_txn(call: Call) -> Fields:
     if any(requested.partition is None for requested in named):
         error = ErrorCode.operation_not_attempted
         named = list({(requested.topic["name"], requested.number): requested for requested in named}.values())
-    for partition in (requested.partition for requested in named if requested.partition is not None):
+    known_partitions = (requested.partition for requested in named if requested.partition is not None)
+    for partition in known_partitions:
         request = AddPartitionsToTxnRequest(body["transactional_id"], producer_in(body), partition, version=1)
         error = error or known_error(call, (await call.send_request(request)).error)
     responses = (

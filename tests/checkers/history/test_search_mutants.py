@@ -183,7 +183,7 @@ MUTANTS: dict[str, tuple[str, tuple[tuple[str, str], ...]]] = {
         "linearizability/fifo_order.py",
         (
             (
-                "is_decidable &= ~(np.isin(objects, calls.object[nothing & still_open]) & np.isin(objects, wrong))",
+                "is_decidable &= ~(np.isin(objects, calls.object[nothing & still_open]) & np.isin(objects, violating))",
                 "pass",
             ),
         ),

@@ -185,5 +185,5 @@ class _Encoder:
         """The error for an operation that does not fit the specification."""
         history = self.history
         name = history.function_name(event)
-        what = "invoked" if history.type[event] == EventType.INVOKE else "completed"
-        return UserError(f"{history.source}: the operation {name!r} {what} at index {history.index[event]}: {why}")
+        verb = "invoked" if history.type[event] == EventType.INVOKE else "completed"
+        return UserError(f"{history.source}: the operation {name!r} {verb} at index {history.index[event]}: {why}")

@@ -57,7 +57,8 @@ def operations_by_key(history: History, model: ClassModel) -> list[tuple[Json, l
             raise UserError(f"{describe(history, event)} has no invoke, so its arguments are not known")
         signature = signature_of(function)
         try:
-            key, arguments, keywords = (recorded_call if CALL in fields else call_from_value)(fields, signature)
+            read_call = recorded_call if CALL in fields else call_from_value
+            key, arguments, keywords = read_call(fields, signature)
             signature.bind(*arguments, **keywords)
             results = () if complete == OPEN else results_of(model, function, fields, history.fields[complete])
         except (TypeError, ValueError) as error:

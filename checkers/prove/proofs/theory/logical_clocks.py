@@ -130,7 +130,7 @@ def invariant(run: Clocks, e: z3.ExprRef, f: z3.ExprRef, q: z3.ExprRef) -> Itera
 
 
 @cache
-def assumed() -> z3.BoolRef:
+def induction_hypothesis() -> z3.BoolRef:
     """The invariant of the run so far, for the few events and processes that a step concerns."""
     events = E, F, SENDER, LATEST(HERE), LATEST(ANY), NONE
     return z3.And(*(f for e, f, q in product(events, events, PROCESSES) for _, f in invariant(Clocks(), e, f, q)))
@@ -160,10 +160,10 @@ def clock_queries(entry: Entry = vector_entry, time: Callable[[int, int], int] =
     return [
         *((f"at first: {name}", z3.And(*empty, z3.Not(goal))) for name, goal in invariant(Clocks(), E, F, ANY)),
         *(
-            (f"one more event: {name}", z3.And(assumed(), is_next, z3.Not(goal)))
+            (f"one more event: {name}", z3.And(induction_hypothesis(), is_next, z3.Not(goal)))
             for name, goal in invariant(after, E, F, ANY)
         ),
-        *((name, z3.And(assumed(), formula)) for name, formula in vector_order(Clocks())),
+        *((name, z3.And(induction_hypothesis(), formula)) for name, formula in vector_order(Clocks())),
     ]
 
 

@@ -50,9 +50,11 @@ def check_by_clients(seed: int, switches: Switches) -> str:
     simulation = simulate(seed, RunOptions("replication", Bugs(switches), EVENTS), (Writes,))
     plan = simulation.plan
     seen = [violation.property for violation in simulation.violations if violation.check == "clients"]
-    wrong = [] if seen else repeat(plan, SPECS).violations
+    violations = [] if seen else repeat(plan, SPECS).violations
     stopped = (
-        replace(plan, steps=plan.steps[: violation.event + later]) for violation in wrong[:1] for later in EVENTS_LATER
+        replace(plan, steps=plan.steps[: violation.event + later])
+        for violation in violations[:1]
+        for later in EVENTS_LATER
     )
     problem = next(filter(None, map(problem_after, stopped)), None)
     return ", ".join(seen if problem is None else problem.anomalies)

@@ -93,12 +93,12 @@ class StateCover:
         labels = self.graph.labels[schedule].tolist()
         targets = self.graph.targets[schedule].tolist()
         for label, target in zip(labels, targets, strict=True):
-            wrong = self.offer_refused(node, run, result)
-            if wrong is None and not self.steps[label].perform(run):
+            violation = self.offer_refused(node, run, result)
+            if violation is None and not self.steps[label].perform(run):
                 refusal = FOLLOWS.violated("the cluster does not take it")
-                wrong = run.violation or replace(refusal, event=len(run.events), step=str(self.steps[label]))
-            if wrong is not None:
-                return wrong
+                violation = run.violation or replace(refusal, event=len(run.events), step=str(self.steps[label]))
+            if violation is not None:
+                return violation
             node = target
         return self.offer_refused(node, run, result)
 
@@ -107,10 +107,10 @@ class StateCover:
         if result.met[node]:
             return None
         result.met[node] = True
-        wrong = run.violation
-        if wrong is None:
+        violation = run.violation
+        if violation is None:
             result.refused += self.offers.offer(run)
-        return wrong
+        return violation
 
 
 def explore_and_cover(instance: Instance) -> StateCover:
