@@ -85,7 +85,8 @@ def join_anomalies(parts: Sequence[CheckResult]) -> tuple[dict[str, Sequence[Evi
         anomalies[name] = chain_findings(
             [(np.arange(len(part.anomalies[name])), _Labelled(part, name)) for part in chosen]
         )
-        allowed |= {name: chosen[0].allowed[name]} if name in chosen[0].allowed else {}
+        if name in chosen[0].allowed:
+            allowed[name] = chosen[0].allowed[name]
     return anomalies, allowed
 
 

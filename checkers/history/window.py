@@ -33,7 +33,8 @@ def without_the_past(history: History, is_foreign_key: Bools, *, has_all_commits
         register = (string_field(history, event, "group"), int(history.key[row]))
         if kind[row] == Kind.COMMIT:
             committed.add((*register, int(history.offset[row])))
-            first_commit |= {register: event} if is_ok[row] and register not in first_commit else {}
+            if is_ok[row]:
+                first_commit.setdefault(register, event)
         elif (
             history.partner[event] < first_commit.get(register, len(history))
             or (*register, int(history.offset[row])) not in committed

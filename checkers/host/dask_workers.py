@@ -117,7 +117,7 @@ class DaskWorkers(Executor):
     def _refuse_other_code(self, worker_key: CacheKey) -> None:
         other = self._code.cache_key(worker_key.parts).differences(worker_key)
         if other:
-            more = f" and {len(other) - 1} more" if other[1:] else ""
+            more = f" and {len(other) - 1} more" if len(other) > 1 else ""
             raise UserError(
                 f"--executor {self._address}: a worker has another version of {other[0]}{more} than this process; "
                 "install the same logproof on all workers, and restart them"

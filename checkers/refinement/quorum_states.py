@@ -1,5 +1,8 @@
 """What the quorum does, as a journal of steps and writes in the state of `specs.quorum`.
 
+A *part* is one write to the spec's state: its first column, the number of values, and the values. A negative number
+clears that many columns.
+
 This holds names and slices, no decisions: whatever would need one belongs into the spec.
 """
 

@@ -79,7 +79,8 @@ def take_old_simulate(parser: ArgumentParser) -> None:
     parser._actions.insert(0, parser._actions.pop())
     for option in (*SIMULATE_FLAGS, *SIMULATE_OPTIONS):
         kind: dict[str, Any] = {"nargs": 0} if option in SIMULATE_FLAGS else {}
-        kind |= {"choices": ("random", "counterexample", "cover")} if option == "--schedule" else {}
+        if option == "--schedule":
+            kind["choices"] = ("random", "counterexample", "cover")
         parser.add_argument(option, action=Remember, dest="options", default=[], help=SUPPRESS, **kind)
 
 

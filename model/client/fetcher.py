@@ -50,7 +50,7 @@ from logproof.model.protocol import (
 Query = FetchPartition | EpochQuery | OffsetQuery
 ReadRequest = FetchRequest | OffsetForLeaderEpochRequest | ListOffsetsRequest
 LENGTH_END: Final = 12
-"""The length of a batch counts the bytes after this many."""
+"""Where the length field of a batch ends. It counts the bytes that follow it."""
 OUTDATED_METADATA: Final = frozenset(
     {
         Error.NETWORK_EXCEPTION,
@@ -165,7 +165,7 @@ class Position:
         self.query: Query | None = None
         """The query that is in flight."""
         self.fetches_from_follower = False
-        """Whether that has gone to a read replica. News of a leader may come before its response."""
+        """Whether the query in flight has gone to a read replica. News of a leader may come before its response."""
         self.uncertain_checks: list[tuple[int, int]] = []
         """The checks of the position that a leader responded to with an earlier epoch, and where the consumer went on.
 

@@ -75,8 +75,9 @@ class Traffic:
         self._event_of: dict[Point, int] = {}
         self.refusals = dict[str, None]()
         """What the brokers have refused, and why."""
-        self.has_connected = self.has_offsets = False
-        """`has_offsets` tells whether it has joined a group or asked for its offsets."""
+        self.has_connected = False
+        self.has_offsets = False
+        """Whether the application has joined a group or asked for its offsets."""
         self._counts = Counter[str]()
         self._retries = Counter[tuple[str, str]]()
         self._sequenced: dict[object, list[str]] = {}
@@ -127,7 +128,8 @@ class Traffic:
             self.looked_up.update(topic["name"] for topic in body["topics"] or () if topic["name"])
         self.written |= {batch.topic["name"] for batch in batches_in(call)}
         traits = set(traits_of(call))
-        self.traits |= traits if self.kind_of(call) != "Produce elsewhere" or not self.task.outputs else set()
+        if self.kind_of(call) != "Produce elsewhere" or not self.task.outputs:
+            self.traits |= traits
         return traits | (self.traits & {"group", "classic group"})
 
     def _note_positions(self, instance: Instance, fetch: Call) -> None:
@@ -187,7 +189,8 @@ class Traffic:
             return
         for batch in batches_in(call):
             with suppress(CorruptBatch):
-                header, names = read_header(bytes(batch.fields["records"] or b"")), self.names_in(batch)
+                header = read_header(bytes(batch.fields["records"] or b""))
+                names = self.names_in(batch)
                 key = (
                     batch.topic["name"],
                     batch.number,
@@ -258,7 +261,7 @@ def subject_of(call: Call, names: tuple[str, ...]) -> str:
     if call.api == "EndTxn":
         return "commit" if call.body["committed"] else "abort"
     if call.api == "Produce":
-        more = f" and {len(names) - SHOWN_MAX} more" if names[SHOWN_MAX:] else ""
+        more = f" and {len(names) - SHOWN_MAX} more" if len(names) > SHOWN_MAX else ""
         return ", ".join(name[:NAME_MAX] for name in names[:SHOWN_MAX]) + more
     index, key = ("partition", "fetch_offset") if call.api == "Fetch" else ("partition_index", "committed_offset")
     named = call.partitions(call.body["topics"], "partitions", index)

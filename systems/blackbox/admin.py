@@ -44,7 +44,7 @@ class Admin:
         fetched = self.reader.fetch_offsets(stage.partitions) or {}
         reported = {partition: (entry["committed_offset"], entry["metadata"]) for partition, entry in fetched.items()}
         if reported != sent:
-            raise Violated("wrong_offset", f"{reported} is told, and {sent} is committed")
+            raise Violated("wrong_offset", f"{reported} is reported, and {sent} is committed")
         return f"{sent} is committed"
 
     def commit_other_group(self) -> str:
@@ -52,7 +52,7 @@ class Admin:
         stage = self.stage
         other = stage.sibling(stage.topic)
         other.described = stage.described
-        other.keys["group", GROUP] = stage.coordinator("other-group")[1]
+        other.keys["group", GROUP] = stage.group_id("other-group")
         return f"in another group, {other.commit(0, {})}"
 
     def commit_other_topic(self) -> str:
@@ -60,7 +60,7 @@ class Admin:
         stage = self.stage
         other = stage.sibling(f"{stage.topic}-other")
         other.create_topic(is_created=other.topic in stage.topics)
-        other.keys["group", GROUP] = stage.coordinator()[1]
+        other.keys["group", GROUP] = stage.group_id()
         other.commit(0, {})
         return "an offset of another topic is committed"
 

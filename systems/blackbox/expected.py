@@ -52,11 +52,14 @@ class Entry(NamedTuple):
 
     def is_about(self, script: Script) -> bool:
         """Whether a script has its steps, in their order. A fault alone also stands for one at a request."""
-        rest = iter(script)
+        rest = iter(script)  # shared by all steps, so each search continues after the previous match
         return all(any(wanted in (step, Step(fault=step.fault)) for step in rest) for wanted in self.steps)
 
     def accepts(self, failure: Entry) -> bool:
-        """Which scripts fail by chance can't be listed. So those need only have the faults of the entry."""
+        """Whether the entry covers a failure.
+
+        Scripts that fail by chance can't be listed, so those need only have the faults of the entry.
+        """
         is_same = self.detail == failure.detail or (not self.detail and failure.detail != NOT_CHECKED)
         if self.guarantee != failure.guarantee or not is_same:
             return False
@@ -78,7 +81,7 @@ def missing_entries(failures: Iterable[Entry], expected: Expected) -> list[Entry
 
 
 def read_expected(path: Path) -> Expected:
-    """Raises UserError."""
+    """Read a file of expected failures. Raises UserError."""
     text = b"".join(read_chunks(path, BYTES_MAX)).decode(errors="replace")
     lines = (line.partition("#")[0] for line in text.splitlines())
     return [read_entry(line, f"{path}, line {number}") for number, line in enumerate(lines, 1) if words_of(line)]

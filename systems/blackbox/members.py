@@ -63,7 +63,7 @@ class Group:
             error = self.stage.eventually(partial(self._beat, member), 2 * self.stage.settle)
             errors.append(error)
             if error in GONE and now() - member.heard < SILENCE_SECONDS and oracle.is_disturbed(member.faults):
-                raise Violated("member_forgotten", f"{member.name} is told {error_name(error)}", GROUP)
+                raise Violated("member_forgotten", f"{member.name} gets {error_name(error)}", GROUP)
             member.heard = now()
             member.faults = len(oracle.faults)
         if any(errors):
@@ -76,7 +76,7 @@ class Group:
         except Stuck as stuck:
             if stuck.code == ErrorCode.coordinator_load_in_progress:
                 raise Violated(
-                    "never_loaded", f"{member.name} is told {error_name(stuck.code)}", GROUP, may_pass=True
+                    "never_loaded", f"{member.name} gets {error_name(stuck.code)}", GROUP, may_pass=True
                 ) from None
             raise
 
@@ -101,11 +101,12 @@ class Group:
     def _change(self, name: str, member: Member | None) -> str:
         """Add, replace or remove a member, and wait until the group is stable."""
         protocol = self._protocol_of(name)
-        group = self.stage.coordinator()[1]
+        group = self.stage.group_id()
         before = {known.name: (known.owned, known.fields(group)) for known in self.members.values()}
         if old := self.members.pop(name, None):
             old.client.close()
-        self.members |= {name: member} if member else {}
+        if member:
+            self.members[name] = member
         if self.members:
             protocol.settle()
         for present in self.members.values():
@@ -243,7 +244,7 @@ class Group:
     def commit(self, name: str) -> str:
         """A member commits an offset of one of its partitions."""
         member = self._member(name)
-        return self.stage.commit(min(member.owned & {0, 1}, default=0), member.fields(self.stage.coordinator()[1]))
+        return self.stage.commit(min(member.owned & {0, 1}, default=0), member.fields(self.stage.group_id()))
 
     def stale_commit(self, name: str) -> str:
         """A commit arrives that it has sent before it lost a partition."""

@@ -56,8 +56,8 @@ PROPERTIES: Final = {rule.name: rule for rule in (Property(*row, "clients") for 
     ("GRP-5", "never_expired", "a member that has crashed loses its partitions when its session ends"),
     ("GRP-5", "live_member_expired", "a member that sends heartbeats keeps its partitions"),
     ("GRP-5", "subscription_ignored", "a rebalance follows the subscriptions and assignors that the members have now"),
-    ("OFF-1", "wrong_offset", "the offset that was committed last is told"),
-    ("OFF-1", "offset_lost", "the offset that was committed last is told after a fault"),
+    ("OFF-1", "wrong_offset", "the offset that was committed last is reported"),
+    ("OFF-1", "offset_lost", "the offset that was committed last is reported after a fault"),
     ("OFF-1", "outside_commit_accepted", "while a group has members, only they can commit without a transaction"),
     ("OFF-1", "stale_commit_accepted", "a member can't commit for a partition as its former owner"),
     ("OFF-5", "offset_outlives_topic", "a new topic of an old name has no committed offsets"),
@@ -73,7 +73,7 @@ PROPERTIES: Final = {rule.name: rule for rule in (Property(*row, "clients") for 
     ("TXN-3", "precommitted_read", "read_committed returns no record of an open transaction"),
     ("TXN-3", "committed_unseen", "read_committed returns every committed record below the last stable offset"),
     ("TXN-4", "uncommitted_offset_told", "the offsets of an open or aborted transaction are not told"),
-    ("TXN-4", "committed_offset_untold", "the offsets of a committed transaction are told"),
+    ("TXN-4", "committed_offset_untold", "the offsets of a committed transaction are reported"),
     ("TXN-4", "unstable_offset_told", "a stable offset is not told while a transaction is about to change it"),
     ("TXN-4", "stale_member_accepted", "a transaction can't commit for a partition as its former owner"),
     ("TXN-5", "late_write_accepted", "a batch is refused if its transaction has ended"),
@@ -347,7 +347,7 @@ class Oracle:
             if not any(transaction.offsets and transaction.state == "open" for transaction in self.transactions):
                 raise Violated("hanging_transaction", "the offset stays unstable", place, may_pass=True)
             return
-        actual = "no offset is told" if reported == NO_OFFSET else f"offset {reported} is told"
+        actual = "no offset is reported" if reported == NO_OFFSET else f"offset {reported} is reported"
         if reported in staged and staged[reported].state in ("open", "aborted") and reported not in register.allowed:
             raise Violated("uncommitted_offset_told", f"{actual}, whose transaction is {staged[reported].state}", place)
         if reported not in register.allowed:

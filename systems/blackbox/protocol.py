@@ -211,7 +211,8 @@ class Replay:
             self._await_topics([topic["name"] for topic in response["topics"] or () if not topic["error_code"]])
         if api in LISTS and (api != "Metadata" or not fields["topics"]):
             response[LISTS[api]] = [entry for entry in response[LISTS[api]] or () if self.prefix in repr(entry)]
-        self.members |= {response["member_id"]} if response.get("member_id") else set()
+        if response.get("member_id"):
+            self.members.add(response["member_id"])
         return dict(self._own(response))
 
     def _await_topics(self, names: list[str]) -> None:

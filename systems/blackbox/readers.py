@@ -124,7 +124,7 @@ class Reader:
         if kept is not None and kept.offset is not None and not 0 <= start <= kept.offset:
             records = self.fetch(partition, kept.offset, UNCOMMITTED).records
             if kept.name in map(name_of, records):
-                problem = f"{start} is told as the start, and {kept.name} can be read at {kept.offset}"
+                problem = f"{start} is reported as the start, and {kept.name} can be read at {kept.offset}"
                 raise Violated("wrong_lookup", problem, Place("t", partition), may_pass=True)
         return max(start, 0)
 
@@ -228,7 +228,8 @@ class Reader:
             while listed and listed[0][0] <= header.last_offset:
                 aborted.add(listed.pop(0)[1])
             if header.is_control:
-                aborted -= {header.producer_id} if records and records[0].key == ABORT_MARKER else set()
+                if records and records[0].key == ABORT_MARKER:
+                    aborted.discard(header.producer_id)
             elif not (isolation and header.is_transactional and header.producer_id in aborted):
                 given += (record for record in records if record.offset >= position)
             after = max(after, header.last_offset + 1)
@@ -242,7 +243,9 @@ class Reader:
             raise Skipped("t-0 has no records, or some may be removed")
         records = self.stage.eventually(partial(self.look, 0)).records
         if records and (reported := self.list_offset(0, LATEST)) <= records[-1].offset:
-            raise Violated("wrong_lookup", f"{reported} is told as the end, and {records[-1].offset} was read", place)
+            raise Violated(
+                "wrong_lookup", f"{reported} is reported as the end, and {records[-1].offset} was read", place
+            )
         if not oracle.transactions:  # markers have times of their own
             self._look_up_times(records)
         has_isolation = self.stage.client.version("ListOffsets") >= 2
@@ -254,7 +257,7 @@ class Reader:
                 and (reported := self.list_offset(0, LATEST, COMMITTED)) > write.offset
             ):
                 problem = (
-                    f"read_committed is told {reported} as the end, and {write.name} at {write.offset} is not committed"
+                    f"read_committed gets {reported} as the end, and {write.name} at {write.offset} is not committed"
                 )
                 raise Violated("wrong_lookup", problem, place)
         return "all offsets are found"
@@ -265,14 +268,14 @@ class Reader:
             if (reported := self.list_offset(0, time)) != expected.offset:
                 when = f"{'' if time == expected.timestamp else '1 ms before '}the time of {name_of(expected)}"
                 raise Violated(
-                    "wrong_lookup", f"offset {reported} is told for {when}, at {expected.offset}", Place("t", 0)
+                    "wrong_lookup", f"offset {reported} is reported for {when}, at {expected.offset}", Place("t", 0)
                 )
         if records and self.stage.client.version("ListOffsets") >= 7:
             newest = [
                 record.offset for record in records if record.timestamp == max(record.timestamp for record in records)
             ]
             if (reported := self.list_offset(0, NEWEST)) not in newest:
-                problem = f"offset {reported} is told for the highest timestamp, which is at {newest[0]}"
+                problem = f"offset {reported} is reported for the highest timestamp, which is at {newest[0]}"
                 raise Violated("wrong_lookup", problem, Place("t", 0))
 
     def offsets(self) -> str:

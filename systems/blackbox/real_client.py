@@ -194,7 +194,7 @@ class RealClient:
             start = reader.committed_offset(number) or 0
             due[number] = [record for record in self._log_of(number) if record.offset >= start]
         ends = {number: records[-1].offset + 1 for number, records in due.items() if records}
-        with closing(self._consumer(stage.coordinator()[1])) as consumer:
+        with closing(self._consumer(stage.group_id())) as consumer:
             consumer.subscribe([stage.topic])
             summary = self._read(consumer, due)
             for number, end in ends.items():

@@ -118,7 +118,7 @@ class ClassicProtocol:
                 if now() > member.heard + 0.8 * seconds:
                     raise Skipped("a heartbeat has come too late")
                 if error:
-                    raise Violated("live_member_expired", f"{member.name} is told {error_name(error)}", GROUP)
+                    raise Violated("live_member_expired", f"{member.name} gets {error_name(error)}", GROUP)
                 member.heard = sent
 
     def beat(self, member: Member) -> int:
@@ -194,7 +194,7 @@ class ClassicProtocol:
         stage = self.group.stage
         if member.commits_on_revocation:
             try:
-                stage.commit(min(member.owned & {0, 1}, default=0), member.fields(stage.coordinator()[1]))
+                stage.commit(min(member.owned & {0, 1}, default=0), member.fields(stage.group_id()))
             except Skipped as refusal:
                 raise Unsupported(f"commits during a rebalance ({refusal})") from None
         Event().wait(REVOCATION_SECONDS)
@@ -207,7 +207,7 @@ class ClassicProtocol:
     def _check_subscription(self, member: Member, joined: Fields) -> None:
         """After `rejoin`, a generation has an assignor of the member, and its leader gets the new metadata."""
         if member.user_data and joined["protocol_name"] not in member.assignors:
-            problem = f"{member.name} is told the assignor {joined['protocol_name']}, which it has not offered"
+            problem = f"{member.name} gets the assignor {joined['protocol_name']}, which it has not offered"
             raise Violated("subscription_ignored", problem, GROUP)
         reported = {listed["member_id"]: listed["metadata"] for listed in joined["members"] or ()}
         for other in self.group.members.values():
@@ -301,7 +301,7 @@ class ConsumerProtocol:
                 fields = dict.fromkeys(names.split()) | {"member_epoch": member.generation, "rebalance_timeout": -1}
                 response = self.group.send_request(member, "ConsumerGroupHeartbeat", fields)
                 if error := error_of(response):
-                    raise Violated("live_member_expired", f"{member.name} is told {error_name(error)}", GROUP)
+                    raise Violated("live_member_expired", f"{member.name} gets {error_name(error)}", GROUP)
                 self._take(member, response)
                 if lost := member.owned - member.assigned:
                     raise Violated("live_member_expired", f"{member.name} loses t-{min(lost)}", GROUP)

@@ -130,10 +130,15 @@ class Stage:
         """The route to the coordinator of the group or of a transactional id. Its second part is that name."""
         for number in range(0 if (client, kind) in self.keys else NAMES_TRIED):
             key = self.keys[client, kind] = f"{self.topic}-{client}-{number}"
-            self.groups |= {key} if kind == GROUP else set()
+            if kind == GROUP:
+                self.groups.add(key)
             if self.home is None or self.home == self.client.locate(("coordinator", key, kind)):
                 break
         return "coordinator", self.keys[client, kind], kind
+
+    def group_id(self, client: str = "group") -> str:
+        """The id under which the broker knows a group of the script."""
+        return self.coordinator(client)[1]
 
     def sibling(self, topic: str, home: Address | None = None) -> Stage:
         """A stage with the same connections, and an oracle of its own. What it creates is removed with the rest."""

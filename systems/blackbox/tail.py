@@ -70,7 +70,7 @@ class Tail:
         response = stage.client.require(stage.leader(0), "OffsetForLeaderEpoch", {"replica_id": -1, "topics": [topic]})
         end = first(response, "topics", "partitions")["end_offset"]
         if end < self.positions[0]:
-            problem = f"epoch {self.last_epoch} is told to end at {end}, and it has offset {self.positions[0] - 1}"
+            problem = f"epoch {self.last_epoch} is reported to end at {end}, and it has offset {self.positions[0] - 1}"
             raise Violated("wrong_lookup", problem, Place("t", 0), may_pass=True)
 
     def _catch_up(self, client: Client) -> None:
@@ -98,7 +98,7 @@ class Tail:
         response = client.send_request(self.stage.leader(0), "Fetch", self._request(client), final=NEW_SESSION)
         error = error_of(response)
         if error and error not in NEW_SESSION:
-            raise Violated("fetch_stalls", f"a consumer at {self.positions} is told {error_name(error)}")
+            raise Violated("fetch_stalls", f"a consumer at {self.positions} gets {error_name(error)}")
         self.session_id = 0 if error else response.get("session_id", 0)
         self.session_epoch = self.session_epoch + 1 if self.session_id else 0
         self.in_session = dict(self.positions) if self.session_id else {}

@@ -264,4 +264,5 @@ def _end_offsets(session: Session, worker: Worker) -> Mapping[str, int]:
         fields = {"isolation": "read_uncommitted"}
         recorder.record(Event("ok", "ends", "end_offset", cast("Json", ends), fields=fields))
         return ends
+    # No reader can reach these ends, so the recording counts as incomplete, and an unseen write is not called lost.
     return dict.fromkeys(keys, 1 << 62)

@@ -245,7 +245,8 @@ class Worker:
         fields = cast(
             "dict[str, Json]", {"group": change.group, "generation": change.generation, "member": change.member}
         )
-        fields |= {"lost": True} if change.lost else {}
+        if change.lost:
+            fields["lost"] = True
         # An event of the process's own would complete the poll that this happens in.
         who = f"{self.process} as member"
         self._session.recorder.record(Event("info", who, change.kind, list(change.keys), fields=fields))

@@ -22,6 +22,7 @@ from logproof.model.log.records.header import (
     CONTROL_BIT,
     DELETE_HORIZON_BIT,
     HEADER_BYTES,
+    LEADER_EPOCH_AT,
     LENGTH_AT,
     LENGTH_END,
     MAGIC,
@@ -40,6 +41,15 @@ TABLE_ROWS: Final = 1 << 15
 SOUND, INCOMPLETE, NO_HEADER, WRONG_CRC = range(4)
 CURSOR_POSITION, CURSOR_ROWS, CURSOR_BUFFER_START, CURSOR_FILLED = range(4)
 """The indexes of the cursor of `read_batches`."""
+
+# The positions of fields in the header of a batch.
+CRC_AT: Final = 17
+LAST_OFFSET_DELTA_AT: Final = 23
+MAX_TIMESTAMP_AT: Final = 35
+PRODUCER_ID_AT: Final = 43
+PRODUCER_EPOCH_AT: Final = 51
+BASE_SEQUENCE_AT: Final = 53
+RECORD_COUNT_AT: Final = 57
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,7 +95,8 @@ class SegmentReader:
             self.cursor[:] = position, rows, self.start, self.filled
             reason = self.read_batches()
             position, rows, _, _ = self.cursor.tolist()
-            self.next_offset = int(table[rows - 1, LAST]) + 1 if rows else self.next_offset
+            if rows:
+                self.next_offset = int(table[rows - 1, LAST]) + 1
             if reason == INCOMPLETE and self.cover_batch(position):
                 continue
             if rows:
@@ -153,7 +164,7 @@ class SegmentReader:
         data = self.view(gap.position)[: gap.end - gap.position]
         size = gap.end - gap.position
         length = LENGTH_END + int.from_bytes(data[LENGTH_AT:LENGTH_END].tobytes(), signed=True)
-        stored = int.from_bytes(data[MAGIC_AT + 1 : ATTRIBUTES_AT].tobytes())
+        stored = int.from_bytes(data[CRC_AT:ATTRIBUTES_AT].tobytes())
         if is_old_message(data, length):
             kind = "not read"
             text = f"{size:,} bytes have messages of format {data[MAGIC_AT]}, from before Kafka 0.11"
@@ -210,7 +221,7 @@ def state_of(data: Any, start: int) -> int:
     end = start + LENGTH_END + big_endian(data, start + LENGTH_AT, 4)
     if end > data.shape[0]:
         return INCOMPLETE
-    stored = big_endian(data, start + MAGIC_AT + 1, 4) & 0xFFFFFFFF
+    stored = big_endian(data, start + CRC_AT, 4) & 0xFFFFFFFF
     return SOUND if crc32c(data[start + ATTRIBUTES_AT : end]) == stored else WRONG_CRC
 
 
@@ -246,11 +257,15 @@ def read_batches(buffer: Any, cursor: Any, table: Any) -> int:
         row = table[rows]
         row[POSITION] = position + start
         row[BASE] = big_endian(data, start, 8)
-        row[EPOCH] = big_endian(data, start + 12, 4)
-        row[CRC], row[ATTRIBUTES] = big_endian(data, start + 17, 4), big_endian(data, start + 21, 2)
-        row[LAST], row[TIME] = row[BASE] + big_endian(data, start + 23, 4), big_endian(data, start + 35, 8)
-        row[PRODUCER], row[PRODUCER_EPOCH] = big_endian(data, start + 43, 8), big_endian(data, start + 51, 2)
-        row[SEQUENCE], row[COUNT] = big_endian(data, start + 53, 4), big_endian(data, start + 57, 4)
+        row[EPOCH] = big_endian(data, start + LEADER_EPOCH_AT, 4)
+        row[CRC] = big_endian(data, start + CRC_AT, 4)
+        row[ATTRIBUTES] = big_endian(data, start + ATTRIBUTES_AT, 2)
+        row[LAST] = row[BASE] + big_endian(data, start + LAST_OFFSET_DELTA_AT, 4)
+        row[TIME] = big_endian(data, start + MAX_TIMESTAMP_AT, 8)
+        row[PRODUCER] = big_endian(data, start + PRODUCER_ID_AT, 8)
+        row[PRODUCER_EPOCH] = big_endian(data, start + PRODUCER_EPOCH_AT, 2)
+        row[SEQUENCE] = big_endian(data, start + BASE_SEQUENCE_AT, 4)
+        row[COUNT] = big_endian(data, start + RECORD_COUNT_AT, 4)
         row[MARKER] = control_type(data, start + HEADER_BYTES, end) if row[ATTRIBUTES] & CONTROL_BIT else -1
         start = end
         rows += 1

@@ -50,7 +50,8 @@ def read_client_file(
     Without a `framework`, the names in the file say whose it is.
     """
     documents = read_documents(path)
-    prefix += "." if prefix[-1:].isalnum() else ""
+    if prefix[-1:].isalnum():
+        prefix += "."
     has_prefix = bool(prefix) and any(name.startswith(prefix) for document in documents for name in document)
     kind = f"a program with the prefix {prefix}" if has_prefix else framework or kind_of(path, documents)
     program = Program("--prefix", "", (prefix,)) if has_prefix else PROGRAMS.get(kind)

@@ -150,7 +150,7 @@ class Journal:
         return None if manifest is None else manifest.counters
 
     def read_manifest(self) -> Manifest:
-        """Raises UserError."""
+        """Raises UserError if the manifest is damaged, or belongs to another search."""
         try:
             manifest = msgspec.json.decode(self.manifest.read_bytes(), type=Manifest)
         except msgspec.MsgspecError as error:

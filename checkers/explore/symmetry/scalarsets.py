@@ -148,7 +148,8 @@ def remarks_on_function(
         follow_from_search(walk, source, values, may_return_nothing=is_writer, is_verdict=is_verdict)
     except TooLongError:
         text = "it is recursive, or calls too many functions"
-        walk.remarks |= {remark_at(function, text, tuple(kinds))} if kinds else set()
+        if kinds:
+            walk.remarks.add(remark_at(function, text, tuple(kinds)))
     return walk.remarks
 
 

@@ -110,7 +110,7 @@ def _writers(sends: Sends, count: int) -> Ints:
     If several sends were given the same offset, it is the first one in the history.
     """
     writer = np.full(count, NONE, np.int64)
-    placed = np.flatnonzero(sends.entry != NONE)[::-1]
+    placed = np.flatnonzero(sends.entry != NONE)[::-1]  # reversed, since the last assignment to an index wins
     writer[sends.entry[placed]] = placed
     return writer
 

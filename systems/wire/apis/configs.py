@@ -49,7 +49,7 @@ SECRET: Final = re.compile(r".*(password|jaas\.config|keystore\.key|certificates
 
 
 def entry_of(call: Call, name: str, setting: Setting, override: str | None, of_broker: str) -> Fields:
-    """A setting, with all that it falls to."""
+    """A setting, with the settings that it falls back to."""
     given = call.settings.given.get(of_broker)
     sources = (name, override, OF_THE_TOPIC), (of_broker, given, OF_THE_BROKER)
     present = [source for source in (*sources, (of_broker, setting.default, DEFAULT)) if source[1] is not None]
