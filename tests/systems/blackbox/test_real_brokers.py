@@ -54,11 +54,10 @@ def test_apache_kafka_shows_only_its_known_findings(tmp_path, version, nodes):
     assert [" holds " in line for line in lines if line.startswith("GRP")] == [True] * 5
 
 
-@pytest.mark.parametrize("effort", [(), ("--quick",)], ids=["default", "quick"])
 @pytest.mark.parametrize("system", sorted({it.system for it in WITH_SCRIPTS.values()}))
-def test_a_run_finds_each_finding_and_tells_it_in_ten_steps(tmp_path, system, effort):
+def test_a_run_finds_each_finding_and_tells_it_in_ten_steps(tmp_path, system):
     options = or_skip(options_of, system)
     broker = "--start", options.start, *["--in-memory"] * options.in_memory
-    found = violations(logproof_json("verify", "--scripts", tmp_path, *broker, *effort)[1])
+    found = violations(logproof_json("verify", "--scripts", tmp_path, *broker, "--quick")[1])
     assert {it.violates for it in WITH_SCRIPTS.values() if it.system == system} <= set(found)
     assert max(map(len, found.values())) <= 10

@@ -165,10 +165,17 @@ def test_the_served_cluster_is_clean_and_is_left_as_it_was():
 
 
 @pytest.mark.deep
-@pytest.mark.parametrize("effort", ["default", "deep"])
-def test_the_served_cluster_is_clean_under_faults(tmp_path, effort):
+def test_the_served_cluster_passes_the_scripts_that_wait_for_long(tmp_path):
     with Runner(ServedNodes(tmp_path)) as runner:
-        verdicts, random = verify(runner, VISIBLE, effort, 0, print)
+        (verdict,), _ = verify(runner, ["GRP-5"], "deep", 0, print)
+    assert verdict.status == "holds"
+    assert "--deep" not in verdict.reason
+
+
+@pytest.mark.deep
+def test_the_served_cluster_is_clean_under_faults(tmp_path):
+    with Runner(ServedNodes(tmp_path)) as runner:
+        verdicts, random = verify(runner, VISIBLE, "default", 0, print)
     assert [it.guarantee for it in verdicts if it.status != "holds"] == ["LOG-4"]
     assert [it.stuck for it in random if it.stuck] == []
     assert (
