@@ -1,4 +1,4 @@
-"""Tells an account in words: its table, the pipelines, the jumps, and the options that would allow what is wrong."""
+"""Describes an account: its table, the pipelines, the jumps, and the options that would allow what is wrong."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ COLUMNS = {
     "not_read_yet": "not read yet",
 }
 RARE_COLUMNS = {"before_start": "before its start", "removed": "removed"}
-"""These are shown only if they are not all 0."""
+"""The columns that are shown only if they are not all 0."""
 MEANINGS = {
     ("--partial",): "the recording covers only part of a running system",
     ("--compacted",): "messages were removed by compaction",
@@ -62,9 +62,9 @@ def worst_group(account: Account) -> str:
     return f"{name} missed {row.missed:,} of {quantity(row.acknowledged, 'acknowledged message')} of {row.topic}{more}"
 
 
-def suggestions(found: CheckResult) -> Iterator[str]:
+def suggestions(result: CheckResult) -> Iterator[str]:
     """Yield under which options nothing would be wrong."""
-    for words in found.suggested_options:
+    for words in result.suggested_options:
         meaning = MEANINGS[tuple(dict.fromkeys(word for word in words if word in ("--partial", "--compacted")))]
         options = shlex.join(words[:12]) + (" ..." if len(words) > 12 else "")
         yield f"Nothing is violated if {meaning}: use {options}."
@@ -88,18 +88,22 @@ def explain_table(account: Account, *, everything: bool) -> Iterator[str]:
 def _describe_repeats(account: Account, shown: int | None) -> Iterator[str]:
     """Yield where groups went back, and which payloads are there twice."""
     option = "To fail on that, use --fail-on order,"
-    for each in account.rewinds[:shown]:
-        where = f"index {each['reader']}" if isinstance(each["reader"], int) else each["reader"]
-        name = str(each["group"]).strip("()") if str(each["group"]).startswith("(") else f"group {each['group']}"
-        yield (
-            f"The {name} had committed {each['committed']} of {format_name(each['key'])}, and went on at "
-            f"{each['offset']} ({where}){_and_more(len(account.rewinds), shown)}. {option}offset_rewind."
+    for evidence in account.rewinds[:shown]:
+        where = f"index {evidence['reader']}" if isinstance(evidence["reader"], int) else evidence["reader"]
+        name = (
+            str(evidence["group"]).strip("()")
+            if str(evidence["group"]).startswith("(")
+            else f"group {evidence['group']}"
         )
-    for each in account.repeated_payloads[:shown]:
-        pairs = zip(cast("list[Json]", each["keys"])[:3], cast("list[int]", each["offsets"]), strict=False)
+        yield (
+            f"The {name} had committed {evidence['committed']} of {format_name(evidence['key'])}, and went on at "
+            f"{evidence['offset']} ({where}){_and_more(len(account.rewinds), shown)}. {option}offset_rewind."
+        )
+    for evidence in account.repeated_payloads[:shown]:
+        pairs = zip(cast("list[Json]", evidence["keys"])[:3], cast("list[int]", evidence["offsets"]), strict=False)
         places = ", ".join(f"{offset} of {format_name(key)}" for key, offset in pairs)
         yield (
-            f"The payload {format_value(each['value'])} is at {each['count']:,} offsets ({places})"
+            f"The payload {format_value(evidence['value'])} is at {evidence['count']:,} offsets ({places})"
             f"{_and_more(len(account.repeated_payloads), shown)}. {option}repeated_payload."
         )
 
@@ -118,12 +122,14 @@ def _describe_unacknowledged(balances: Sequence[Balance]) -> Iterator[str]:
         yield f"A group received {quantity(count, 'message')} for which no acknowledgement is recorded."
 
 
-def _describe_throughput(each: Throughput) -> str:
-    name = "Mirror" if each.group is None else f"Pipeline of {each.group}"
+def _describe_throughput(throughput: Throughput) -> str:
+    name = "Mirror" if throughput.group is None else f"Pipeline of {throughput.group}"
     return (
-        f"{name} from {each.input} to {each.output}, {each.promise}: {quantity(each.inputs, 'input')}, "
-        f"{each.with_output:,} with output, {each.more_than_once:,} more than once, {each.missing:,} without output, "
-        f"{each.pending:,} not known yet."
+        f"{name} from {throughput.input} to {throughput.output}, {throughput.promise}: "
+        f"{quantity(throughput.inputs, 'input')}, "
+        f"{throughput.with_output:,} with output, {throughput.more_than_once:,} more than once, "
+        f"{throughput.missing:,} without output, "
+        f"{throughput.pending:,} not known yet."
     )
 
 

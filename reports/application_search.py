@@ -1,4 +1,4 @@
-"""Tells what the search for faults has found out about an application: as lines, as JSON, and as a page."""
+"""Describes what the search for faults has found out about an application: as lines, as JSON, and as a page."""
 
 from __future__ import annotations
 
@@ -17,33 +17,35 @@ SHOWN_MAX: Final = 3
 EVENTS_SHOWN: Final = 16
 
 
-def listed(names: Sequence[str]) -> str:
+def first_few(names: Sequence[str]) -> str:
     """The first few."""
-    more = f" and {len(names) - SHOWN_MAX} more" if names[SHOWN_MAX:] else ""
+    more = f" and {len(names) - SHOWN_MAX} more" if len(names) > SHOWN_MAX else ""
     return ", ".join(name[:60] for name in names[:SHOWN_MAX]) + more
 
 
 def describe(task: Task, outcome: TrialResult) -> str:
     """A violation in a sentence."""
     assert outcome.violation is not None
-    kind, names, found = outcome.violation
+    kind, names, detail = outcome.violation
     noun = "message" if task.expect == "input" else "output"
     count = f"{len(names)} of {max(outcome.messages, len(names))} {noun}s"
     if kind == "reordered":
         return f"{names[1][:60]} came out before {names[0][:60]}, which has the same key and was sent first"
     if kind == "skipped":
-        return f"the application commits {found[0]}; after a restart, the messages in between are lost"
+        return f"the application commits {detail[0]}; after a restart, the messages in between are lost"
     if kind == "stuck":
         return (
-            f"the application is stuck, with {count} not done: {listed(names)}" if names else "the application is stuck"
+            f"the application is stuck, with {count} not done: {first_few(names)}"
+            if names
+            else "the application is stuck"
         )
     if kind == "unexpected":
-        return f"exactly-once is broken by outputs that a run without faults does not have: {listed(names)}"
+        return f"exactly-once is broken by outputs that a run without faults does not have: {first_few(names)}"
     if kind == "wrong":
-        return f"the last values should be {listed(names)}, but are {listed(found) or 'missing'}"
+        return f"the last values should be {first_few(names)}, but are {first_few(detail) or 'missing'}"
     verb, which = ("is", noun) if len(names) == 1 else ("are", f"{noun}s")
     promises = " and ".join(task.promises)
-    return f"{count} {verb} {kind}, although the application promises {promises}. The {which}: {listed(names)}"
+    return f"{count} {verb} {kind}, although the application promises {promises}. The {which}: {first_few(names)}"
 
 
 def headline(search: Search) -> str:
@@ -72,14 +74,16 @@ def repetition(finding: FoundViolation) -> str:
 
 def marked_in(event: Event, outcome: TrialResult) -> str:
     """The messages of the violation that a write has."""
-    return listed([name for name in event.names if outcome.violation is not None and name in outcome.violation.names])
+    return first_few(
+        [name for name in event.names if outcome.violation is not None and name in outcome.violation.names]
+    )
 
 
 def shown_events(outcome: TrialResult) -> Iterator[str]:
-    """Those around the first fault, and the last ones."""
+    """The events around the first fault, and the last ones."""
     events = outcome.events
     half = EVENTS_SHOWN // 2
-    fault = next((n for n, event in enumerate(events) if event.lane == "fault"), 0)
+    fault = next((number for number, event in enumerate(events) if event.lane == "fault"), 0)
     first = max(min(fault - half // 2, len(events) - EVENTS_SHOWN), 0)
     lines = [f"  {event.seconds:5.2f} s  {printable(event.text)}" for event in events[first:]]
     if (left_out := len(lines) - EVENTS_SHOWN) > 1:
@@ -90,21 +94,22 @@ def shown_events(outcome: TrialResult) -> Iterator[str]:
 def lines_of(search: Search) -> Iterator[str]:
     """For a terminal, or for the message of a test."""
     yield f"{search.verdict}: {printable(headline(search))}"
-    for number, finding in enumerate(findings := list(search.findings)):
-        found = finding.outcome
+    findings = list(search.findings)
+    for number, finding in enumerate(findings):
+        outcome = finding.outcome
         cause = cause_of(search.task, finding.outcome)
-        yield from [f"also: {printable(describe(search.task, found))}"] if number else []
-        yield from (f"  fault: {fault}" for fault in found.happened or ["none"])
-        if earlier := found.script.rounds[:-1]:
+        yield from [f"also: {printable(describe(search.task, outcome))}"] if number else []
+        yield from (f"  fault: {fault}" for fault in outcome.happened or ["none"])
+        if earlier := outcome.script.rounds[:-1]:
             content = "messages and faults" if any(earlier) else "messages"
             yield f"  after {quantity(len(earlier), 'earlier round')} of {content}"
         yield f"  {repetition(finding)}"
-        if found.symptom is not None:
-            yield f"  what was seen: {printable(found.symptom.seen)}"
+        if outcome.symptom is not None:
+            yield f"  what was seen: {printable(outcome.symptom.seen)}"
         yield f"  the cause: {cause.name}"
         yield f"  the usual fix: {cause.fix}"
-        yield from [f"  its logs and topics: {printable(found.directory)}"] if found.directory else []
-        yield from ["", *shown_events(found), ""] if not number else [""]
+        yield from [f"  its logs and topics: {printable(outcome.directory)}"] if outcome.directory else []
+        yield from ["", *shown_events(outcome), ""] if not number else [""]
     yield from (f"  Note: {printable(note)}." for note in list(search.notes))
     yield from (f"  {line}" for line in search.scope.lines())
     if findings and findings[0].outcome.printed:
@@ -117,21 +122,21 @@ def lines_of(search: Search) -> Iterator[str]:
 
 def finding_as_json(task: Task, finding: FoundViolation) -> dict[str, Any]:
     """All about one violation."""
-    found = finding.outcome
+    outcome = finding.outcome
     cause = cause_of(task, finding.outcome)
-    assert found.violation is not None
+    assert outcome.violation is not None
     return {
-        "summary": describe(task, found),
-        "kind": found.violation.kind,
-        "messages": found.violation.names,
-        "faults": [str(fault) for fault in found.happened],
+        "summary": describe(task, outcome),
+        "kind": outcome.violation.kind,
+        "messages": outcome.violation.names,
+        "faults": [str(fault) for fault in outcome.happened],
         "repeats": [finding.repeats, finding.runs],
         **({} if finding.seed is None else {"seed": finding.seed}),
-        "seen": found.symptom.seen if found.symptom else None,
+        "seen": outcome.symptom.seen if outcome.symptom else None,
         "cause": cause.name,
         "cure": cause.fix,
-        "directory": found.directory and str(found.directory),
-        "events": [{"seconds": round(event.seconds, 3), "text": event.text} for event in found.events],
+        "directory": outcome.directory and str(outcome.directory),
+        "events": [{"seconds": round(event.seconds, 3), "text": event.text} for event in outcome.events],
     }
 
 

@@ -41,14 +41,14 @@ class AssignorReport:
     verbose: bool = False
 
     def __str__(self) -> str:
-        lines = [f"{self.result.verdict}: {self.result.name}", "", *aligned(self._promises()), ""]
-        lines += aligned(self._scope())
+        lines = [f"{self.result.verdict}: {self.result.name}", "", *table_lines(self._promises()), ""]
+        lines += table_lines(self._scope())
         if notes := self._notes():
             lines += ["", *notes]
         for exhibit in self._exhibits():
             lines += ["", exhibit.title, f"  The promise: {exhibit.statement}", f"  {exhibit.origin}"]
             lines += [f"    {number}. {line}" for number, line in enumerate(exhibit.story, 1)]
-            lines += ["", f"  {exhibit.topics}", *aligned(exhibit.table), "", *exhibit.test.splitlines()]
+            lines += ["", f"  {exhibit.topics}", *table_lines(exhibit.table), "", *exhibit.test.splitlines()]
         return "\n".join(map(printable, lines))
 
     def as_json(self) -> dict[str, Any]:
@@ -224,7 +224,7 @@ def list_partitions(partitions: Iterable[TopicPartition]) -> str:
     return shorten(" ".join(map(format_partition, partitions)), 80, break_on_hyphens=False) or "-"
 
 
-def aligned(rows: Sequence[Row]) -> list[str]:
+def table_lines(rows: Sequence[Row]) -> list[str]:
     """The lines of a table."""
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     return ["  " + "  ".join(map(str.ljust, row, widths)).rstrip() for row in rows]

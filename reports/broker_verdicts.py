@@ -38,8 +38,8 @@ VERDICTS: Final[Mapping[str, VerdictName]] = {"holds": "holds", "violated": "vio
 def story_lines(script: Script, story: Sequence[str]) -> Iterator[str]:
     """The steps, each with what has happened."""
     width = max(len(str(step)) for step in script)
-    for number, (step, reported) in enumerate(zip(script, story, strict=False), 1):
-        yield f"{number:4}. {step!s:{width}}  {reported}".rstrip()
+    for number, (step, text) in enumerate(zip(script, story, strict=False), 1):
+        yield f"{number:4}. {step!s:{width}}  {text}".rstrip()
 
 
 def failure_lines(failure: Failure) -> Iterator[str]:
@@ -53,7 +53,7 @@ def failure_lines(failure: Failure) -> Iterator[str]:
 
 
 def random_verdict(played: Sequence[Played]) -> Verdict:
-    """What random scripts violate is told with its guarantee. One that is stuck has no verdict."""
+    """What random scripts violate is reported with its guarantee. One that is stuck has no verdict."""
     stuck = [result.stuck for result in played if result.stuck]
     failed = sum(result.violation is not None for result in played)
     if stuck:
@@ -82,17 +82,17 @@ def protocol_verdict(comparison: Comparison, *, is_strict: bool) -> Verdict:
 
 def difference_lines(comparison: Comparison, *, everything: bool) -> Iterator[str]:
     """The most frequent differences."""
-    found = sorted(comparison.differences, key=lambda difference: -difference.responses)
+    differences = sorted(comparison.differences, key=lambda difference: -difference.responses)
     yield "Responses of Apache Kafka 4.4.0 (there) and of this broker (here):"
-    for difference in found if everything else found[:DIFFERENCES_SHOWN]:
+    for difference in differences if everything else differences[:DIFFERENCES_SHOWN]:
         example = (
             difference.example
             if everything or len(difference.example) <= EXAMPLE_LENGTH
             else f"{difference.example[:EXAMPLE_LENGTH]}..."
         )
         yield f"  {difference.responses:3} x {difference.api} {difference.field}".rstrip() + f": {example}"
-    if not everything and len(found) > DIFFERENCES_SHOWN:
-        yield f"  and {len(found) - DIFFERENCES_SHOWN} more; see --verbose"
+    if not everything and len(differences) > DIFFERENCES_SHOWN:
+        yield f"  and {len(differences) - DIFFERENCES_SHOWN} more; see --verbose"
 
 
 def entries_of(verdict: Verdict) -> Sequence[Entry]:
@@ -139,16 +139,16 @@ def warning_lines(verdicts: Sequence[Verdict], expected: Expected) -> Iterator[s
 
 
 def outcome_of(verdict: Verdict, expected: Expected) -> CheckOutcome:
-    """It has no problem if the verdict is as expected, or is skipped."""
+    """The outcome of a verdict. It has no problem if the verdict is as expected, or is skipped."""
     missing = {entry.detail for entry in unexpected(verdict, expected)}
     stale = outdated(verdict, expected)
     is_expected = bool(entries_of(verdict)) and not missing
     summary = f"{verdict.status}{' (expected)' if is_expected else ''}: {verdict.reason}"
     new = [failure for failure in verdict.failures if failure.violation.property in missing]
-    reported = [line for failure in new for line in failure_lines(failure)]
-    if missing and not reported:
-        reported.append(summary)
-    problem = "\n".join(reported + stale) or None
+    new_lines = [line for failure in new for line in failure_lines(failure)]
+    if missing and not new_lines:
+        new_lines.append(summary)
+    problem = "\n".join(new_lines + stale) or None
     violations = [
         failure.violation.as_json() | {"script": list(map(str, failure.script)), "story": failure.story}
         for failure in verdict.failures

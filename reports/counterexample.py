@@ -81,8 +81,8 @@ def header(instance: Instance, violated: Violated) -> list[str]:
 
 def _what_and_when(violated: Violated) -> str:
     steps = quantity(violated.trace.depth, "step")
-    what = {DEADLOCK: "deadlock", FAULTS[0]: "an assertion fails", FAULTS[1]: "a field leaves its range"}
-    return f"{what.get(violated.broken, f'{violated.broken} is violated')} after {steps}"
+    problem = {DEADLOCK: "deadlock", FAULTS[0]: "an assertion fails", FAULTS[1]: "a field leaves its range"}
+    return f"{problem.get(violated.broken, f'{violated.broken} is violated')} after {steps}"
 
 
 def promise_of(instance: Instance, broken: str) -> str:
@@ -100,10 +100,10 @@ def ending(instance: Instance, violated: Violated) -> list[str]:
     promise = properties(instance.spec).get(violated.broken)
     trace = violated.trace
     if violated.broken in FAULTS:
-        what = "fails an assertion" if violated.broken == FAULTS[0] else "leaves a range"
+        problem = "fails an assertion" if violated.broken == FAULTS[0] else "leaves a range"
         who = f"a property of the state after step {trace.depth}" if trace.fault is None else f"step {trace.depth}"
         words = trace.fault or violated.detail
-        return [f"{who} {what}" + (f": {words}" if words else "")]
+        return [f"{who} {problem}" + (f": {words}" if words else "")]
     if promise is not None and promise.kind == "refinement":
         return [
             *_both_sides(instance, promise, trace),

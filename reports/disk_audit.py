@@ -14,14 +14,14 @@ from logproof.checkers.results.quantity import quantity
 
 def summary(result: DiskAudit) -> str:
     """The verdict in a sentence."""
-    damaged = sum(one.verdict == "violated" for one in result.partitions)
+    damaged = sum(partition.verdict == "violated" for partition in result.partitions)
     total = quantity(len(result.partitions), "partition")
-    said = {
+    summaries = {
         "holds": f"no damage in {total}",
         "violated": f"damage in {damaged:,} of {total}" if damaged else "a file of a log directory is damaged",
         "unknown": f"no damage was found in {total}, but not everything could be checked",
     }
-    return said[result.verdict]
+    return summaries[result.verdict]
 
 
 def lines_of(result: DiskAudit) -> Iterator[str]:
@@ -29,11 +29,19 @@ def lines_of(result: DiskAudit) -> Iterator[str]:
     yield f"{result.verdict}: {summary(result)}"
     for findings in result.directories:
         yield from describe_findings(findings)
-    for one in (one for one in result.partitions if one.verdict != "holds"):
-        yield from ("", printable(f"{one.partition.directory}: {describe_whole(one)}"))
-        for audit in one.audits:
+    for partition in result.partitions:
+        if partition.verdict == "holds":
+            continue
+        yield from ("", printable(f"{partition.partition.directory}: {describe_whole(partition)}"))
+        for audit in partition.audits:
             yield from describe_findings(audit.findings)
-    notes = [f for one in result.partitions if one.verdict == "holds" for a in one.audits for f in a.findings.shown]
+    notes = [
+        finding
+        for partition in result.partitions
+        if partition.verdict == "holds"
+        for audit in partition.audits
+        for finding in audit.findings.shown
+    ]
     if notes:
         yield from ("", "harmless:")
         for kind, count in Counter(note.kind for note in notes).items():
@@ -42,9 +50,9 @@ def lines_of(result: DiskAudit) -> Iterator[str]:
     yield from ("", *result.conclusion.scope.lines())
 
 
-def describe_whole(one: PartitionAudit) -> str:
+def describe_whole(audited: PartitionAudit) -> str:
     """Which copies are whole."""
-    return f"whole: {', '.join(map(str, one.whole))}" if one.whole else "no copy is known to be whole"
+    return f"whole: {', '.join(map(str, audited.whole))}" if audited.whole else "no copy is known to be whole"
 
 
 def describe_findings(findings: Findings) -> Iterator[str]:
@@ -64,10 +72,10 @@ def as_json(result: DiskAudit) -> dict[str, Any]:
         "findings": [finding_as_json(finding) for findings in result.directories for finding in findings.shown],
         "partitions": [
             {
-                "topic": one.partition.topic,
-                "partition": one.partition.partition,
-                "verdict": one.verdict,
-                "whole": [str(path) for path in one.whole],
+                "topic": partition.partition.topic,
+                "partition": partition.partition.partition,
+                "verdict": partition.verdict,
+                "whole": [str(path) for path in partition.whole],
                 "copies": [
                     {
                         "path": str(audit.copy.path),
@@ -78,16 +86,15 @@ def as_json(result: DiskAudit) -> dict[str, Any]:
                         "counts": dict(audit.findings.counts),
                         "findings": [finding_as_json(finding) for finding in audit.findings.shown],
                     }
-                    for audit in one.audits
+                    for audit in partition.audits
                 ],
             }
-            for one in result.partitions
+            for partition in result.partitions
         ],
     }
 
 
 def finding_as_json(finding: DiskFinding) -> dict[str, Any]:
-    """A finding for JSON."""
     place = {"file": str(finding.file), "position": finding.position, "offset": finding.offset}
     return {"kind": finding.kind, "severity": finding.severity, **place, "text": finding.text}
 
@@ -96,19 +103,26 @@ def as_page(result: DiskAudit) -> str:
     """A page with all findings, the most severe first, and a row for each copy."""
     from logproof.reports.pages.page import render_page  # noqa: PLC0415 - few need pages
 
-    audits = [(one, audit) for one in result.partitions for audit in one.audits]
-    found = [f for findings in (*result.directories, *(audit.findings for _, audit in audits)) for f in findings.shown]
-    found.sort(key=lambda finding: list(KINDS).index(finding.kind))
+    audits = [(partition, audit) for partition in result.partitions for audit in partition.audits]
+    all_findings = [
+        finding
+        for findings in (*result.directories, *(audit.findings for _, audit in audits))
+        for finding in findings.shown
+    ]
+    all_findings.sort(key=lambda finding: list(KINDS).index(finding.kind))
     copies = [
         (
-            one.partition.directory,
+            partition.partition.directory,
             str(audit.copy.path),
             f"{audit.start:,} to {audit.end:,}",
             "" if audit.high_watermark is None else f"{audit.high_watermark:,}",
-            "whole" if audit.copy.path in one.whole else ", ".join(audit.findings.counts),
+            "whole" if audit.copy.path in partition.whole else ", ".join(audit.findings.counts),
         )
-        for one, audit in sorted(audits, key=lambda pair: pair[0].verdict == "holds")
+        for partition, audit in sorted(audits, key=lambda pair: pair[0].verdict == "holds")
     ]
-    findings = [(f.kind + (" (no fault)" if f.severity == "note" else ""), f.place, f.text) for f in found]
+    findings = [
+        (finding.kind + (" (no fault)" if finding.severity == "note" else ""), finding.place, finding.text)
+        for finding in all_findings
+    ]
     parts = {"verdict": result.verdict, "scope": result.conclusion.scope, "findings": findings, "copies": copies}
     return render_page("disk_audit.html", summary(result), audit=parts)

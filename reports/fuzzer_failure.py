@@ -26,7 +26,7 @@ from logproof.reports.run_story import describe_violation, story_lines
 
 SHRINK_EVENTS: Final = 150_000
 EVENTS_OF_A_STEP: Final = 3
-"""A step of a component takes about as long as so many events of the cluster."""
+"""A step of a component takes about as long as this many events of the cluster."""
 EVENTS_SHOWN: Final = 40
 LINES_SHOWN: Final = 80
 

@@ -1,4 +1,4 @@
-"""Tells when an event of a history happened: in seconds since its first event, or by its index if no time is known."""
+"""Formats the time of an event of a history: in seconds since its first event, or by its index if no time is known."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import numpy as np
 from logproof.checkers.history.history import NIL, History
 
 SECOND = 1_000_000_000
-"""In the unit of `History.time`."""
+"""One second in the unit of `History.time`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,7 +32,7 @@ class Clock:
 
 
 def clock_of(history: History) -> Clock:
-    """The clock of a history. Short histories are told in milliseconds."""
+    """The clock of a history. Short histories are shown in milliseconds."""
     known = history.time[history.time != NIL]
     if len(known) == 0:
         return Clock(history, NIL, 0)

@@ -30,22 +30,22 @@ def references(evidence: Evidence) -> Iterator[int]:
 
 def operation_at(history: History, index: int) -> int:
     """The event that invokes the operation with an index; NONE if there is no such event."""
-    found = np.flatnonzero(history.index == index)
-    if not len(found):
+    events = np.flatnonzero(history.index == index)
+    if not len(events):
         return NONE
-    event = int(found[0])
+    event = int(events[0])
     return event if history.type[event] == EventType.INVOKE else int(history.partner[event])
 
 
 def involved_operations(history: History, evidence: Evidence) -> list[int]:
     """The operations that a piece of evidence refers to, or else the first send and poll of each message it names."""
-    found = [operation_at(history, index) for index in references(evidence)]
-    if not found:
+    operations = [operation_at(history, index) for index in references(evidence)]
+    if not operations:
         values = evidence.get("values") or [evidence.get("value")]
         if isinstance(values, list):
             for value in values:
-                found += _first_send_and_poll(history, evidence.get("key"), value)
-    return [operation for operation in found if operation != NONE]
+                operations += _first_send_and_poll(history, evidence.get("key"), value)
+    return [operation for operation in operations if operation != NONE]
 
 
 def _first_send_and_poll(history: History, key: Json, value: Json) -> Iterator[int]:
@@ -65,15 +65,15 @@ def neighbours(history: History, operations: Sequence[int]) -> set[int]:
     """
     invokes = np.flatnonzero(history.type == EventType.INVOKE)
     ends = np.where(history.partner[invokes] == NONE, len(history), history.partner[invokes])
-    found: set[int] = set()
+    nearby: set[int] = set()
     for operation in operations:
         end = int(history.partner[operation]) if history.partner[operation] != NONE else operation
         overlapping = invokes[(invokes <= end) & (ends >= operation) & (invokes != operation)]
         nearest = overlapping[np.argsort(np.abs(overlapping - operation), kind="stable")]
         keys = set(_keys(history, operation).tolist())
         same = (int(other) for other in nearest if not keys.isdisjoint(_keys(history, int(other)).tolist()))
-        found.update(other for other, _ in zip(same, range(NEIGHBOURS_MAX), strict=False))
-    return found - set(operations)
+        nearby.update(other for other, _ in zip(same, range(NEIGHBOURS_MAX), strict=False))
+    return nearby - set(operations)
 
 
 def _keys(history: History, invoke: int) -> Ints:

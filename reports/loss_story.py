@@ -1,4 +1,4 @@
-"""Tells in words what became of the acknowledged messages of a history, and follows one of those that are gone."""
+"""Describes in words what became of the acknowledged messages of a history, and follows one of those that are gone."""
 
 from __future__ import annotations
 

@@ -66,7 +66,7 @@ def describe_progress(progress: Progress, started: float) -> str:
 
 
 class CheckProgress:
-    """Counts the checks that are done, and tells at once which have failed."""
+    """Counts the checks that are done, and reports at once which have failed."""
 
     def __init__(self, total: int, show: Callable[[str], None]) -> None:
         self._total = total
@@ -143,7 +143,7 @@ def status_line() -> Iterator[Callable[[str], None]]:
 
 @contextmanager
 def text_progress() -> Iterator[tuple[Callable[[str], None], Callable[[], str]]]:
-    """A function that is told how far a command is, and one that returns this. A short command shows nothing."""
+    """A function that is called with how far a command is, and one that returns this. A short command shows nothing."""
     latest = ["starting"]
     with status_line() as show:
         is_terminal = sys.stderr.isatty()
@@ -154,7 +154,7 @@ def text_progress() -> Iterator[tuple[Callable[[str], None], Callable[[], str]]]
 
 @contextmanager
 def byte_progress() -> Iterator[Callable[[int, int], None]]:
-    """A function that is told how many bytes of how many were read."""
+    """A function that is called with how many bytes of how many were read."""
     with text_progress() as (report, _):
         yield lambda done, total: report(f"{done >> 20:,} of {total >> 20:,} MiB read")
 

@@ -27,7 +27,9 @@ def describe_violation(violation: Violation, *, is_brief: bool = False) -> Itera
         ("found", violation.found),
         ("refused by", violation.guard),
     )
-    for name, text in (part for part in parts if part[1]):
+    for name, text in parts:
+        if not text:
+            continue
         yield from wrap(printable(text), WIDTH, initial_indent=f"  {name + ':':<12}", subsequent_indent=" " * 14)
 
 
@@ -44,7 +46,7 @@ def changes_of(story: Story, line: Line) -> Iterator[tuple[str, str]]:
 
 
 def story_lines(story: Story, last: int | None = None) -> Iterator[str]:
-    """The steps, or only so many of the last ones, each with what follows from it and what it changes."""
+    """The steps, or only this many of the last ones, each with what follows from it and what it changes."""
     yield from wrap(printable(f"{quantity(story.steps, 'event')} of {story.system}:"), WIDTH, subsequent_indent="  ")
     if any(later.at < earlier.at for earlier, later in pairwise(story.lines)):
         yield "     (times go back and forth, since each is by the clock of its node)"

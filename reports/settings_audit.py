@@ -81,12 +81,12 @@ def survival_of(assessment: Assessment) -> str:
 
 def cell_of(assessment: Assessment, harm: Harm, result: SettingsAudit) -> str:
     """Whether a harm can happen, and whether --fail-on lets that count."""
-    said = assessment.says(harm)
+    text = assessment.says(harm)
     if harm == "lost" and assessment.needs_elr:
         return "without ELR"
-    if said == "unknown" and assessment.is_topic_known and "lost" not in result.fail_on:
+    if text == "unknown" and assessment.is_topic_known and "lost" not in result.fail_on:
         return "not by settings"
-    return "yes, tolerated" if said == "yes" and not result.fails_on(harm) else said
+    return "yes, tolerated" if text == "yes" and not result.fails_on(harm) else text
 
 
 def row_of(assessment: Assessment, topics: Sequence[str], result: SettingsAudit) -> tuple[str, ...]:
@@ -129,12 +129,12 @@ def summary(result: SettingsAudit) -> tuple[str, str]:
         f"{len(names):,} can {VERBS[harm]}" for harm, names in harmed.items() if names and not result.fails_on(harm)
     )
     rest = len(result.topics_where("lost") - harmed["lost"])
-    requested = [VERBS[harm] for harm in HARMS if result.fails_on(harm)]
-    harms = " or ".join(", ".join(requested).rsplit(", ", 1))
+    verbs = [VERBS[harm] for harm in HARMS if result.fails_on(harm)]
+    harms = " or ".join(", ".join(verbs).rsplit(", ", 1))
     others = f"{rest:,} more" if counts else f"{rest:,}"
     but = f"; {others} can lose some only for lack of eligible leader replicas" if rest else ""
     subject = "no setting" if rest or (cluster.has_elr is None and "lost" not in result.fail_on) else "none"
-    said = {
+    summaries = {
         "violated": (f"of {total}, {counts} acknowledged messages" if counts else f"the settings of {total} are right")
         + but,
         "holds": f"{subject} of {total} can {harms} acknowledged messages{but}",
@@ -143,7 +143,7 @@ def summary(result: SettingsAudit) -> tuple[str, str]:
     racks = set(filter(None, cluster.racks.values()))
     elr = {True: "with", False: "without", None: "perhaps without"}[cluster.has_elr]
     where = f" in {quantity(len(racks), 'rack')}" if racks else ""
-    verdict = said[result.verdict] + (f"; --fail-on tolerates that {tolerated} some" if tolerated else "")
+    verdict = summaries[result.verdict] + (f"; --fail-on tolerates that {tolerated} some" if tolerated else "")
     if cluster.commits:
         count = len(cluster.commits_beyond_end)
         reported = f"{count:,} are" if count > 1 else f"{count or 'none'} is"

@@ -50,8 +50,8 @@ class Timeline:
     def bars(self) -> list[Bar]:
         """The operations in the order of their invocations, each with its begin and end."""
         instants = self.instants()
-        number = {event: at for at, event in enumerate(instants)}
-        place = {event: at for at, event in enumerate(self.order, 1)}
+        number = {event: position for position, event in enumerate(instants)}
+        place = {event: position for position, event in enumerate(self.order, 1)}
         bars = []
         for invoke in sorted(set(self.operations)):
             completion = int(self.history.partner[invoke])
@@ -228,7 +228,9 @@ class _Band:
         """The bars of one process."""
         line = ""
         length = 0
-        for bar in (bar for bar in self.bars if bar.lane == lane):
+        for bar in self.bars:
+            if bar.lane != lane:
+                continue
             begin = _begin(bar, self.first, self.columns)
             text = self._bar(bar, self._stop(bar) - begin + 1)
             coloured = f"{RED}{text}{PLAIN}" if bar.is_core and self.drawing.colour else text

@@ -70,10 +70,10 @@ def try_bug(bug: AssignorBug) -> CheckOutcome:
     """The search that passes an assignor must refute it with a bug."""
     result = search_families(bug.assignor, (bug.violates,), {"any owners": every_group(CLAIMED)}, bug)
     rule = "valid" if bug.violates == "ASSIGN-1" else bug.violates  # the search checks that one first, and stops
-    found = result.rules[rule].smallest
-    if found is None:
+    smallest = result.rules[rule].smallest
+    if smallest is None:
         return CheckOutcome("holds", "", f"{bug.name} must violate {bug.violates}, and does not", caught=bug.name)
-    return CheckOutcome("violated", f"caught by {format_group(found.group)}", caught=bug.name)
+    return CheckOutcome("violated", f"caught by {format_group(smallest.group)}", caught=bug.name)
 
 
 def try_assignor(name: str) -> CheckOutcome:

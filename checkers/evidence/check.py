@@ -77,7 +77,7 @@ class CheckOutcome:
     goals: Goals | None = None
     failing_seed: FailingSeed | None = None
     story: tuple[str, ...] = ()
-    """The lines that tell the shrunk run of a violation."""
+    """The lines that describe the shrunk run of a violation."""
 
     @property
     def exit_code(self) -> int:
@@ -103,7 +103,7 @@ class GuaranteeCheck:
     command: str
     """The command that does the same."""
     evidence: tuple[Evidence, ...]
-    """What it supports, alone or with other checks. Random runs declare nothing, and count instead."""
+    """What the check supports, alone or with other checks. Random runs declare nothing, and count instead."""
     run: Callable[[], CheckOutcome]
     """Another process calls it, so it must be a function of a module, or a `partial` of one."""
     effort: Effort = "quick"
@@ -115,5 +115,5 @@ class GuaranteeCheck:
 
     @property
     def guarantees(self) -> frozenset[str]:
-        """Those for which it must run."""
+        """The guarantees for which the check must run."""
         return self.may_examine.union(evidence.guarantee for evidence in self.evidence)

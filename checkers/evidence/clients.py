@@ -27,14 +27,14 @@ WALKS: Final = 20
 # ---------------------------------------------------------------------------------------------- the rules of a producer
 
 
-def first_problem(rule: Callable[[int], str | None], what: str) -> TrialResult:
+def first_problem(rule: Callable[[int], str | None], summary: str) -> TrialResult:
     """Try a rule with many seeds."""
-    return TrialResult(f"{TRIALS} {what}", next(filter(None, map(rule, range(TRIALS))), ""))
+    return TrialResult(f"{TRIALS} {summary}", next(filter(None, map(rule, range(TRIALS))), ""))
 
 
 @tries("CLI-1")
 def batches_are_sent_when_they_are_due() -> TrialResult:
-    """As soon as a batch is full or has waited for linger.ms."""
+    """A batch is sent as soon as it is full or has waited for linger.ms."""
     return first_problem(wrong_batches, "producers with random settings")
 
 

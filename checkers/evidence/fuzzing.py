@@ -30,11 +30,11 @@ from logproof.checkers.results.violation import Property
 
 FAMILY: Final = "fuzzers"
 SEEDS_OF_A_CHECK: Final = 20
-"""Of a fuzzer of the cluster; and ten times as many of a component, or in a deep check. This shares the work out."""
+"""The seeds per check of a cluster fuzzer. A component fuzzer or a deep check gets ten times as many."""
 SHARES_MAX: Final = {UNFOLLOWED: 0.1, STALLED: 0.5}
 """More runs than this share, and than one, must not leave something unexamined for these reasons."""
 EXTRA_SEEDS_MAX: Final = 400
-"""So many more runs the fuzzers may take for the goals that a budget has not reached."""
+"""How many more runs the fuzzers may take for the goals that a budget has not reached."""
 FIRST_EXTRA_SEED: Final = 10_000
 
 

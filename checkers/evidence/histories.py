@@ -35,7 +35,7 @@ class Recording:
     name: str
     file: str
     settings: tuple[str, ...]
-    """As options of `logproof check`."""
+    """The settings, as options of `logproof check`."""
     verdict: VerdictName
     anomalies: tuple[str, ...]
     """All that are found, also those that are allowed."""
@@ -53,7 +53,7 @@ def checks() -> Iterator[GuaranteeCheck]:
             name=f"history-{recording.name}",
             group="histories",
             command=" ".join(("logproof check", str(FOLDER / recording.file), *recording.settings)),
-            evidence=tuple(e for e in evidence if recording.name in (e.subject, *e.catches)),
+            evidence=tuple(piece for piece in evidence if recording.name in (piece.subject, *piece.catches)),
             run=partial(check_recording, recording),
         )
 
@@ -77,13 +77,17 @@ def load_recordings() -> tuple[Recording, ...]:
 
 def anomaly_evidence(recordings: Sequence[Recording]) -> tuple[Evidence, ...]:
     """For each guarantee and each anomaly that it forbids: the recordings without it, and those that have it."""
-    clean = [one for one in recordings if one.verdict == "holds" and not one.name.startswith(MINIMAL)]
+    clean = [
+        recording for recording in recordings if recording.verdict == "holds" and not recording.name.startswith(MINIMAL)
+    ]
     return tuple(
-        Evidence(guarantee, "H", one.name, name, tuple(other.name for other in recordings if name in other.anomalies))
+        Evidence(
+            guarantee, "H", recording.name, name, tuple(other.name for other in recordings if name in other.anomalies)
+        )
         for name, anomaly in ANOMALIES.items()
         for guarantee in anomaly.guarantees
-        for one in clean
-        if name not in (*one.anomalies, *one.silent_on)
+        for recording in clean
+        if name not in (*recording.anomalies, *recording.silent_on)
     )
 
 
@@ -100,20 +104,23 @@ def check_recording(recording: Recording) -> CheckOutcome:
         ww_deps="--ww-deps" in recording.settings,
         drained="--ends-early" not in recording.settings,
     )
-    found = check_history(history, CheckOptions(model_in(recording.settings), settings))
+    result = check_history(history, CheckOptions(model_in(recording.settings), settings))
     return CheckOutcome(
-        verdict=found.verdict,
-        summary=f"{found.verdict} in {quantity(found.operations, 'operation')}",
-        problem=difference(recording, found),
+        verdict=result.verdict,
+        summary=f"{result.verdict} in {quantity(result.operations, 'operation')}",
+        problem=difference(recording, result),
         caught=None if recording.verdict == "holds" else recording.name,
-        figures={"operations": found.operations, "anomalies": {n: len(e) for n, e in found.anomalies.items()}},
+        figures={
+            "operations": result.operations,
+            "anomalies": {name: len(evidence) for name, evidence in result.anomalies.items()},
+        },
     )
 
 
-def difference(recording: Recording, found: CheckResult) -> str | None:
+def difference(recording: Recording, result: CheckResult) -> str | None:
     """How the result differs from what is known."""
     known = (recording.verdict, list_names(recording.anomalies), recording.linearizable)
-    now = (found.verdict, list_names(found.anomalies), found.linearizability.verdict)
+    now = (result.verdict, list_names(result.anomalies), result.linearizability.verdict)
     if known == now:
         return None
     sentence = "verdict {}, anomalies {}, linearizability {}"

@@ -75,18 +75,18 @@ class RuleResult:
             self.problems.append(f"index {event.index}: {problem}")
 
 
-def completed(history: History, *functions: str) -> Iterator[Completed]:
+def completed_events(history: History, *functions: str) -> Iterator[Completed]:
     """The events of some functions that have happened, in the order of their completion."""
     for event in range(len(history)):
         if history.type[event] == EventType.OK and history.function_name(event) in functions:
             begin = event if history.partner[event] == NONE else int(history.partner[event])
             rows = tuple(
                 Row(
-                    history.decode_key(history.key[at]),
-                    int(history.offset[at]),
-                    history.decode_value(history.value[at]),
+                    history.decode_key(history.key[row]),
+                    int(history.offset[row]),
+                    history.decode_value(history.value[row]),
                 )
-                for at in history.rows_of(event)
+                for row in history.rows_of(event)
             )
             fields = {**history.fields.get(begin, {}), **history.fields.get(event, {})}
             yield Completed(history.function_name(event), begin, event, int(history.index[event]), fields, rows)
@@ -95,7 +95,7 @@ def completed(history: History, *functions: str) -> Iterator[Completed]:
 def sends_by_key(history: History) -> dict[Json, list[tuple[Completed, Row]]]:
     """The acknowledged records of each partition, in the order of their acknowledgements."""
     sends = defaultdict(list)
-    for send in completed(history, "send"):
+    for send in completed_events(history, "send"):
         for row in send.rows:
             if row.offset != NIL:
                 sends[row.key].append((send, row))
@@ -104,23 +104,23 @@ def sends_by_key(history: History) -> dict[Json, list[tuple[Completed, Row]]]:
 
 def keys_are_partitioned_by_murmur2(history: History) -> RuleResult:
     """PART-1: a record with a key is in the partition that murmur2 of the key gives."""
-    found = RuleResult()
-    for send in completed(history, "send"):
+    result = RuleResult()
+    for send in completed_events(history, "send"):
         key = send.fields.get("record_key")
         partitions = send.fields.get("partitions")
         if isinstance(key, str) and isinstance(partitions, int) and partitions > 0:
-            right = partition_of(key.encode(), partitions)
+            expected = partition_of(key.encode(), partitions)
             for row in send.rows:
-                problem = f"the key {key!r} went to {row.key}, and belongs to partition {right}"
-                found.require(send, problem, holds=str(row.key).rpartition("-")[2] == str(right))
-    return found
+                problem = f"the key {key!r} went to {row.key}, and belongs to partition {expected}"
+                result.require(send, problem, holds=str(row.key).rpartition("-")[2] == str(expected))
+    return result
 
 
 def compaction_keeps_the_last_values(history: History) -> RuleResult:
     """LOG-6: a scan has records at their offsets and in order, the last of each key, and no key that was deleted."""
-    found = RuleResult()
+    result = RuleResult()
     sends = sends_by_key(history)
-    for scan in completed(history, "scan"):
+    for scan in completed_events(history, "scan"):
         records = scan.records
         last = dict[str, tuple[Completed, Row]]()
         offsets = [row.offset for row in scan.rows if row.offset != NIL]
@@ -131,31 +131,31 @@ def compaction_keeps_the_last_values(history: History) -> RuleResult:
                 last[name] = send, row
                 if row.offset in records and not send.fields.get("tombstone"):
                     kept.add(name)
-                    found.require(scan, f"offset {row.offset} has changed", holds=records[row.offset] == row.value)
+                    result.require(scan, f"offset {row.offset} has changed", holds=records[row.offset] == row.value)
         if last:
-            found.require(scan, "the offsets do not ascend", holds=offsets == sorted(set(offsets)))
+            result.require(scan, "the offsets do not ascend", holds=offsets == sorted(set(offsets)))
         for name, (send, row) in last.items():
             if send.end < scan.end:
                 is_deleted = bool(send.fields.get("tombstone"))
                 problem = f"the deleted key {name!r} is back" if is_deleted else f"the last value of {name!r} is gone"
-                found.require(scan, problem, holds=row.offset in records or (is_deleted and name not in kept))
-    return found
+                result.require(scan, problem, holds=row.offset in records or (is_deleted and name not in kept))
+    return result
 
 
 def old_leader_epochs_are_refused(history: History) -> RuleResult:
     """REP-5: once a broker has served a request of a leader epoch, it serves none of an earlier one."""
-    found = RuleResult()
+    result = RuleResult()
     served = defaultdict[str, list[tuple[int, int]]](list)
-    for request in completed(history, "request"):
+    for request in completed_events(history, "request"):
         epoch = request.fields.get("leader_epoch")
         broker = request.fields.get("broker")
         if isinstance(epoch, int):
             rises = served[f"{request.key} {broker}"]
             known = max((later for end, later in rises if end < request.begin), default=epoch)
-            found.require(request, f"broker {broker} serves leader epoch {epoch} after {known}", holds=epoch >= known)
+            result.require(request, f"broker {broker} serves leader epoch {epoch} after {known}", holds=epoch >= known)
             if not rises or epoch > rises[-1][1]:
                 rises.append((request.end, epoch))
-    return found
+    return result
 
 
 def outages(history: History, replicas: Completed) -> Iterator[tuple[int, int]]:
@@ -166,10 +166,10 @@ def outages(history: History, replicas: Completed) -> Iterator[tuple[int, int]]:
         return
     down = list[Json]()
     since = None
-    for event in completed(history, "down", "up"):
+    for event in completed_events(history, "down", "up"):
         broker = event.rows[0].value
         down = [other for other in down if other != broker] + ([broker] if event.function == "down" else [])
-        is_short = sum(one not in down for one in brokers) < minimum
+        is_short = sum(broker not in down for broker in brokers) < minimum
         if is_short and since is None:
             since = event.end
         elif not is_short and since is not None:
@@ -181,29 +181,29 @@ def outages(history: History, replicas: Completed) -> Iterator[tuple[int, int]]:
 
 def nothing_commits_below_min_isr(history: History) -> RuleResult:
     """REP-6: while too few replicas run, no new record is acknowledged for acks=all, and none becomes readable."""
-    found = RuleResult()
+    result = RuleResult()
     sends = sends_by_key(history)
-    scans = list(completed(history, "scan"))
-    for replicas in completed(history, "replicas"):
+    scans = list(completed_events(history, "scan"))
+    for replicas in completed_events(history, "replicas"):
         for since, until in outages(history, replicas):
             during = [(send, row) for send, row in sends[replicas.key] if since < send.begin and send.end < until]
             for send, row in during:
                 problem = f"offset {row.offset} is acknowledged for acks=all by too few replicas"
-                found.require(send, problem, holds=send.fields.get("acks") != "all")
+                result.require(send, problem, holds=send.fields.get("acks") != "all")
                 for scan in scans:
                     if scan.key == replicas.key and send.end < scan.end < until:
                         problem = f"offset {row.offset} is readable although too few replicas have it"
-                        found.require(scan, problem, holds=row.offset not in scan.records)
-    return found
+                        result.require(scan, problem, holds=row.offset not in scan.records)
+    return result
 
 
 def unclean_elections_lose_only_what_was_missed(history: History) -> RuleResult:
     """REP-9: an unclean election may lose what was written while the elected replica was down, and nothing else."""
-    found = RuleResult()
+    result = RuleResult()
     sends = sends_by_key(history)
     went_down = dict[str, int]()
     exempt = defaultdict[Json, list[tuple[int, int]]](list)
-    for event in completed(history, "down", "unclean_election", "scan"):
+    for event in completed_events(history, "down", "unclean_election", "scan"):
         if event.function == "down":
             went_down[str(event.rows[0].value)] = event.end
         elif event.function == "unclean_election":
@@ -214,27 +214,30 @@ def unclean_elections_lose_only_what_was_missed(history: History) -> RuleResult:
                 is_exempt = any(since < send.end and send.begin < until for since, until in exempt[event.key])
                 if send.end < event.end and send.fields.get("acks") == "all" and not is_exempt:
                     problem = f"{row.value!r} is gone from offset {row.offset}, and no election explains that"
-                    found.require(event, problem, holds=records.get(row.offset) == row.value)
-    return found
+                    result.require(event, problem, holds=records.get(row.offset) == row.value)
+    return result
 
 
 def consumers_keep_their_delivery_promise(history: History) -> RuleResult:
     """OFF-2: at least once, no commit passes a record that was not processed. At most once, none is processed twice."""
-    found = RuleResult()
+    result = RuleResult()
     sends = sends_by_key(history)
-    promises = {str(one.fields.get("group")): one.fields.get("delivery") for one in completed(history, "processed")}
+    promises = {
+        str(operation.fields.get("group")): operation.fields.get("delivery")
+        for operation in completed_events(history, "processed")
+    }
     processed = defaultdict[tuple[str, Json], set[int]](set)
-    for event in completed(history, "processed", "commit"):
+    for event in completed_events(history, "processed", "commit"):
         group = str(event.fields.get("group"))
         for row in event.rows:
             done = processed[group, row.key]
             if event.function == "processed":
                 if promises[group] == "at-most-once":
-                    found.require(event, f"offset {row.offset} is processed twice", holds=row.offset not in done)
+                    result.require(event, f"offset {row.offset} is processed twice", holds=row.offset not in done)
                 done.add(row.offset)
             elif promises.get(group) == "at-least-once":
                 skipped = [
                     sent.offset for _, sent in sends[row.key] if sent.offset < row.offset and sent.offset not in done
                 ]
-                found.require(event, f"the commit passes offsets that nobody processed: {skipped}", holds=not skipped)
-    return found
+                result.require(event, f"the commit passes offsets that nobody processed: {skipped}", holds=not skipped)
+    return result

@@ -91,8 +91,8 @@ def assignments_are_kafkas() -> TrialResult:
     groups += [(case, as_java_iterates(case)) for case in kafka_cases("kafka_random.json")]
     inputs = f"{len(groups)} groups that Apache Kafka has assigned"
     for case, group in groups:
-        if (found := result_of(case, group)) != case.expected:
-            return TrialResult(inputs, f"{case.name} is assigned as {found}, and by Kafka as {case.expected}")
+        if (actual := result_of(case, group)) != case.expected:
+            return TrialResult(inputs, f"{case.name} is assigned as {actual}, and by Kafka as {case.expected}")
     return TrialResult(inputs)
 
 

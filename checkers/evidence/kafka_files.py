@@ -44,9 +44,9 @@ def rebuilt_indexes_are_kafkas() -> TrialResult:
     log, disk = open_segments()
     log.close()
     rebuilt = dict(disk.image)
-    right = {path: data for path, data in files_of_log().items() if path.endswith(("index", "checkpoint"))}
-    wrong = [f"{path} is rebuilt with other bytes" for path in right if rebuilt.get(path) != right[path]]
-    return TrialResult(f"{len(right)} files of Apache Kafka 4.1.0", "; ".join(wrong))
+    expected = {path: data for path, data in files_of_log().items() if path.endswith(("index", "checkpoint"))}
+    problems = [f"{path} is rebuilt with other bytes" for path in expected if rebuilt.get(path) != expected[path]]
+    return TrialResult(f"{len(expected)} files of Apache Kafka 4.1.0", "; ".join(problems))
 
 
 @tries("LOG-8")

@@ -53,7 +53,7 @@ def deep(check: GuaranteeCheck) -> GuaranteeCheck:
 
 
 def larger_check(name: str, bounds: Mapping[str, int]) -> GuaranteeCheck:
-    """That a spec holds at larger bounds."""
+    """The check that a spec holds at larger bounds."""
     spec = find_spec(name)
     values = [f"{bound}={value}" for bound, value in bounds.items()]
     check = fixed_check(spec, evidence_of(spec))

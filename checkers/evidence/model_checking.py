@@ -60,7 +60,9 @@ def checks() -> Iterator[GuaranteeCheck]:
         yield fixed
         for expected in expected_violations(spec):
             check = violation_check(expected, evidence)
-            is_compiled = check.group == fixed.group and expected.expect.breaks not in (e.name for e in spec.liveness)
+            is_compiled = check.group == fixed.group and expected.expect.breaks not in (
+                eventually.name for eventually in spec.liveness
+            )
             yield check if is_compiled else replace(check, effort="default")
         if spec.liveness:
             yield liveness_check(spec, evidence)
@@ -97,26 +99,26 @@ def guarantees_named(spec: Spec, promise: Property) -> tuple[str, ...]:
 
 
 def fixed_check(spec: Spec, evidence: tuple[Evidence, ...]) -> GuaranteeCheck:
-    """That all safety properties of a spec hold at its default bounds."""
+    """The check that all safety properties of a spec hold at its default bounds."""
     names = safety_properties(spec)
     return GuaranteeCheck(
         name=spec.name,
         group=compiled_group(at(spec)),
         command=f"logproof explore {spec.name}{' --refine' if spec.refines else ''}",
-        evidence=tuple(e for e in evidence if e.property in names),
+        evidence=tuple(piece for piece in evidence if piece.property in names),
         run=partial(explore_fixed, spec.name),
         family=spec.name,
     )
 
 
 def violation_check(expected: ExpectedViolation, evidence: tuple[Evidence, ...]) -> GuaranteeCheck:
-    """That a variant breaks what it must."""
+    """The check that a variant breaks what it must."""
     breaks = expected.expect.breaks
     return GuaranteeCheck(
         name=expected.name,
         group=compiled_group(expected.instance),
         command=f"logproof explore {expected.spec} --bug {expected.variant}{options_for(expected)}",
-        evidence=tuple(e for e in evidence if e.property == breaks),
+        evidence=tuple(piece for piece in evidence if piece.property == breaks),
         run=partial(explore_variant, expected),
         family=expected.spec,
     )
@@ -131,13 +133,13 @@ def options_for(expected: ExpectedViolation) -> str:
 
 
 def liveness_check(spec: Spec, evidence: tuple[Evidence, ...]) -> GuaranteeCheck:
-    """That the liveness properties of a spec hold in its whole state graph, at its default bounds."""
+    """The check that the liveness properties of a spec hold in its whole state graph, at its default bounds."""
     names = {promise.name for promise in spec.liveness}
     return GuaranteeCheck(
         name=f"{spec.name}-liveness",
         group=f"{spec.name}-liveness",  # a graph is compiled apart, without symmetry
         command=f"logproof explore {spec.name} --liveness",
-        evidence=tuple(e for e in evidence if e.property in names),
+        evidence=tuple(piece for piece in evidence if piece.property in names),
         run=partial(explore_liveness, spec.name),
         family=spec.name,
         effort="default",
@@ -146,7 +148,10 @@ def liveness_check(spec: Spec, evidence: tuple[Evidence, ...]) -> GuaranteeCheck
 
 def safety_properties(spec: Spec) -> tuple[str, ...]:
     """The names of the invariants, step properties and refinements."""
-    return (*(p.__name__ for p in (*spec.invariants, *spec.step_properties)), *(r.name for r in spec.refines))
+    return (
+        *(predicate.__name__ for predicate in (*spec.invariants, *spec.step_properties)),
+        *(refinement.name for refinement in spec.refines),
+    )
 
 
 def compiled_group(instance: Instance) -> str:
@@ -167,8 +172,8 @@ def search_violation(expected: ExpectedViolation) -> Exploration:
     breaks = expected.expect.breaks
     if breaks not in {promise.name for promise in instance.spec.liveness}:
         return explore(instance, SearchOptions(properties=(breaks,), workers=1))
-    found = check_liveness(instance, (breaks,), SearchOptions(properties=(), workers=1))
-    return replace(found.exploration, verdict=found.verdicts[breaks])
+    result = check_liveness(instance, (breaks,), SearchOptions(properties=(), workers=1))
+    return replace(result.exploration, verdict=result.verdicts[breaks])
 
 
 def explore_variant(expected: ExpectedViolation) -> CheckOutcome:
@@ -219,8 +224,8 @@ def difference(expected: ExpectedViolation, verdict: Verdict) -> str | None:
 
 def explore_liveness(spec: str) -> CheckOutcome:
     """Search, and check every liveness property on the graph."""
-    found = check_liveness(at(find_spec(spec)), None, SearchOptions(workers=1))
-    verdict = worst_verdict((found.exploration.verdict, *found.verdicts.values()))
-    states = found.exploration.distinct_states
+    result = check_liveness(at(find_spec(spec)), None, SearchOptions(workers=1))
+    verdict = worst_verdict((result.exploration.verdict, *result.verdicts.values()))
+    states = result.exploration.distinct_states
     summary = f"holds in a graph of {quantity(states, 'state')}"
     return CheckOutcome(verdict.verdict, summary, problem_of(verdict), figures={"distinct_states": states})

@@ -44,8 +44,8 @@ def sticky_bytes_are_bounded() -> TrialResult:
 @tries("PART-3")
 def keys_move_only_to_the_new_node() -> TrialResult:
     """One node more."""
-    wrong = (wrong_moves(balance_of(scheme, KEYS, NODES)) for scheme in UNBOUNDED_SCHEMES)
-    return TrialResult(f"{KEYS:,} keys on {NODES} nodes", "; ".join(filter(None, wrong)))
+    problems = (wrong_moves(balance_of(scheme, KEYS, NODES)) for scheme in UNBOUNDED_SCHEMES)
+    return TrialResult(f"{KEYS:,} keys on {NODES} nodes", "; ".join(filter(None, problems)))
 
 
 @tries("PART-4")

@@ -34,8 +34,8 @@ def take_every_step() -> CheckOutcome:
     """Lead the cluster through every step of a state graph."""
     cover = explore_and_cover(at(protocol.SPEC, **BOUNDS))
     result = cover.run()
-    if (wrong := result.violation) is not None:
-        return CheckOutcome("violated", "", f"{wrong.step} {wrong}", breaks=wrong.guarantee)
+    if (violation := result.violation) is not None:
+        return CheckOutcome("violated", "", f"{violation.step} {violation}", breaks=violation.guarantee)
     return CheckOutcome(
         "holds", f"holds for {cover.graph.edges:,} steps of a state graph, and {result.refused:,} refusals"
     )
@@ -51,8 +51,8 @@ def follow_counterexample(expected: ExpectedViolation) -> CheckOutcome:
     with_bug, without_bug = (
         follow(expected.instance, verdict.trace, switches) for switches in (Switches(**{bug: True}), NO_BUGS)
     )
-    if (wrong := without_bug.violation) is not None:
-        return CheckOutcome("violated", "", f"without {bug}: {wrong}", breaks=wrong.guarantee)
+    if (violation := without_bug.violation) is not None:
+        return CheckOutcome("violated", "", f"without {bug}: {violation}", breaks=violation.guarantee)
     if with_bug.violation is None or with_bug.violation.event != with_bug.refused_step:
         return CheckOutcome("holds", "", f"{bug} must be caught at step {with_bug.refused_step}", caught=bug)
     return CheckOutcome("violated", f"caught at step {with_bug.refused_step}: {with_bug.violation.step}", caught=bug)
@@ -61,15 +61,15 @@ def follow_counterexample(expected: ExpectedViolation) -> CheckOutcome:
 def checks() -> Iterator[GuaranteeCheck]:
     """The checks of this module. Each bug has the shortest of its counterexamples."""
     spec = protocol.SPEC
-    found = dict[str, ExpectedViolation]()
+    violations = dict[str, ExpectedViolation]()
     for expected in sorted(expected_violations(spec), key=lambda expected: expected.expect.depth):
         if expected.variant in bug_names("replication"):
-            found.setdefault(expected.variant, expected)
+            violations.setdefault(expected.variant, expected)
     command = "logproof simulate"
     yield GuaranteeCheck(
         f"{SUBJECT}-{spec.name}-cover", spec.name, f"{command} cover", (), take_every_step, "default", AT_STAKE
     )
-    for bug, expected in found.items():
+    for bug, expected in violations.items():
         yield GuaranteeCheck(
             name=f"{SUBJECT}-{spec.name}-{bug}",
             group=compiled_group(expected.instance),

@@ -46,13 +46,13 @@ def checks() -> Iterator[GuaranteeCheck]:
 
 def check_rule(rule: Rule, name: str, *, is_control: bool) -> CheckOutcome:
     """Apply a rule to a history."""
-    found = rule(read_history(FOLDER / "rules" / f"{name}.jsonl.zst"))
+    result = rule(read_history(FOLDER / "rules" / f"{name}.jsonl.zst"))
     caught = name if is_control else None
-    if found.cases == 0:
+    if result.cases == 0:
         return CheckOutcome("unknown", "", f"{name} has nothing that {rule.__name__} applies to", caught)
-    if found.problems:
+    if result.problems:
         return CheckOutcome(
-            "violated", f"caught: {found.problems[0]}", None if is_control else found.problems[0], caught
+            "violated", f"caught: {result.problems[0]}", None if is_control else result.problems[0], caught
         )
     problem = f"{name} must break {rule.__name__}, but it holds" if is_control else None
-    return CheckOutcome("holds", f"holds in {quantity(found.cases, 'case')}", problem, caught, {"cases": found.cases})
+    return CheckOutcome("holds", f"holds in {quantity(result.cases, 'case')}", problem, caught, {"cases": result.cases})

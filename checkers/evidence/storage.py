@@ -71,23 +71,23 @@ def crash_programs(all_bounds: Sequence[CrashBounds]) -> TrialResult:
     """Let power fail at every point of all programs within some bounds."""
     programs = points = outcomes = images = 0
     for bounds in all_bounds:
-        found = crash_points(bounds)
-        programs = programs + found.programs
-        points = points + found.points
-        outcomes = outcomes + found.outcomes
-        images = images + found.images
-        what = f"{programs:,} short programs: {points:,} crash points, {outcomes:,} outcomes, {images:,} disks"
-        if found.verdict != "holds":
-            return TrialResult(what, str(found.finding or found.reason), found.verdict)
-    return TrialResult(what)
+        result = crash_points(bounds)
+        programs += result.programs
+        points += result.points
+        outcomes += result.outcomes
+        images += result.images
+        summary = f"{programs:,} short programs: {points:,} crash points, {outcomes:,} outcomes, {images:,} disks"
+        if result.verdict != "holds":
+            return TrialResult(summary, str(result.finding or result.reason), result.verdict)
+    return TrialResult(summary)
 
 
 @tries("LOG-4")
 def damage_is_repaired_or_refused() -> TrialResult:
     """Anything happens to any file."""
-    found = try_damage(range(100), 10)
+    result = try_damage(range(100), 10)
     return TrialResult(
-        f"{found.refused + found.opened:,} damaged logs, of which {found.refused} were refused", found.finding
+        f"{result.refused + result.opened:,} damaged logs, of which {result.refused} were refused", result.finding
     )
 
 
@@ -110,9 +110,9 @@ def recovery_that_cuts_whatever_is_wrong() -> TrialResult:
 
 def misdirect_writes(operations: tuple[Operation, ...] = tuple(Operation), config: LogConfig = CONFIG) -> TrialResult:
     """Misdirect each write of each operation to each place."""
-    found = misdirected_writes(1, BATCH_BYTES, (APPEND, APPEND, Operation.FLUSH), operations, config)
-    what = f"{found.noticed + found.intact} misdirected writes: {found.noticed} noticed, {found.intact} harmless"
-    return TrialResult(what, "".join(found.findings[:1]))
+    result = misdirected_writes(1, BATCH_BYTES, (APPEND, APPEND, Operation.FLUSH), operations, config)
+    summary = f"{result.noticed + result.intact} misdirected writes: {result.noticed} noticed, {result.intact} harmless"
+    return TrialResult(summary, "".join(result.findings[:1]))
 
 
 def log_that_does_not_stop() -> TrialResult:
@@ -122,18 +122,20 @@ def log_that_does_not_stop() -> TrialResult:
 
 def fail_disks(all_bounds: Sequence[ErrorBounds]) -> TrialResult:
     """Run programs on failing disks."""
-    found = [error_points(bounds) for bounds in all_bounds]
-    programs, errors, outcomes = (sum(getattr(one, n) for one in found) for n in ("programs", "errors", "outcomes"))
-    findings = [finding for one in found for finding in one.findings]
-    what = f"{programs} programs on failing disks: {errors:,} errors, {outcomes:,} outcomes"
-    return TrialResult(what, "".join(findings[:1]))
+    results = [error_points(bounds) for bounds in all_bounds]
+    programs, errors, outcomes = (
+        sum(getattr(result, name) for result in results) for name in ("programs", "errors", "outcomes")
+    )
+    findings = [finding for result in results for finding in result.findings]
+    summary = f"{programs} programs on failing disks: {errors:,} errors, {outcomes:,} outcomes"
+    return TrialResult(summary, "".join(findings[:1]))
 
 
 @tries("LOG-5")
 def indexes_find_what_a_scan_finds() -> TrialResult:
     """All small segments."""
-    found = check_indexes()
-    return TrialResult(f"{found.lookups:,} lookups in {found.layouts} layouts", str(found.finding or ""))
+    result = check_indexes()
+    return TrialResult(f"{result.lookups:,} lookups in {result.layouts} layouts", str(result.finding or ""))
 
 
 @tries("LOG-6")
@@ -150,34 +152,34 @@ def cleaned_transactions_keep_to_the_spec() -> TrialResult:
 
 def in_step(spec: str) -> TrialResult:
     """Walks of the implementation, one a seed."""
-    found = run_walks(spec, SEEDS)
-    wrong = "" if found.difference is None else f"seed {found.seed}:\n{found.difference}"
-    removed = f"{found.removed} removed records, {found.tombstones_removed} of them tombstones or markers"
-    what = f"{found.steps:,} steps of {found.count} walks with {removed}"
-    if not wrong and not 0 < found.tombstones_removed < found.removed:
-        return TrialResult(what, f"too little was cleaned to tell: {removed}", "unknown")
-    return TrialResult(what, wrong)
+    result = run_walks(spec, SEEDS)
+    problem = "" if result.difference is None else f"seed {result.seed}:\n{result.difference}"
+    removed = f"{result.removed} removed records, {result.tombstones_removed} of them tombstones or markers"
+    summary = f"{result.steps:,} steps of {result.count} walks with {removed}"
+    if not problem and not 0 < result.tombstones_removed < result.removed:
+        return TrialResult(summary, f"too little was cleaned to tell: {removed}", "unknown")
+    return TrialResult(summary, problem)
 
 
 @tries("LOG-7")
 def the_start_never_goes_back() -> TrialResult:
     """Random operations, with crashes."""
-    found = try_log_starts(range(30), 60)
-    return TrialResult(f"{found.operations:,} operations, in which it moved {found.moves} times", found.finding)
+    result = try_log_starts(range(30), 60)
+    return TrialResult(f"{result.operations:,} operations, in which it moved {result.moves} times", result.finding)
 
 
 @tries("LOG-8")
 def batches_round_trip_and_flips_are_refused() -> TrialResult:
     """Every codec."""
-    found = try_batches(20, 1)
-    return TrialResult(f"{found.batches} batches of five codecs, and {found.flips:,} flipped bits", found.finding)
+    result = try_batches(20, 1)
+    return TrialResult(f"{result.batches} batches of five codecs, and {result.flips:,} flipped bits", result.finding)
 
 
 @tries("LOG-8")
 def batches_are_read_as_by_a_plain_reader() -> TrialResult:
     """Each byte is changed, and the CRC put right."""
-    found = compare_readers(1)
-    return TrialResult(f"{found.flips:,} variants of {found.batches} batches", found.finding)
+    result = compare_readers(1)
+    return TrialResult(f"{result.flips:,} variants of {result.batches} batches", result.finding)
 
 
 def reader_that_drops_headers() -> TrialResult:
@@ -194,13 +196,14 @@ def reader_that_drops_headers() -> TrialResult:
 @tries("INF-1")
 def no_codec_beats_entropy() -> TrialResult:
     """Symbols of a known distribution, and of the uniform one."""
-    wrong = []
+    problems = []
     for probabilities in (SKEWED, (1 / 256,) * 256):
         symbols = np.random.default_rng(1).choice(len(probabilities), SYMBOLS, p=probabilities).astype(np.uint8)
-        wrong += [
-            f"{found.compression.name} takes {found.bits:,} bits" for found in refutations(symbols, probabilities)
+        problems += [
+            f"{refutation.compression.name} takes {refutation.bits:,} bits"
+            for refutation in refutations(symbols, probabilities)
         ]
-    return TrialResult(f"{SYMBOLS:,} symbols of each of two sources, five codecs", "; ".join(wrong))
+    return TrialResult(f"{SYMBOLS:,} symbols of each of two sources, five codecs", "; ".join(problems))
 
 
 def checks() -> Iterator[GuaranteeCheck]:

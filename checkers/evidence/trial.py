@@ -68,8 +68,8 @@ def run_trial(trial: Trial) -> CheckOutcome:
 
 def run_injected_bug(trial: Trial) -> CheckOutcome:
     """The outcome of a trial with an injected bug; it passes only if the trial finds a violation."""
-    found = run_trial(trial)
+    result = run_trial(trial)
     bug = trial.__name__
-    if found.verdict == "violated":
-        return CheckOutcome("violated", f"caught: {found.problem}", caught=bug)
-    return CheckOutcome(found.verdict, "", f"{bug} must be found, but the verdict is {found.verdict}", caught=bug)
+    if result.verdict == "violated":
+        return CheckOutcome("violated", f"caught: {result.problem}", caught=bug)
+    return CheckOutcome(result.verdict, "", f"{bug} must be found, but the verdict is {result.verdict}", caught=bug)

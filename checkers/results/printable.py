@@ -18,7 +18,7 @@ COMMAND: Final = re.compile(r"(?<!\S)(?=::\w)|(?<=##)(?=(?:vso)?\[)")
 
 def printable(text: object) -> str:
     r"""A text as part of one line. What a terminal would obey is written as in Python, such as `\x1b` and `\n`."""
-    escaped = UNPRINTABLE.sub(lambda found: found[0].encode("unicode_escape").decode("ascii"), str(text))
+    escaped = UNPRINTABLE.sub(lambda match: match[0].encode("unicode_escape").decode("ascii"), str(text))
     return COMMAND.sub(r"\\", escaped)
 
 

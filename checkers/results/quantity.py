@@ -5,4 +5,5 @@ from __future__ import annotations
 
 def quantity(count: int, noun: str, plural: str = "") -> str:
     """A number with its noun, in the plural unless the number is one: "1 check", "2 checks"."""
-    return f"{count:,} {noun if count == 1 else plural or f'{noun}s'}"
+    plural = plural or f"{noun}s"
+    return f"{count:,} {noun if count == 1 else plural}"

@@ -59,9 +59,9 @@ class Scope:
 
     def __add__(self, other: Scope) -> Scope:
         counts: dict[tuple[str, str, str], int] = {}
-        for each in (*self.examined, *other.examined):
-            kind = (each.noun, each.detail, each.plural)
-            counts[kind] = counts.get(kind, 0) + each.count
+        for part in (*self.examined, *other.examined):
+            kind = (part.noun, part.detail, part.plural)
+            counts[kind] = counts.get(kind, 0) + part.count
         return Scope(
             tuple(Examined(count, *kind) for kind, count in counts.items()),
             tuple(dict.fromkeys((*self.not_examined, *other.not_examined))),
@@ -70,25 +70,25 @@ class Scope:
     @property
     def gaps(self) -> tuple[NotExamined, ...]:
         """The parts that were not examined and may matter."""
-        return tuple(each for each in self.not_examined if not each.rule)
+        return tuple(omission for omission in self.not_examined if not omission.rule)
 
     @property
     def is_complete(self) -> bool:
         """Whether something was examined, and nothing that may matter was left out."""
-        return any(each.count > 0 for each in self.examined) and not self.gaps
+        return any(part.count > 0 for part in self.examined) and not self.gaps
 
     def sentences(self, *, everything: bool = False) -> Iterator[str]:
         """Yield the account for people: one sentence for what was examined, and one for each reason, gaps first."""
-        yield f"Examined: {'; '.join(str(each) for each in self.examined if each.count) or 'nothing'}."
+        yield f"Examined: {'; '.join(str(part) for part in self.examined if part.count) or 'nothing'}."
         parts: dict[tuple[str, str], list[str]] = {}
-        for each in sorted(self.not_examined, key=lambda each: bool(each.rule)):
-            parts.setdefault((each.reason, each.rule), []).append(each.what)
+        for omission in sorted(self.not_examined, key=lambda omission: bool(omission.rule)):
+            parts.setdefault((omission.reason, omission.rule), []).append(omission.what)
         reasons = list(parts.items())
         for (reason, rule), names in reasons if everything else reasons[:SHOWN]:
             shown = names if everything else names[:NAMED]
-            what = ", ".join(shown) + (f" and {len(names) - len(shown):,} more" if shown != names else "")
+            subjects = ", ".join(shown) + (f" and {len(names) - len(shown):,} more" if shown != names else "")
             note = f" This does not affect the verdict: {rule.rstrip('.')}." if rule else ""
-            yield f"Not examined: {what}: {reason.rstrip('.')}.{note}"
+            yield f"Not examined: {subjects}: {reason.rstrip('.')}.{note}"
         if not everything and len(reasons) > SHOWN:
             yield f"Not examined: {quantity(sum(len(names) for _, names in reasons[SHOWN:]), 'more part')}; see --json."
 
@@ -100,11 +100,11 @@ class Scope:
         """The keys `examined` and `not_examined`, for the top level of a command's JSON object."""
         return {
             "examined": [
-                {"count": each.count, "kind": each.noun, "detail": each.detail} for each in self.examined if each.count
+                {"count": part.count, "kind": part.noun, "detail": part.detail} for part in self.examined if part.count
             ],
             "not_examined": [
-                {"what": each.what, "reason": each.reason, "cannot_matter": each.rule or None}
-                for each in self.not_examined
+                {"what": omission.what, "reason": omission.reason, "cannot_matter": omission.rule or None}
+                for omission in self.not_examined
             ],
         }
 

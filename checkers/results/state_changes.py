@@ -168,17 +168,21 @@ class CellRenderer:
         return f"{drawn.label}={text}" if drawn.label else f"{UNLABELLED}{text}"
 
     def _render_fields(self, shape: Struct, value: Record) -> list[str]:
-        requested = self._drawings(shape)
-        covered = {name for drawn in requested for name in drawn.fields}
-        tokens = [self._render_field(drawn, value) for drawn in requested]
-        return tokens + [f"{n}={self.show(s, value.values[n])}" for n, s in shape.fields if n not in covered]
+        drawings = self._drawings(shape)
+        covered = {name for drawn in drawings for name in drawn.fields}
+        tokens = [self._render_field(drawn, value) for drawn in drawings]
+        return tokens + [
+            f"{name}={self.show(field_shape, value.values[name])}"
+            for name, field_shape in shape.fields
+            if name not in covered
+        ]
 
     def show(self, shape: Shape, value: Any) -> str:
         """Format a value. Records may define their own rendering."""
         if isinstance(shape, Scalar):
             return shape.show(value)
         if isinstance(shape, Vector):
-            return "[" + " ".join(self.show(shape.element, v) for v in value.values) + "]"
+            return "[" + " ".join(self.show(shape.element, item) for item in value.values) + "]"
         if shape.is_counted:
             return shape.enclose(self.show(shape.slots.element, element) for element in value.elements)
         tokens = self._render_fields(shape, value)

@@ -117,8 +117,8 @@ Verdict = Holds | Violated | Unknown
 
 def worst(verdicts: Iterable[VerdictName]) -> VerdictName:
     """Violated if any verdict is, else unknown if any is, else holds."""
-    found = set(verdicts)
-    return next((name for name in WORST_FIRST if name in found), "holds")
+    distinct = set(verdicts)
+    return next((name for name in WORST_FIRST if name in distinct), "holds")
 
 
 def worst_verdict(verdicts: Sequence[Verdict]) -> Verdict:

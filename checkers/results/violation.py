@@ -38,7 +38,7 @@ class Violation:
     """A property that does not hold. Two runs most likely show the same bug if they violate the same property."""
 
     guarantee: str
-    """Its id, such as REP-1."""
+    """The guarantee's id, such as REP-1."""
     property: str
     """The name of a rule or an anomaly, or of the action of a spec that refuses a step."""
     place: Place

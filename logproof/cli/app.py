@@ -153,7 +153,7 @@ def search_of(arguments: Namespace, saved: SavedRun | None) -> Callable[[Applica
 
 
 class Result:
-    """Saves a violation as soon as it is seen, and tells how far the search has come whenever it ends."""
+    """Saves a violation as soon as it is seen, and reports how far the search has come whenever it ends."""
 
     def __init__(self, arguments: Namespace) -> None:
         self.arguments = arguments

@@ -96,19 +96,19 @@ def audit_cluster(arguments: Namespace, repositories: list[Path]) -> int:
     names = ",".join(arguments.fail_on or [default]).split(",")
     for name in names:
         refuse_unknown("--fail-on", name, FAIL_ON)
-    requested = list(dict.fromkeys(harm for name in names for harm in FAIL_ON[name]))
+    harms = list(dict.fromkeys(harm for name in names for harm in FAIL_ON[name]))
     files = [read_clients(argument, arguments.prefix) for argument in arguments.client]
     clients = [client for own, _ in files for client in own]
     if repositories:
-        cluster, found, others = read_repositories(arguments, repositories, clients)
-        clients += found
+        cluster, client_files, others = read_repositories(arguments, repositories, clients)
+        clients += client_files
     else:
         cluster = cluster_of(arguments, clients)
         why = "the tool prints only those that it may see", "the audit is of the topics that were given"
         others = Scope() if arguments.bootstrap else Scope((), (NotExamined("topics that no file describes", *why),))
     if not any(client.producer for client in clients):
         clients.append(client_of("the defaults of java", None, {}))
-    result = audit_settings(cluster, clients, requested, sum((scope for _, scope in files), others))
+    result = audit_settings(cluster, clients, harms, sum((scope for _, scope in files), others))
     report = Report(
         verdict=result.verdict,
         lines=lambda: settings_audit.lines_of(result, text_width()),
@@ -146,7 +146,7 @@ def read_repositories(
 
 
 def cluster_of(arguments: Namespace, clients: list[Client]) -> ClusterFacts:
-    """Ask the cluster, or read what a tool has printed of it."""
+    """Query the cluster, or read what a tool has printed of it."""
     if not arguments.bootstrap:
         if arguments.command_config:
             raise UserError("--command-config says how to connect, so it needs --bootstrap")

@@ -27,7 +27,7 @@ def add_target(parser: ArgumentParser) -> _ArgumentGroup:
 
 
 def add_for_verify(parser: ArgumentParser) -> None:
-    """Also declare what is checked and accepted."""
+    """Declare the options of `verify` for a broker: the target, and what is checked and accepted."""
     add = add_target(parser).add_argument
     add("--seed", type=int, metavar="N", help="the seed of the random scripts (0)")
     add("--strict", action="store_true", help="fail if responses differ from those of Apache Kafka")

@@ -17,7 +17,7 @@ from logproof.specs.language.instance import variants
 from logproof.specs.language.nearest_names import hint_for
 
 SEEDS = 1000
-"""So many random runs of a simulated system are tried at most. They end at the first that shows the bug."""
+"""How many random runs of a simulated system are tried at most. They end at the first that shows the bug."""
 
 
 def add(parser: ArgumentParser) -> None:

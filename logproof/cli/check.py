@@ -106,14 +106,14 @@ def values(_subcommand: str) -> Values:
 
 def by_file(texts: list[str], option: str) -> dict[str, str]:
     """The value of an option for each file, and under "" for all others. Raises UserError."""
-    found: dict[str, str] = {}
+    values: dict[str, str] = {}
     for text in texts:
         file, _, value = text.rpartition("=")
-        if not value or found.setdefault(file, value) != value:
+        if not value or values.setdefault(file, value) != value:
             raise UserError(
                 f"{option} {text}: give one value for all files, or one for each, as in {option} FILE=VALUE"
             )
-    return found
+    return values
 
 
 def parse_partition(text: str) -> int:
@@ -158,33 +158,33 @@ def run(arguments: Namespace) -> int:
             sent=[*map(Path, arguments.sent)],
             progress=progress,
         )
-        history, found = check_recordings(
+        history, outcome = check_recordings(
             Recordings(arguments.file, reading), replace(request_of(options, log), rule=rule)
         )
-    assessment = apply_failure_rule(found, rule)
-    losses = losses_in(found)
+    assessment = apply_failure_rule(outcome, rule)
+    losses = losses_in(outcome)
     result = Report(
         verdict=assessment.verdict,
-        lines=lambda: report(history, found, assessment, everything=arguments.verbose),
-        json=lambda: as_json(history, found, assessment, losses, arguments),
-        page=lambda: page_of(history, found, assessment, losses, everything=arguments.verbose),
+        lines=lambda: report(history, outcome, assessment, everything=arguments.verbose),
+        json=lambda: as_json(history, outcome, assessment, losses, arguments),
+        page=lambda: page_of(history, outcome, assessment, losses, everything=arguments.verbose),
     )
     return emit(result, arguments)
 
 
 def requested_model(arguments: Namespace) -> str | OwnModel | None:
     """The requested model, or None if it is to be chosen by the operations. Raises UserError."""
-    own = ":" in arguments.model
-    if arguments.set and not own:
+    is_custom = ":" in arguments.model
+    if arguments.set and not is_custom:
         raise UserError(f"--set {arguments.set[0]} needs a spec of your own: --model path/to/own_spec.py:SPEC")
-    if own:
+    if is_custom:
         return resolve_model(arguments.model, dict(parse_bound(text) for text in arguments.set))
     return None if arguments.model == AUTO else str(arguments.model)
 
 
 def page_of(
     history: History | None,
-    found: CheckResult,
+    result: CheckResult,
     assessment: Assessment,
     losses: Losses | None,
     *,
@@ -193,5 +193,7 @@ def page_of(
     """The HTML page of a history. `everything` lists and draws much more evidence."""
     from logproof.reports.pages.history_page import Verdict, history_page  # noqa: PLC0415 - loading templates takes time
 
-    verdict = Verdict(assessment, page_headline(found, assessment, losses), tuple(remarks(history, found)), everything)
-    return history_page(history, found, verdict, losses)
+    verdict = Verdict(
+        assessment, page_headline(result, assessment, losses), tuple(remarks(history, result)), everything
+    )
+    return history_page(history, result, verdict, losses)

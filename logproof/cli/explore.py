@@ -262,7 +262,9 @@ def lines(arguments: Namespace, instance: Instance, result: Exploration) -> Iter
         yield f"compact: a state was missed with a probability of at most {result.miss_probability:.2g}"
     yield "actions: " + ", ".join(f"{name} {count:,}" for name, count in result.fired.items())
     if result.reached:
-        met = (f"{name} {'never' if d is None else f'at depth {d}'}" for name, d in result.reached.items())
+        met = (
+            f"{name} never" if depth is None else f"{name} at depth {depth}" for name, depth in result.reached.items()
+        )
         yield "reachable: " + ", ".join(met)
     if result.unreached is not None:
         so_far = "" if result.verdict.verdict == "holds" else " so far"

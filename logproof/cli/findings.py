@@ -122,16 +122,17 @@ def width() -> int:
 
 def render_markdown(text: str) -> str:
     """Lay out Markdown as plain text."""
-    console = Console(width=width(), color_system=None, file=(output := StringIO()))
+    output = StringIO()
+    console = Console(width=width(), color_system=None, file=output)
     console.print(Markdown(unlinked(text), hyperlinks=False))
     return "\n".join(line.rstrip() for line in output.getvalue().splitlines()).strip("\n")
 
 
 def counterexample(spec: str, variant: str) -> Iterator[str]:
     """Yield the shortest counterexample of a spec with Kafka's behaviour, and the command that finds it."""
-    found = counterexample_of(spec, variant)
+    example = counterexample_of(spec, variant)
     yield from ("", f"The spec {spec} with Kafka's rule, {variant}:")
-    yield draw(found.instance, found.violated, terminal_look())
+    yield draw(example.instance, example.violated, terminal_look())
     yield f"To find it, run: {command_for(spec, variant)}"
 
 

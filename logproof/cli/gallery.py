@@ -24,10 +24,16 @@ def add(parser: ArgumentParser) -> None:
 
 
 def describe(name: str) -> dict[str, object]:
-    found = load(FOLDER / f"{name}.json")
-    bug = " ".join(variants(find_spec(found.subject))[found.variant].doc.split())
-    length = f"{quantity(found.depth, 'step')}{'' if found.loop is None else ', and a loop'}"
-    return {"name": name, "spec": found.subject, "property": found.broken, "length": length, "bug": bug}
+    counterexample = load(FOLDER / f"{name}.json")
+    bug = " ".join(variants(find_spec(counterexample.subject))[counterexample.variant].doc.split())
+    length = f"{quantity(counterexample.depth, 'step')}{'' if counterexample.loop is None else ', and a loop'}"
+    return {
+        "name": name,
+        "spec": counterexample.subject,
+        "property": counterexample.broken,
+        "length": length,
+        "bug": bug,
+    }
 
 
 def run(arguments: Namespace) -> int:
@@ -53,10 +59,10 @@ def write_pages(folder: Path, names: list[str]) -> None:
     refuse_unwritable(folder / "index.html")
     entries = []
     for name in names:
-        found = replay(load(FOLDER / f"{name}.json"))
-        assert isinstance(found, Replayed), f"{name}: {found}"
-        page = counterexample_page(found.instance, found.violated, f"logproof replay {name}")
+        replayed = replay(load(FOLDER / f"{name}.json"))
+        assert isinstance(replayed, Replayed), f"{name}: {replayed}"
+        page = counterexample_page(replayed.instance, replayed.violated, f"logproof replay {name}")
         write_atomically(folder / f"{name}.html", page.encode())
-        entries.append((name, found.instance, found.violated))
+        entries.append((name, replayed.instance, replayed.violated))
     write_atomically(folder / "index.html", index_page(entries).encode())
     print(f"wrote {quantity(len(names), 'page')} and {folder / 'index.html'}")

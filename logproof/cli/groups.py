@@ -37,7 +37,7 @@ from logproof.systems.group_coordinator.stored_log import Contents, load_folder
 SEEDS = 100
 COLUMNS = ("group", "type", "state", "members", "offsets")
 EXAMPLES = 3
-"""So many problems of a kind are made as small as possible. The smallest one is shown."""
+"""How many problems of a kind are made as small as possible. The smallest one is shown."""
 
 
 def add(parser: ArgumentParser) -> None:
@@ -100,7 +100,7 @@ def contents_lines(folder: Path, contents: Contents) -> Iterator[str]:
 
 def run_seeds(arguments: Namespace) -> int:
     counts = Counter[str]()
-    found = dict[str, list[CoordinatorViolation]]()
+    violations = dict[str, list[CoordinatorViolation]]()
     started = now()
     try:
         with CheckedCoordinator({TOPIC: PARTITIONS}) as coordinator, status_line() as show:
@@ -108,12 +108,12 @@ def run_seeds(arguments: Namespace) -> int:
                 show(f"seed {seed}; {quantity(counts.total(), 'problem')} so far")
                 for problem in problems_of(coordinator, seed):
                     counts[problem.kind] += 1
-                    found.setdefault(problem.kind, []).append(problem)
+                    violations.setdefault(problem.kind, []).append(problem)
             seconds = now() - started
             show("leaving out steps that don't matter")
             smallest = {
                 kind: min((shrink(coordinator, problem) for problem in problems[:EXAMPLES]), key=size)
-                for kind, problems in found.items()
+                for kind, problems in violations.items()
             }
     except KeyboardInterrupt:
         print(f"interrupted: {quantity(counts.total(), 'problem')} so far", file=sys.stderr)

@@ -30,7 +30,8 @@ class WrappedText(HelpFormatter):
         for line in text.splitlines():
             margin = indent + " " * (len(line) - len(line.lstrip()))
             columns = re.match(r" +\S+ {2,}", line)
-            rest = " " * columns.end() if columns else f"{margin}    " if margin else ""
+            indented = f"{margin}    " if margin else ""
+            rest = " " * columns.end() if columns else indented
             wrapper = TextWrapper(width, margin, rest, break_on_hyphens=False)
             wrapper.break_long_words = False
             lines += wrapper.wrap(line.strip()) or [""]
@@ -74,7 +75,8 @@ def describe(name: str) -> Iterator[str]:
         )
     for option, role in sorted(roles_of(name).items()):
         codes = (f"  {code}  {meaning}" for code, meaning in enumerate(ROLES[role].meanings) if meaning)
-        yield "\n".join([f"exit codes{option and f' with {option}'} (it {role}):", *codes])
+        with_option = f" with {option}" if option else ""
+        yield "\n".join([f"exit codes{with_option} (it {role}):", *codes])
 
 
 def values_of(name: str) -> Values:
@@ -86,5 +88,5 @@ def values_of(name: str) -> Values:
 def roles_of(name: str) -> dict[str, str]:
     """The role of a command under "", and under each option that changes it. A subcommand may have its parent's."""
     forms = [(*form.partition(" --"), title) for title, role in ROLES.items() for form in role.commands]
-    own = {(dashes + option).strip(): title for command, dashes, option, title in forms if command == name}
-    return own or (roles_of(name.partition(" ")[0]) if " " in name else {})
+    roles = {(dashes + option).strip(): title for command, dashes, option, title in forms if command == name}
+    return roles or (roles_of(name.partition(" ")[0]) if " " in name else {})

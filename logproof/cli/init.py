@@ -86,10 +86,10 @@ def run(arguments: Namespace) -> int:
     files[WORKFLOW] = Template(WORKFLOW_TEXT).safe_substitute(
         needs=needs, packages=join([source, *own_dependencies()]), folder=quote(folder.as_posix())
     )
-    there = [path.as_posix() for path in files if path.exists()]
-    if there:
+    existing = [path.as_posix() for path in files if path.exists()]
+    if existing:
         raise UserError(
-            f"{', '.join(there)}: would be replaced; remove what is no longer needed, or name another directory"
+            f"{', '.join(existing)}: would be replaced; remove what is no longer needed, or name another directory"
         )
     for path, text in files.items():
         path.parent.mkdir(parents=True, exist_ok=True)

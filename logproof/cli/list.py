@@ -16,7 +16,7 @@ from logproof.specs.renamed_properties import PROPERTIES
 
 
 def add(_parser: ArgumentParser) -> None:
-    """It has no arguments of its own."""
+    """The command has no arguments of its own."""
 
 
 def run(arguments: Namespace) -> int:
@@ -34,7 +34,7 @@ def lines() -> Iterator[str]:
 
 def describe(spec: Spec) -> Iterator[str]:
     """The bounds, the properties and the variants of a spec."""
-    yield "bounds     " + ", ".join(format_bound(b) for b in spec.bounds)
+    yield "bounds     " + ", ".join(format_bound(bound) for bound in spec.bounds)
     for promise in properties(spec).values():
         yield f"{promise.kind:<10} {promise.name}: {promise.first_sentence}"
     for variant in list(variants(spec).values())[1:]:
@@ -52,13 +52,21 @@ def as_json(spec: Spec) -> dict[str, Any]:
     return {
         "name": spec.name,
         "doc": spec.doc,
-        "bounds": {b.name: {"default": b.default, "low": b.low, "high": b.high, "doc": b.doc} for b in bounds},
-        "properties": {name: {"kind": p.kind, "doc": p.first_sentence} for name, p in (known | former).items()},
+        "bounds": {
+            bound.name: {"default": bound.default, "low": bound.low, "high": bound.high, "doc": bound.doc}
+            for bound in bounds
+        },
+        "properties": {
+            name: {"kind": checked.kind, "doc": checked.first_sentence} for name, checked in (known | former).items()
+        },
         "variants": {
             name: {
-                "doc": v.doc,
-                "expects": [{"breaks": e.breaks, "depth": e.depth, "bounds": dict(e.bounds)} for e in v.expects],
+                "doc": variant.doc,
+                "expects": [
+                    {"breaks": expected.breaks, "depth": expected.depth, "bounds": dict(expected.bounds)}
+                    for expected in variant.expects
+                ],
             }
-            for name, v in list(variants(spec).items())[1:]
+            for name, variant in list(variants(spec).items())[1:]
         },
     }

@@ -123,7 +123,8 @@ def describe_error(error: Exception) -> str:
     if isinstance(error, UserError | SpecError):
         return str(error)
     if isinstance(error, OSError):
-        return f"{'' if error.filename is None else f'{error.filename}: '}{error.strerror or error}"
+        file = "" if error.filename is None else f"{error.filename}: "
+        return f"{file}{error.strerror or error}"
     if isinstance(error, MemoryError):
         return f"out of memory, no verdict: {str(error) or 'try smaller bounds'}"
     place = user_code_location(error)

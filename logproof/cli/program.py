@@ -17,7 +17,7 @@ END_THEIR_SYSTEMS = ("record", "systems", "findings", "groups", "serve")
 LOOK_ALIKES = str.maketrans("│─┼└┌", "|-+++")
 """What stands for the lines of drawings where they can't be printed."""
 NEW_OBJECTS_MAX = 150_000
-"""Python looks for garbage after so many. With its own 700, it would do that hundreds of times during the imports."""
+"""Python looks for garbage after this many. With its own 700, it would do that hundreds of times during the imports."""
 
 
 def main() -> int:

@@ -52,7 +52,7 @@ from logproof.systems.workload.settings import (
 
 OPERATIONS = 1_000
 PAUSE_MS_MAX = 200
-"""With --duration, each client pauses for up to so long before an operation."""
+"""With --duration, the longest pause of a client before an operation."""
 
 
 def add(parser: ArgumentParser) -> None:
@@ -65,12 +65,12 @@ def add(parser: ArgumentParser) -> None:
     add_list(parser, "--set", "NAME=VALUE", "a setting that is otherwise random")
     add("--bug", metavar="NAME", help="inject a bug of clients or groups into the simulated cluster")
     add_flag(parser, "--plan", "print the operations and faults as lines of JSON, and record nothing")
-    own = parser.add_argument_group("a cluster that you run yourself")
-    own.add_argument("--bootstrap", metavar="HOST:PORT", help="record this cluster instead of a SYSTEM")
-    add_list(own, "--client", "NAME=VALUE", "a setting of librdkafka")
-    add_command_config(own)
+    own_cluster = parser.add_argument_group("a cluster that you run yourself")
+    own_cluster.add_argument("--bootstrap", metavar="HOST:PORT", help="record this cluster instead of a SYSTEM")
+    add_list(own_cluster, "--client", "NAME=VALUE", "a setting of librdkafka")
+    add_command_config(own_cluster)
     text = "record at a low rate for this time, such as 20min; Ctrl-C ends early, with a verdict"
-    own.add_argument("--duration", type=positive_seconds, metavar="TIME", help=text)
+    own_cluster.add_argument("--duration", type=positive_seconds, metavar="TIME", help=text)
 
 
 def values(_subcommand: str) -> Values:

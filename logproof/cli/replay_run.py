@@ -68,8 +68,8 @@ def check_evidence(saved: SavedRun, arguments: Namespace, show: Show) -> int:
     history, trace = (
         node if node and node.value is not None else None for node in map(saved.fields.get, ("history", "trace"))
     )
-    count, found = check_saved_history(history) if history else (0, [])
-    if violation := next((violation for violation in found if violation.property == saved.broken), None):
+    count, violations = check_saved_history(history) if history else (0, [])
+    if violation := next((violation for violation in violations if violation.property == saved.broken), None):
         refuse_drawings(arguments, "the evidence is a history")
         lines = (*describe_violation(violation), f"  in the saved history of {quantity(count, 'event')}")
         as_json = {"verdict": "violated", "property": saved.broken, "violation": violation.as_json()}

@@ -56,10 +56,10 @@ def add(parser: ArgumentParser) -> None:
 
 def topic_in(text: str) -> tuple[str, int]:
     """The name and the number of partitions, which is -1 for the default."""
-    found = re.fullmatch(r"([^:]*)(?::(\d{1,9}))?", text, re.ASCII)
-    if found is None:
+    match = re.fullmatch(r"([^:]*)(?::(\d{1,9}))?", text, re.ASCII)
+    if match is None:
         raise UserError(f"--topic {text}: must be a name, or a name and a number of partitions, as in orders:3")
-    return found[1], int(found[2] or -1)
+    return match[1], int(match[2] or -1)
 
 
 def run(arguments: Namespace) -> int:
@@ -98,7 +98,7 @@ def first_messages(arguments: Namespace, registry: SchemaRegistry) -> list[Messa
 
 
 async def write_messages(control: Control, messages: Iterable[Message], recording: Recording | None) -> None:
-    """Those without a key go to the partitions in turn. Raises UserError."""
+    """Messages without a key go to the partitions in turn. Raises UserError."""
     from logproof.model.log.records.batch import Batch, encode  # noqa: PLC0415 - --help starts without
     from logproof.model.log.records.record import Record  # noqa: PLC0415
 

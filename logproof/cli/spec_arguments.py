@@ -72,6 +72,6 @@ def requested_properties(arguments: Namespace, instance: Instance) -> tuple[str,
     names = [current_property(name, properties(spec)) for name in arguments.property]
     if arguments.refine:
         if not names:
-            names = [p.__name__ for p in (*spec.invariants, *spec.step_properties)]
-        names += [r.name for r in spec.refines]
+            names = [predicate.__name__ for predicate in (*spec.invariants, *spec.step_properties)]
+        names += [refinement.name for refinement in spec.refines]
     return tuple(names) or None

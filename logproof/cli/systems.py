@@ -14,7 +14,8 @@ def add(parser: ArgumentParser) -> None:
     actions = parser.add_subparsers(dest="action", required=True, metavar="SUBCOMMAND")
     text = "list the systems, their faults, and what is missing"
     actions.add_parser("list", help=text, description=text)
-    install = actions.add_parser("install", help=(text := "install what a system needs"), description=text)
+    text = "install what a system needs"
+    install = actions.add_parser("install", help=text, description=text)
     install.add_argument("name", choices=list(SYSTEMS), help="the system")
     install.add_argument("--version", metavar="V", help="a version other than the default; several can be installed")
 

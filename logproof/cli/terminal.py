@@ -29,7 +29,7 @@ class GuardedOutput:
 
     def write(self, text: str) -> int:
         """Write a text, which is taken to begin a line."""
-        escaped = self._obeyed.sub(lambda found: f"\\u{ord(found[0]):04x}", text)
+        escaped = self._obeyed.sub(lambda match: f"\\u{ord(match[0]):04x}", text)
         self.stream.write(COMMAND.sub(r"\1\\::", escaped))
         return len(text)
 

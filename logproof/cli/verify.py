@@ -105,12 +105,12 @@ def run(arguments: Namespace) -> int:
     results += run_checks(goal_checks(results, arguments.effort), resources, kept)
     results = list(with_stories(results, end))
     warn_of_cache(kept)
-    covered = [one for one in cover(results) if one.guarantee.id in ids]
-    all_hold = all(verdict_of(one, results) == "holds" for one in covered)
+    covered = [coverage for coverage in cover(results) if coverage.guarantee.id in ids]
+    all_hold = all(verdict_of(coverage, results) == "holds" for coverage in covered)
     result = Report(
         verdict=overall_verdict(results, has_enough_evidence=all_hold),
         lines=lambda: report(covered, results, detailed, live.shown),
-        json=lambda: {"guarantees": [as_json(one, results) for one in covered]},
+        json=lambda: {"guarantees": [as_json(coverage, results) for coverage in covered]},
     )
     return publish(arguments, result, covered, results)
 
@@ -120,7 +120,7 @@ def list_guarantees(ids: Collection[str]) -> Report:
     listed = [guarantee for guarantee in GUARANTEES.values() if guarantee.id in ids]
     return Report(
         lines=lambda: list_statements(listed),
-        json=lambda: {"guarantees": [{"id": one.id, "statement": one.statement} for one in listed]},
+        json=lambda: {"guarantees": [{"id": entry.id, "statement": entry.statement} for entry in listed]},
     )
 
 
@@ -136,12 +136,12 @@ def goal_checks(results: Sequence[Result], effort: str) -> list[GuaranteeCheck]:
 
     goals = [result.outcome.goals for result in results if result.outcome.goals is not None]
     have_passed = all(result.outcome.problem is None for result in results if result.check.may_examine)
-    has_goals = any(each.reached or each.missed for each in goals)
+    has_goals = any(goal.reached or goal.missed for goal in goals)
     return [check_of_goals(goals)] if effort != "quick" and have_passed and has_goals else []
 
 
 def with_stories(results: Sequence[Result], end: float) -> Iterator[Result]:
-    """The results, in which the first run that violates each property is shrunk, told and saved while there is time."""
+    """Shrink, describe and save the first run that violates each property, while there is time."""
     causes = set[str]()
     for result in results:
         seed = result.outcome.failing_seed
@@ -180,16 +180,16 @@ def results_folder() -> Path:
 
 def select_guarantees(names: Sequence[str]) -> frozenset[str]:
     """The guarantees that the arguments name in any case, or all of them without arguments. Raises UserError."""
-    found: set[str] = set()
+    selected: set[str] = set()
     for name in names:
         wanted = AREA_WORDS.get(name.lower(), name.upper())
-        members = {known for known, one in GUARANTEES.items() if wanted in {known, one.area}}
+        members = {known for known, guarantee in GUARANTEES.items() if wanted in {known, guarantee.area}}
         if not members:
             choices = *AREAS, *AREA_WORDS, *GUARANTEES
             hint = hint_for(name, choices, f"choose from {', '.join(choices)}")
             raise UserError(f"unknown guarantee {name}; {hint}")
-        found |= members
-    return frozenset(found) or frozenset(GUARANTEES)
+        selected |= members
+    return frozenset(selected) or frozenset(GUARANTEES)
 
 
 def select_checks(ids: frozenset[str], effort: str) -> tuple[list[GuaranteeCheck], list[GuaranteeCheck]]:
@@ -200,7 +200,7 @@ def select_checks(ids: frozenset[str], effort: str) -> tuple[list[GuaranteeCheck
     from logproof.checkers.evidence import catalogue  # noqa: PLC0415 - it imports all engines, and --help starts without
 
     affordable = EFFORTS[: EFFORTS.index(effort) + 1]
-    supporting = [c for c in catalogue.all_checks() if c.guarantees & ids]
+    supporting = [check for check in catalogue.all_checks() if check.guarantees & ids]
     checks = [check for check in supporting if check.effort in affordable]
     if not checks:
         reason = f"its checks need more than --{effort}" if supporting else "there is no evidence for it yet"

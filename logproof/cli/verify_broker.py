@@ -53,7 +53,10 @@ def running(arguments: Namespace, nodes: int = 1) -> Iterator[Runner]:
     if arguments.patience is not None and not 0 < arguments.patience < math.inf:
         raise UserError(f"--patience {arguments.patience:g}: must be a number of seconds above 0")
     security = arguments.command_config and connection_settings(arguments.command_config)
-    nodes = (nodes if arguments.start is not None else 1) if arguments.nodes is None else arguments.nodes
+    if arguments.nodes is not None:
+        nodes = arguments.nodes
+    elif arguments.start is None:
+        nodes = 1
     target = TargetOptions(arguments.start, arguments.bootstrap, nodes, arguments.in_memory, security).target()
     runner = Runner(target, arguments.patience, getattr(arguments, "max_seconds", None))
     if not runner.is_started:
@@ -150,7 +153,8 @@ def status_of(verdict: Verdict) -> dict[str, object]:
 def text_lines(checked: Checked, *, everything: bool) -> Iterator[str]:
     """The verdicts, the violations, the differences and the counts."""
     yield from reported.verdict_lines(checked.verdicts, checked.expected)
-    for failure in (failure for verdict in checked.verdicts for failure in verdict.failures):
+    all_failures = (failure for verdict in checked.verdicts for failure in verdict.failures)
+    for failure in all_failures:
         yield from (
             "",
             *reported.failure_lines(failure),
@@ -168,8 +172,8 @@ def replay_script(node: Node, arguments: Namespace) -> int:
         if getattr(arguments, name):
             raise UserError(f"--{name} is not for a script of a broker")
     with running(arguments, saved.nodes) as runner:
-        if found := obstacle(runner, saved.script):
-            raise UserError(f"{node.file}: can't be played: {found[1]}")
+        if reason := obstacle(runner, saved.script):
+            raise UserError(f"{node.file}: can't be played: {reason[1]}")
         runs = runner.play([saved.script] * REPEATS)
     played = min(runs, key=lambda run: (run.violation is None, not (run.stuck or run.skipped)))
     failed = sum(run.violation is not None for run in runs)
@@ -177,7 +181,8 @@ def replay_script(node: Node, arguments: Namespace) -> int:
     verdict: VerdictName = "violated" if played.violation else "unknown" if problem else "holds"
     found_text = f"{played.violation}, in {failed} of {REPEATS} runs" if played.violation else problem
     head = {"verdict": verdict, "property": played.violation and played.violation.property, "found": found_text}
-    last = f"{verdict}: {found_text or f'every response is right, in {REPEATS} runs'}"
+    conclusion = found_text or f"every response is right, in {REPEATS} runs"
+    last = f"{verdict}: {conclusion}"
     result = Report(
         verdict=verdict,
         lines=lambda: map(printable, (*reported.story_lines(saved.script, played.story), *last.splitlines())),

@@ -17,7 +17,7 @@ from logproof.reproductions.rounds import NoVerdict
 from logproof.reproductions.story import Story, Trial, installed_package
 
 READ_SECONDS = 30.0
-"""Three times the session's time-out."""
+"""Three times the session's timeout."""
 ROUND_SECONDS = 120.0
 
 
@@ -69,14 +69,14 @@ async def write_and_read(trial: Trial, consumer: Any, reading: asyncio.Task[Any]
     async with import_module("aiokafka").AIOKafkaProducer(bootstrap_servers=trial.servers, acks="all") as producer:
         with trial.history.call("enqueue", topic, 0, client="producer"):
             await producer.send_and_wait(topic, b"0", partition=0)
-    found = []
+    values = []
     with trial.history.call("drain", topic, client="consumer") as call:
         with suppress(TimeoutError):
             record = await asyncio.wait_for(reading, READ_SECONDS)
-            found.append(int(record.value))
-        call.ok(found)
+            values.append(int(record.value))
+        call.ok(values)
     coordinator = consumer._coordinator
-    trial.report(f"the consumer reads {found}")
+    trial.report(f"the consumer reads {values}")
     if coordinator._coordination_task.cancelled() and coordinator._rejoin_needed_fut.done():
         trial.report("it needs to join again, but its coordination task is cancelled")
 

@@ -45,18 +45,20 @@ async def write_and_read(trial: Trial) -> None:
     settings = {"auto_offset_reset": "earliest", "isolation_level": "read_committed"}
     async with aiokafka.AIOKafkaConsumer(topic, bootstrap_servers=trial.servers, **settings) as consumer:
         with trial.history.call("drain", topic, client="consumer") as call:
-            call.ok(found := await read_all(trial, consumer))
-    trial.report(f"a consumer with read_committed reads {sorted(found)}")
+            call.ok(values := await read_all(trial, consumer))
+    trial.report(f"a consumer with read_committed reads {sorted(values)}")
 
 
 async def transact(trial: Trial, producer: Any, values: Sequence[int]) -> bool:
     """Send values in a transaction, as aiokafka's documentation does. Returns whether it was committed."""
     topic = trial.directory.name
     with ExitStack() as stack:
-        calls = [stack.enter_context(trial.history.call("enqueue", topic, one, client="producer")) for one in values]
+        calls = [
+            stack.enter_context(trial.history.call("enqueue", topic, value, client="producer")) for value in values
+        ]
         try:
             async with producer.transaction():
-                sent = [await producer.send(topic, payload(trial, one), partition=one % 2) for one in values]
+                sent = [await producer.send(topic, payload(trial, value), partition=value % 2) for value in values]
                 if trial.case == "remedy":
                     await asyncio.gather(*sent)
         except import_module("aiokafka.errors").MessageSizeTooLargeError as error:
@@ -66,7 +68,7 @@ async def transact(trial: Trial, producer: Any, values: Sequence[int]) -> bool:
             return False
     errors = [type(delivery.exception()).__name__ for delivery in sent if delivery.exception()]
     trial.report(
-        f"the transaction with {values} is committed" + "".join(f"; a send has failed: {one}" for one in errors)
+        f"the transaction with {values} is committed" + "".join(f"; a send has failed: {error}" for error in errors)
     )
     return True
 
@@ -85,7 +87,7 @@ async def read_all(trial: Trial, consumer: Any) -> list[int]:
     async with asyncio.timeout(READ_SECONDS):
         while payloads.count(b"end") < 2:
             payloads.append((await consumer.getone()).value)
-    return [int(one) for one in payloads if one != b"end"]
+    return [int(payload) for payload in payloads if payload != b"end"]
 
 
 STORY = Story(

@@ -89,13 +89,13 @@ async def copy(trial: Trial, worker: str, records: list[Any]) -> None:
 
 async def read_output(trial: Trial) -> None:
     """Read all that is committed before the last record."""
-    found = []
+    values = []
     async with new_consumer(trial, topic(trial, "out")) as reader:
         with trial.history.call("drain", "pipeline", client="reader") as call:
             while (record := await reader.getone()).value != b"end":
-                found.append(int(record.value))
-            call.ok(found)
-    trial.report(f"the output has {found}")
+                values.append(int(record.value))
+            call.ok(values)
+    trial.report(f"the output has {values}")
 
 
 STORY = Story(

@@ -61,4 +61,5 @@ def copy_with_faust(case: str, directory: Path, servers: list[str]) -> None:
 
 
 if __name__ == "__main__":
-    (copy_with_bytewax if sys.argv[1] == "bytewax" else copy_with_faust)(sys.argv[2], Path(sys.argv[3]), sys.argv[4:])
+    copy = copy_with_bytewax if sys.argv[1] == "bytewax" else copy_with_faust
+    copy(sys.argv[2], Path(sys.argv[3]), sys.argv[4:])

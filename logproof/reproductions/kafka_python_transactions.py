@@ -19,7 +19,7 @@ from logproof.reproductions.rounds import NoVerdict
 from logproof.reproductions.story import Story, Trial, installed_package
 
 POLL_INTERVAL_SECONDS = 5
-"""In place of five minutes. A consumer that has not polled for so long leaves its group."""
+"""In place of five minutes. A consumer that has not polled for this long leaves its group."""
 SLOW_SECONDS = 2 * POLL_INTERVAL_SECONDS
 READ_SECONDS = 60.0
 
@@ -108,7 +108,8 @@ def play_aborted_offsets(trial: Trial) -> None:
     send(trial, 2, partition=0)
     with closing(Worker(trial, "next")) as worker:
         while int(record.value) != 2:
-            worker.copy(record := worker.take(0), worker.consumer.group_metadata())
+            record = worker.take(0)
+            worker.copy(record, worker.consumer.group_metadata())
     read_output(trial)
 
 
@@ -156,7 +157,7 @@ def send(trial: Trial, value: int, partition: int) -> None:
 def read_output(trial: Trial) -> None:
     """Write a last record to the output, outside of transactions, and read all that is committed before it."""
     kafka = import_module("kafka")
-    found = []
+    values = []
     with closing(kafka.KafkaProducer(bootstrap_servers=trial.servers)) as producer:
         producer.send(topic(trial, "out"), b"end").get()
     settings = {"auto_offset_reset": "earliest", "isolation_level": "read_committed"}
@@ -167,11 +168,11 @@ def read_output(trial: Trial) -> None:
         for record in reader:
             if record.value == b"end":
                 break
-            found.append(int(record.value))
+            values.append(int(record.value))
         else:
             raise NoVerdict("the output could not be read to its end")
-        call.ok(found)
-    trial.report(f"the output has {found}")
+        call.ok(values)
+    trial.report(f"the output has {values}")
 
 
 story = partial(

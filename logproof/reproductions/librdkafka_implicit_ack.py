@@ -86,7 +86,7 @@ def elect(cluster: KafkaCluster, topic: str, replicas: tuple[int, ...]) -> None:
     """Make the first replica the leader of partition 0, and wait until broker 0 has acted on that."""
     broker = cluster.brokers[0]
     cluster.move_leadership((topic, 0), replicas, broker)
-    cluster.wait_for_metadata(topic, lambda found: found[0].leader == replicas[0], broker, "the new leader")
+    cluster.wait_for_metadata(topic, lambda partitions: partitions[0].leader == replicas[0], broker, "the new leader")
     Event().wait(STEP_SECONDS)  # a broker serves new metadata before its replicas change their roles
 
 

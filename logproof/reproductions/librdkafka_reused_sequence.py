@@ -18,7 +18,7 @@ from logproof.reproductions.rounds import NoVerdict
 from logproof.reproductions.story import Story, Trial, installed_package
 
 PRODUCE = 0
-"""Its API key."""
+"""The API key of Produce."""
 WAIT_SECONDS = 60.0
 STEP_SECONDS = 2.0
 
@@ -36,7 +36,8 @@ def play(trial: Trial) -> None:
         return producer
 
     try:
-        commit(trial, producer := new_producer(), 1)
+        producer = new_producer()
+        commit(trial, producer, 1)
         abort_while_cut_off(trial, producer, 2)
         producer = new_producer() if trial.case == "remedy" else producer
         for value in (3, 4):
@@ -82,15 +83,15 @@ def abort_while_cut_off(trial: Trial, producer: Any, value: int) -> None:
 
 def drain(trial: Trial, consumer: Any, last: int) -> None:
     """Read what is committed, up to the last value. Raises NoVerdict."""
-    found = list[int]()
+    values = list[int]()
     deadline = now() + WAIT_SECONDS
     with trial.history.call("drain", trial.directory.name, client="consumer") as call:
-        while last not in found:
-            found += (int(message.value()) for message in consumer.consume(10, 0.2) if not message.error())
+        while last not in values:
+            values += (int(message.value()) for message in consumer.consume(10, 0.2) if not message.error())
             if now() > deadline:
-                raise NoVerdict(f"only {found} can be read")
-        call.ok(found)
-    trial.report(f"a consumer with read_committed reads {found}")
+                raise NoVerdict(f"only {values} can be read")
+        call.ok(values)
+    trial.report(f"a consumer with read_committed reads {values}")
 
 
 STORY = Story(

@@ -25,7 +25,7 @@ LIMITS = {"max_msgs_per_subject": 1, "max_msgs": 3}
 """The stream never has more than two messages, so it never reaches `max_msgs`."""
 
 
-def installed() -> str:
+def installed_versions() -> str:
     """The versions of the server and of its client."""
     program = shutil.which(PROGRAM)
     if program is None:
@@ -78,15 +78,15 @@ async def publish(trial: Trial, jetstream: Any) -> None:
 
 async def read(trial: Trial, jetstream: Any) -> None:
     """Read the last message of each subject."""
-    found: dict[str, int | None] = {}
+    messages: dict[str, int | None] = {}
     for subject in dict(MESSAGES):
         with trial.history.call("read", subject, client="reader") as call:
             try:
-                found[subject] = int((await jetstream.get_last_msg(STREAM, subject)).data)
+                messages[subject] = int((await jetstream.get_last_msg(STREAM, subject)).data)
             except import_module("nats.js.errors").NotFoundError:
-                found[subject] = None
-            call.ok(found[subject])
-    trial.report(f"the subjects have {found}")
+                messages[subject] = None
+            call.ok(messages[subject])
+    trial.report(f"the subjects have {messages}")
 
 
-STORY = Story(play, "register", installed)
+STORY = Story(play, "register", installed_versions)

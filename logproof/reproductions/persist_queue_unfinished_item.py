@@ -56,7 +56,8 @@ def play(trial: Trial) -> None:
         worker.kill()
         worker.start()
         with trial.history.call("drain", "queue") as call:
-            call.ok(items := list(iter(partial(send_request, "get", False), None)))  # noqa: FBT003 - block
+            items = list(iter(partial(send_request, "get", False), None))  # noqa: FBT003 - block
+            call.ok(items)
         trial.report(f"the process is killed before the item is done; then the queue has {items}")
 
 

@@ -102,8 +102,8 @@ def play(framework: str, trial: Trial) -> None:
         if not pipeline.copies(b"last", pipeline.start()):
             raise NoVerdict(f"the second process has ended: {last_lines(trial.directory / 'output.txt')}")
         with trial.history.call("drain", "pipeline", client="consumer") as call:
-            call.ok(found := [int(value) for value in pipeline.copied if value.strip().isdigit()])
-        trial.report(f"after the limit is raised and the process restarted, the output has {found}")
+            call.ok(copied := [int(value) for value in pipeline.copied if value.strip().isdigit()])
+        trial.report(f"after the limit is raised and the process restarted, the output has {copied}")
 
 
 def story_of(framework: str, package: str, version: str) -> Story:

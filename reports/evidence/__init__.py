@@ -1,1 +1,1 @@
-"""How `logproof verify` tells its results: to people, to JUnit readers and to GitHub."""
+"""How `logproof verify` reports its results: to people, to JUnit readers and to GitHub."""

@@ -39,19 +39,22 @@ def place_of(result: Result) -> Place:
 
 def property_of(result: Result) -> object:
     """The function of the property that a problem names, or of the check's first. None if it is of no spec."""
-    explored = [one for one in result.check.evidence if one.kind == "E" and one.subject in NAMES]
+    explored = [evidence for evidence in result.check.evidence if evidence.kind == "E" and evidence.subject in NAMES]
     if not explored:
         return None
     declared = properties(find_spec(explored[0].subject))
     named = (name for name in declared if re.search(rf"\b{name}\b", result.outcome.problem or ""))
     source = declared[next(named, explored[0].property)].source
-    return (
-        source.goal if isinstance(source, Eventually) else source.mapping if isinstance(source, Refinement) else source
-    )
+    if isinstance(source, Eventually):
+        return source.goal
+    return source.mapping if isinstance(source, Refinement) else source
 
 
 def functions_of(run: object) -> list[object]:
     """What a check calls, the most specific first: a trial or a proof is an argument of the function that runs it."""
     if not isinstance(run, partial):
         return [run]
-    return [*(one for argument in run.args for one in functions_of(getattr(argument, "run", argument))), run.func]
+    return [
+        *(function for argument in run.args for function in functions_of(getattr(argument, "run", argument))),
+        run.func,
+    ]

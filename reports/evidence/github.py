@@ -57,28 +57,29 @@ def escape(text: str, replacements: dict[str, str]) -> str:
 
 def job_summary(covered: Sequence[Coverage], results: Sequence[Result]) -> str:
     """The summary of the job in Markdown: the counts, the checks that failed, and a row for each guarantee."""
-    wrong = [result for result in results if result.outcome.problem is not None]
+    failed = [result for result in results if result.outcome.problem is not None]
     lines = ["## logproof verify", "", summary(covered, results), ""]
-    if wrong:
+    if failed:
         lines += ["| check | verdict | problem | to reproduce |", "|---|---|---|---|"]
         lines += [
-            f"| {cell(r.check.name)} | {'unknown' if r.outcome.exit_code == 2 else 'failed'} "
-            f"| {cell(r.outcome.problem or '')} | {code_cell(r.check.command)} |"
-            for r in wrong
+            f"| {cell(result.check.name)} | {'unknown' if result.outcome.exit_code == 2 else 'failed'} "
+            f"| {cell(result.outcome.problem or '')} | {code_cell(result.check.command)} |"
+            for result in failed
         ]
         lines.append("")
     lines += ["| guarantee | | evidence | missing |", "|---|---|---|---|"]
     lines += [
-        f"| {one.guarantee.id} | {cell(one.guarantee.statement)} | {kinds_of(one)} | {', '.join(one.missing)} |"
-        for one in covered
+        f"| {coverage.guarantee.id} | {cell(coverage.guarantee.statement)} "
+        f"| {kinds_of(coverage)} | {', '.join(coverage.missing)} |"
+        for coverage in covered
     ]
     kinds = "; ".join(f"{kind}: {text}" for kind, text in KINDS.items())
     return "\n".join([*lines, "", kinds, ""])
 
 
-def kinds_of(one: Coverage) -> str:
+def kinds_of(coverage: Coverage) -> str:
     """The kinds of evidence that a guarantee has."""
-    return ", ".join(kind for kind in KINDS if kind in {evidence.kind for evidence in one.evidence})
+    return ", ".join(kind for kind in KINDS if kind in {evidence.kind for evidence in coverage.evidence})
 
 
 def cell(text: str) -> str:

@@ -37,11 +37,13 @@ class LiveLines:
             waiting.discard(result.check.name)
             if name in result.check.guarantees or result.concerns(name):
                 has_failed = result.outcome.exit_code_for(name) == 1 and name not in self._failed
-                self._failed |= {name} if has_failed else set()
-                decided |= {name} if has_failed or not waiting else set()
+                if has_failed:
+                    self._failed.add(name)
+                if has_failed or not waiting:
+                    decided.add(name)
         if not decided:
             return
-        for one in self._cover(self._results):
-            if one.guarantee.id in decided and (line := line_of(one, self._results)) not in self.shown:
+        for coverage in self._cover(self._results):
+            if coverage.guarantee.id in decided and (line := line_of(coverage, self._results)) not in self.shown:
                 print(*(() if self.shown else (*legend(), "")), line, sep="\n", flush=True)
                 self.shown.append(line)

@@ -31,7 +31,10 @@ def as_json(one: Coverage, results: Sequence[Result]) -> dict[str, Any]:
         "not_passed": [
             check_as_json(result) for result in results if result.outcome.problem and result.concerns(one.guarantee.id)
         ],
-        "evidence": [evidence_as_json(e, results, counts=e in one.evidence) for e in (*one.evidence, *one.refuted)],
+        "evidence": [
+            evidence_as_json(evidence, results, counts=evidence in one.evidence)
+            for evidence in (*one.evidence, *one.refuted)
+        ],
     }
 
 

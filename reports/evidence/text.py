@@ -26,16 +26,16 @@ def report(
     """
     width = text_width()
     area = ""
-    for one in covered:
-        if one.guarantee.id not in detailed:
-            yield from {line_of(one, results)}.difference(shown)
+    for coverage in covered:
+        if coverage.guarantee.id not in detailed:
+            yield from {line_of(coverage, results)}.difference(shown)
             continue
-        if one.guarantee.area != area:
-            area = one.guarantee.area
+        if coverage.guarantee.area != area:
+            area = coverage.guarantee.area
             yield from ("", f"{area}: {AREAS[area]}")
-        for text, indent in paragraphs(one, results):
+        for text, indent in paragraphs(coverage, results):
             yield from indented(text, indent, width)
-    if any(one.guarantee.id not in detailed for one in covered) and not shown:
+    if any(coverage.guarantee.id not in detailed for coverage in covered) and not shown:
         yield from ("", *legend())
     yield from describe_failures(results, width)
     yield from describe_lacks(covered, results)
@@ -72,10 +72,10 @@ def describe_failures(results: Sequence[Result], width: int) -> Iterator[str]:
 def describe_lacks(covered: Sequence[Coverage], results: Sequence[Result]) -> Iterator[str]:
     """Why there is no verdict although all checks have passed."""
     if all(result.outcome.problem is None for result in results):
-        for one in covered:
-            if verdict_of(one, results) == "unknown":
-                kinds = " and ".join(one.lacking or one.missing)
-                yield f"{one.guarantee.id} is unknown: it has no evidence of the kind {kinds}"
+        for coverage in covered:
+            if verdict_of(coverage, results) == "unknown":
+                kinds = " and ".join(coverage.lacking or coverage.missing)
+                yield f"{coverage.guarantee.id} is unknown: it has no evidence of the kind {kinds}"
 
 
 def list_statements(guarantees: Sequence[Guarantee]) -> Iterator[str]:
@@ -92,23 +92,23 @@ def legend() -> Iterator[str]:
         yield from indented(f"{kind}  {meaning}", 0, text_width())
 
 
-def line_of(one: Coverage, results: Sequence[Result]) -> str:
+def line_of(coverage: Coverage, results: Sequence[Result]) -> str:
     """A guarantee with its verdict, the kinds of evidence that it has, and its title."""
-    verdict = VERDICTS[verdict_of(one, results)]
-    kinds = "".join(kind for kind in KINDS if any(evidence.kind == kind for evidence in one.evidence))
-    return f"{one.guarantee.id:<9}{verdict:<11}{kinds:<6}{one.guarantee.title}"
+    verdict = VERDICTS[verdict_of(coverage, results)]
+    kinds = "".join(kind for kind in KINDS if any(evidence.kind == kind for evidence in coverage.evidence))
+    return f"{coverage.guarantee.id:<9}{verdict:<11}{kinds:<6}{coverage.guarantee.title}"
 
 
-def paragraphs(one: Coverage, results: Sequence[Result]) -> Iterator[tuple[str, int]]:
+def paragraphs(coverage: Coverage, results: Sequence[Result]) -> Iterator[tuple[str, int]]:
     """What there is to say on a guarantee, each with its indent."""
-    yield f"{one.guarantee.id} {VERDICTS[verdict_of(one, results)]}: {one.guarantee.statement}", 2
-    for evidence in (*one.evidence, *one.refuted):
-        remark = f"does not count, since {one.refuted[evidence]}: " if evidence in one.refuted else ""
+    yield f"{coverage.guarantee.id} {VERDICTS[verdict_of(coverage, results)]}: {coverage.guarantee.statement}", 2
+    for evidence in (*coverage.evidence, *coverage.refuted):
+        remark = f"does not count, since {coverage.refuted[evidence]}: " if evidence in coverage.refuted else ""
         yield f"{evidence.kind} {evidence.subject}.{evidence.property}: {remark}{summarise(evidence, results)}", 4
-    if breaking := sum(result.outcome.breaks == one.guarantee.id for result in results):
+    if breaking := sum(result.outcome.breaks == coverage.guarantee.id for result in results):
         yield f"violated in the runs of {quantity(breaking, 'check')}", 4
-    missing = tuple(kind for kind in one.missing if kind not in one.untried)
-    for reason, kinds in (("missing", missing), ("left out by --quick", one.untried)):
+    missing = tuple(kind for kind in coverage.missing if kind not in coverage.untried)
+    for reason, kinds in (("missing", missing), ("left out by --quick", coverage.untried)):
         if kinds:
             yield f"{reason}: {', '.join(f'{kind} ({KINDS[kind]})' for kind in kinds)}", 4
 
@@ -117,47 +117,58 @@ def summarise(evidence: Evidence, results: Sequence[Result]) -> str:
     """The results of the checks that provide a piece of evidence."""
     behind = [result for result in results if evidence in result.evidence]
     fixed = [
-        r.outcome.summary if r.outcome.problem is None else verdict_on(r)
-        for r in behind
-        if evidence not in r.cases and (r.outcome.caught is None or r.outcome.problem is not None)
+        result.outcome.summary if result.outcome.problem is None else verdict_on(result)
+        for result in behind
+        if evidence not in result.cases and (result.outcome.caught is None or result.outcome.problem is not None)
     ]
     if cases := sum(result.cases.get(evidence, 0) for result in behind):
         fixed.insert(0, f"examined {quantity(cases, 'time')}")
-    caught = [r.outcome.caught for r in behind if r.outcome.caught is not None and r.outcome.problem is None]
+    caught = [
+        result.outcome.caught
+        for result in behind
+        if result.outcome.caught is not None and result.outcome.problem is None
+    ]
     return "; ".join([*fixed, f"catches {', '.join(caught)}"] if caught else fixed)
 
 
 def failures(results: Sequence[Result]) -> list[str]:
     """A line for each check that did not have the expected result."""
-    return [f"{r.check.name} {describe(r.check, r.outcome)}" for r in results if r.outcome.problem is not None]
+    return [
+        f"{result.check.name} {describe(result.check, result.outcome)}"
+        for result in results
+        if result.outcome.problem is not None
+    ]
 
 
 def verdict_on(result: Result) -> str:
     """The name of a check that did not have the expected result, and its verdict."""
     verdict = "has no verdict" if result.outcome.exit_code == 2 else "FAILED"
-    return f"{result.check.name} {verdict}{f' for {result.outcome.breaks}' if result.outcome.breaks else ''}"
+    for_guarantee = f" for {result.outcome.breaks}" if result.outcome.breaks else ""
+    return f"{result.check.name} {verdict}{for_guarantee}"
 
 
 def describe(check: GuaranteeCheck, outcome: CheckOutcome) -> str:
     """The result of a check in a few words. If it failed, also the reason and the command to repeat it."""
     if outcome.problem is None:
         return outcome.summary
-    said = "UNKNOWN" if outcome.verdict == "unknown" else "FAILED"
-    return f"{said}: {outcome.problem}; see {check.command}"
+    label = "UNKNOWN" if outcome.verdict == "unknown" else "FAILED"
+    return f"{label}: {outcome.problem}; see {check.command}"
 
 
 def count_problems(results: Sequence[Result]) -> str:
     """How many checks have failed, and how many have no verdict."""
     failed, unknown = (sum(result.outcome.exit_code == code for result in results) for code in (1, 2))
-    return f"{failed} failed{f', {unknown} unknown' if unknown else ''}"
+    return f"{failed} failed, {unknown} unknown" if unknown else f"{failed} failed"
 
 
 def summary(covered: Sequence[Coverage], results: Sequence[Result]) -> str:
     """The counts of checks and guarantees."""
-    with_evidence = sum(1 for one in covered if one.evidence)
-    complete = sum(1 for one in covered if not one.missing)
+    with_evidence = sum(1 for coverage in covered if coverage.evidence)
+    complete = sum(1 for coverage in covered if not coverage.missing)
     kept = sum(result.is_kept for result in results)
-    checks = f"{quantity(len(results), 'check')}{f' ({kept:,} unchanged since an earlier run)' if kept else ''}"
+    checks = quantity(len(results), "check")
+    if kept:
+        checks += f" ({kept:,} unchanged since an earlier run)"
     return (
         f"{checks}, {count_problems(results)}; "
         f"{quantity(len(covered), 'guarantee')}: {complete} with all the evidence they need, "

@@ -21,9 +21,9 @@ def explanation(history: History, result: Linearizability, *, everything: bool) 
     yield from explain_core(history, result.model, result.violation, everything=everything)
 
 
-def explain_cores(history: History, found: CheckResult, *, everything: bool) -> Iterator[str]:
+def explain_cores(history: History, result: CheckResult, *, everything: bool) -> Iterator[str]:
     """Yield the explanation for each violated model. With `everything`, all contradictions found are explained."""
-    for model, cores in found.cores.items():
+    for model, cores in result.cores.items():
         for violation in cores.violations if everything else cores.violations[:1]:
             yield from explain_core(history, model, violation, everything=everything, without_ends=cores.without_ends)
 
@@ -33,7 +33,8 @@ def explain_core(
 ) -> Iterator[str]:
     """Yield the explanation of one contradiction as lines of text, ending with a drawing."""
     where = "" if failure.key is None else f" at key {json.dumps(failure.key, ensure_ascii=False)}"
-    where += ", even without the end offsets that clients were told" if without_ends else ""
+    if without_ends:
+        where += ", even without the end offsets that clients were told"
     events = f"the first {quantity(failure.prefix_events, 'event')}"
     if not failure.prefix_is_longest:
         events = f"at most {events}"

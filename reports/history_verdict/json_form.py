@@ -23,9 +23,9 @@ SHOWN_JSON = 32
 """The number of pieces of evidence that are printed for each anomaly without --verbose."""
 
 
-def doubts(found: CheckResult) -> Iterator[str]:
+def doubts(result: CheckResult) -> Iterator[str]:
     """Yield the reasons why the verdict is not "holds" although no fault was found, and what to do about them."""
-    return map(str, found.scope_of_verdict.gaps)
+    return map(str, result.scope_of_verdict.gaps)
 
 
 def as_json(
@@ -39,7 +39,7 @@ def as_json(
         "fail_on": str(assessment.rule),
         "failures": [asdict(finding) for finding in assessment.failures],
         "tolerated": [asdict(finding) for finding in assessment.tolerated],
-        "acknowledged": acknowledged(history, losses),
+        "acknowledged": losses_as_json(history, losses),
         "account": account_as_json(found.account, shown),
         "partial": found.settings.partial,
         "model": found.model,
@@ -67,27 +67,27 @@ def as_json(
     )
 
 
-def consistency(history: History, found: CheckResult, shown: int | None) -> dict[str, Any]:
+def consistency(history: History, result: CheckResult, shown: int | None) -> dict[str, Any]:
     """The JSON object for the consistency level."""
     violations = [
         {
-            "level": each.level,
-            "key": each.key,
-            "offsets": list(each.offsets),
-            "events": indexes(history, each.events),
-            "sentence": each.sentence,
+            "level": violation.level,
+            "key": violation.key,
+            "offsets": list(violation.offsets),
+            "events": indexes(history, violation.events),
+            "sentence": violation.sentence,
         }
-        for each in found.violations[:shown]
+        for violation in result.violations[:shown]
     ]
-    return {"level": found.level, "violations": violations}
+    return {"level": result.level, "violations": violations}
 
 
-def losses_in(found: CheckResult) -> Losses | None:
+def losses_in(result: CheckResult) -> Losses | None:
     """What became of the acknowledged messages in what was checked. None if there are none, or nobody has read."""
-    account = found.account
-    if found.model != LOG or account is None:
+    account = result.account
+    if result.model != LOG or account is None:
         return None
-    return losses_of(account, found.analysis.history if found.analysis else None)
+    return losses_of(account, result.analysis.history if result.analysis else None)
 
 
 def account_as_json(account: Account | None, shown: int | None) -> dict[str, Any] | None:
@@ -96,7 +96,7 @@ def account_as_json(account: Account | None, shown: int | None) -> dict[str, Any
         return None
     return {
         "table": [asdict(row) for row in account.balances],
-        "pipelines": [asdict(each) for each in account.pipelines],
+        "pipelines": [asdict(pipeline) for pipeline in account.pipelines],
         "jumps": list(account.jumps[:shown]),
         "jump_count": len(account.jumps),
         "rewinds": list(account.rewinds[:shown]),
@@ -104,13 +104,18 @@ def account_as_json(account: Account | None, shown: int | None) -> dict[str, Any
         "repeated_payloads": list(account.repeated_payloads[:shown]),
         "repeated_payload_count": len(account.repeated_payloads),
         "unknown_sends": account.unknown_sends,
-        "files": [{"name": each.name, "format": each.format, "notes": list(each.notes)} for each in account.sources],
+        "files": [
+            {"name": source.name, "format": source.format, "notes": list(source.notes)} for source in account.sources
+        ],
         "notes": list(account.notes),
     }
 
 
-def acknowledged(history: History | None, losses: Losses | None) -> dict[str, Any] | None:
-    """The JSON object for what became of the acknowledged messages. Events are told by their index in the history."""
+def losses_as_json(history: History | None, losses: Losses | None) -> dict[str, Any] | None:
+    """The JSON object for what became of the acknowledged messages.
+
+    Events are identified by their index in the history.
+    """
     if losses is None:
         return None
     lost = losses.example
@@ -129,7 +134,9 @@ def acknowledged(history: History | None, losses: Losses | None) -> dict[str, An
             "value": lost.value,
             "offset": lost.offset,
             "successor": lost.successor,
-            "events": [{"event": int(history.index[s.event]), "what": s.sentence} for s in follow(history, lost)],
+            "events": [
+                {"event": int(history.index[step.event]), "what": step.sentence} for step in follow(history, lost)
+            ],
         },
     }
 
@@ -140,13 +147,13 @@ def figures(analysis: Analysis) -> dict[str, Any]:
     return {
         "worst_realtime_lag": lag and asdict(lag),
         "consume_counts": asdict(consume_counts(analysis)),
-        "unseen": [asdict(one) for one in unseen_over_time(analysis)],
+        "unseen": [asdict(sample) for sample in unseen_over_time(analysis)],
     }
 
 
-def linearizability(history: History, found: CheckResult, result: Linearizability) -> dict[str, Any]:
+def linearizability(history: History, outcome: CheckResult, result: Linearizability) -> dict[str, Any]:
     """The JSON object for the linearizability of one model."""
-    cores = found.cores.get(result.model, Cores((), without_ends=False))
+    cores = outcome.cores.get(result.model, Cores((), without_ends=False))
     failure = next(iter(cores.violations), None)
     return {
         "verdict": result.verdict,

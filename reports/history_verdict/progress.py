@@ -18,7 +18,7 @@ NAME_MAX = 50
 
 @contextmanager
 def read_progress() -> Iterator[Progress]:
-    """A function that is told how far a file is read. A short read prints nothing."""
+    """A function that is called with how far a file is read. A short read prints nothing."""
     is_terminal = sys.stderr.isatty()
     started = shown = now()
 
@@ -27,7 +27,9 @@ def read_progress() -> Iterator[Progress]:
         is_done = share == 1 and is_terminal and shown > started
         if is_done or now() - shown >= (SECONDS_ON_TERMINAL if is_terminal else SECONDS_ELSEWHERE):
             shown = now()
-            text = f"reading {printable(name[-NAME_MAX:])}{'' if share is None else f': {share:.0%}'}"
+            text = f"reading {printable(name[-NAME_MAX:])}"
+            if share is not None:
+                text += f": {share:.0%}"
             line = (
                 f"{CLEAR_LINE}{'checking' if is_done else text}"
                 if is_terminal

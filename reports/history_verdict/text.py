@@ -48,47 +48,47 @@ LEVEL_REMARK = (
 )
 
 
-def report(history: History | None, found: CheckResult, assessment: Assessment, *, everything: bool) -> Iterator[str]:
+def report(history: History | None, result: CheckResult, assessment: Assessment, *, everything: bool) -> Iterator[str]:
     """Yield the result as lines of text. Without `everything`, only some evidence is shown for each finding.
 
     There is no history for several files, or for the output of tools.
     """
-    yield from map(printable, summary(history, found, assessment, everything=everything))
-    losses = losses_in(found)
+    yield from map(printable, summary(history, result, assessment, everything=everything))
+    losses = losses_in(result)
     has_story = losses is not None and losses.example is not None and reports_losses(assessment, losses)
     if has_story and not everything:
         names = [title(finding) for finding in assessment.failures if finding.name in OF_STORY]
         yield from ("", f"Found as {', '.join(dict.fromkeys(names))}; --verbose shows the evidence.")
-        found = replace(
-            found,
-            anomalies={name: evidence for name, evidence in found.anomalies.items() if name not in names},
-            cores={model: cores for model, cores in found.cores.items() if model != LOG},
+        result = replace(
+            result,
+            anomalies={name: evidence for name, evidence in result.anomalies.items() if name not in names},
+            cores={model: cores for model, cores in result.cores.items() if model != LOG},
         )
-    yield from map(printable, findings(found, assessment, None if everything else SHOWN))
-    yield from () if history is None else explain_cores(history, found, everything=everything)
-    yield from ("", *assessment.scope(found).lines(everything=everything))
+    yield from map(printable, findings(result, assessment, None if everything else SHOWN))
+    yield from () if history is None else explain_cores(history, result, everything=everything)
+    yield from ("", *assessment.scope(result).lines(everything=everything))
 
 
-def summary(history: History | None, found: CheckResult, assessment: Assessment, *, everything: bool) -> Iterator[str]:
+def summary(history: History | None, result: CheckResult, assessment: Assessment, *, everything: bool) -> Iterator[str]:
     """Yield the verdict, what would change it, the table of the account, and what became of the messages."""
-    losses = losses_in(found)
-    account = found.account
-    yield verdict_line(found, assessment, losses)
-    options = f"{'--partial, ' if found.settings.partial else ''}--fail-on {assessment.rule}"
+    losses = losses_in(result)
+    account = result.account
+    yield verdict_line(result, assessment, losses)
+    options = f"{'--partial, ' if result.settings.partial else ''}--fail-on {assessment.rule}"
     if history is not None:
-        operations = quantity(found.operations, "operation")
+        operations = quantity(result.operations, "operation")
         processes = quantity(len(history.processes.names), "process", "processes")
-        models = ", ".join((found.model, *(other.model for other in found.others)))
+        models = ", ".join((result.model, *(other.model for other in result.others)))
         yield f"{history.source}: {operations} of {processes} ({models}), {options}"
     elif account is not None:
         yield f"{quantity(len(account.sources), 'file')}, {options}"
-    yield from suggestions(found)
+    yield from suggestions(result)
     if account is not None:
         yield from describe_account(account, everything=everything)
-    is_open = found.shortened_logs or (account is not None and account.doubts)
+    is_open = result.shortened_logs or (account is not None and account.doubts)
     if losses is not None and (losses.gone or losses.never_polled or not is_open):
         yield from describe_losses(history, losses, is_headline=not reports_losses(assessment, losses))
-    yield from remarks(history, found)
+    yield from remarks(history, result)
 
 
 def describe_account(account: Account, *, everything: bool) -> Iterator[str]:
@@ -101,21 +101,21 @@ def describe_account(account: Account, *, everything: bool) -> Iterator[str]:
         for row in rows:
             cells = zip(row, widths, strict=True)
             yield "  " + "  ".join(
-                cell.ljust(width) if at < 2 else cell.rjust(width) for at, (cell, width) in enumerate(cells)
+                cell.ljust(width) if column < 2 else cell.rjust(width) for column, (cell, width) in enumerate(cells)
             )
         yield from [f"  and {quantity(table.more, 'more row')} (--verbose shows them)"] if table.more else []
         yield ""
     yield from explain_table(account, everything=everything)
 
 
-def verdict_line(found: CheckResult, assessment: Assessment, losses: Losses | None) -> str:
+def verdict_line(result: CheckResult, assessment: Assessment, losses: Losses | None) -> str:
     """The verdict with what decided it, and with what was tolerated."""
     tolerated = ", ".join(title(finding) for finding in assessment.tolerated)
     verdict = f"{assessment.verdict}, tolerating {tolerated}" if tolerated else assessment.verdict
-    if assessment.verdict == "holds" and found.account is not None and len(found.account.jumps):
-        verdict += f", with {quantity(len(found.account.jumps), 'jump')} in the offsets of a reader"
+    if assessment.verdict == "holds" and result.account is not None and len(result.account.jumps):
+        verdict += f", with {quantity(len(result.account.jumps), 'jump')} in the offsets of a reader"
     reasons = (
-        headline(losses) if losses and reports_losses(assessment, losses) else ", ".join(reasons_of(found, assessment))
+        headline(losses) if losses and reports_losses(assessment, losses) else ", ".join(reasons_of(result, assessment))
     )
     return f"{verdict}: {reasons}" if reasons else verdict
 
@@ -127,9 +127,9 @@ def reports_losses(assessment: Assessment, losses: Losses | None) -> bool:
     return any(finding.name in (LOST if losses.gone else {"unseen"}) for finding in assessment.failures)
 
 
-def reasons_of(found: CheckResult, assessment: Assessment) -> Iterator[str]:
+def reasons_of(outcome: CheckResult, assessment: Assessment) -> Iterator[str]:
     """Yield what decided the verdict, in a few words each."""
-    account = found.account
+    account = outcome.account
     if account is not None and assessment.failures and assessment.failures[0].name == "missed_by_group":
         yield worst_group(account)
     yield from dict.fromkeys(
@@ -138,33 +138,35 @@ def reasons_of(found: CheckResult, assessment: Assessment) -> Iterator[str]:
         if finding.name != "missed_by_group" or finding is not assessment.failures[0]
     )
     if assessment.verdict == "unknown":
-        yield from (result.reason for result in found.linearizabilities if result.reason)
-        if found.uncovered.counts:
+        yield from (result.reason for result in outcome.linearizabilities if result.reason)
+        if outcome.uncovered.counts:
             yield "operations that no model covers"
-        if found.silent_models:
+        if outcome.silent_models:
             yield "no operation succeeded that could show a violation"
         is_reported = (
-            found.uncovered.counts or found.silent_models or any(result.reason for result in found.linearizabilities)
+            outcome.uncovered.counts
+            or outcome.silent_models
+            or any(result.reason for result in outcome.linearizabilities)
         )
         if (account is not None and account.doubts) or not is_reported:
             yield "the recording does not show enough"
-        if account is not None and not found.has_one_order and (unread := account.never_read - account.removable):
+        if account is not None and not outcome.has_one_order and (unread := account.never_read - account.removable):
             yield f"and nobody has read {quantity(unread, 'acknowledged message')}"
 
 
-def page_headline(found: CheckResult, assessment: Assessment, losses: Losses | None) -> str:
+def page_headline(result: CheckResult, assessment: Assessment, losses: Losses | None) -> str:
     """The verdict in a sentence, for the top of a page."""
     if losses is not None and (assessment.verdict == "holds" or reports_losses(assessment, losses)):
         text = headline(losses, is_alarm=assessment.verdict == "violated")
     elif assessment.failures and assessment.failures[0].name == "missed_by_group":
-        text = next(reasons_of(found, assessment))
+        text = next(reasons_of(result, assessment))
     elif assessment.failures:
         worst = assessment.failures[0]
         times = f" ({worst.count:,} times)" if worst.count > 1 else ""
         text = f"{worst.explanation.partition(' (')[0].rstrip('.')}{times}"
     elif assessment.verdict == "unknown":
-        text = f"no verdict: {', '.join(reasons_of(found, assessment))}"
-    elif not found.has_one_order:
+        text = f"no verdict: {', '.join(reasons_of(result, assessment))}"
+    elif not result.has_one_order:
         text = "no message is known to be lost"
     else:
         text = "the operations can be explained by one order"
@@ -203,55 +205,55 @@ def indent(text: str, width: int, further: int = 2) -> Iterator[str]:
     yield from (f"  {' ' * further}{line}" for line in rest)
 
 
-def findings(found: CheckResult, assessment: Assessment, shown: int | None) -> Iterator[str]:
+def findings(result: CheckResult, assessment: Assessment, shown: int | None) -> Iterator[str]:
     """Yield the findings by severity, with evidence, and at the end the anomalies that the settings allow."""
     width = terminal_look().width
-    wrong = [
+    problems = [
         finding
         for finding in (*assessment.failures, *assessment.tolerated)
-        if finding.name in found.anomalies or finding.name in {SHORTENED_LOG, STALE_END_OFFSET, *ON_REQUEST}
+        if finding.name in result.anomalies or finding.name in {SHORTENED_LOG, STALE_END_OFFSET, *ON_REQUEST}
     ]
     for severity, meaning in SEVERITIES.items():
-        group = [finding for finding in wrong if finding.severity == severity]
+        group = [finding for finding in problems if finding.severity == severity]
         if group:
             yield from ("", meaning)
         for finding in group:
-            evidence = found.anomalies.get(finding.name, ())
+            evidence = result.anomalies.get(finding.name, ())
             tolerated = ", tolerated" if finding in assessment.tolerated else ""
             yield from indent(f"{title(finding)} ({finding.count:,}){tolerated}: {finding.explanation}", width)
-            yield from (f"    {format_evidence(one)}" for one in evidence[:shown])
+            yield from (f"    {format_evidence(piece)}" for piece in evidence[:shown])
             if shown is not None and len(evidence) > shown:
                 yield f"    and {len(evidence) - shown:,} more (--verbose shows them)"
-    allowed = [name for name in found.anomalies if name not in {finding.name for finding in wrong}]
+    allowed = [name for name in result.anomalies if name not in {finding.name for finding in problems}]
     if allowed:
         yield from ("", "allowed by the settings")
     for name in allowed:
-        yield from indent(f"{name} ({len(found.anomalies[name]):,}), {found.allowed[name]}", width)
-    for violation in found.violations[:shown]:
+        yield from indent(f"{name} ({len(result.anomalies[name]):,}), {result.allowed[name]}", width)
+    for violation in result.violations[:shown]:
         yield from ("", f"{violation.level}: {violation.sentence}")
 
 
-def remarks(history: History | None, found: CheckResult) -> Iterator[str]:
+def remarks(history: History | None, result: CheckResult) -> Iterator[str]:
     """Yield how the files were read, and what would change the verdict."""
-    if found.final_reads is not None:
-        yield describe_final_reads(found.final_reads)
+    if result.final_reads is not None:
+        yield describe_final_reads(result.final_reads)
     if history is not None:
         yield from remarks_on_recording(history)
-    elif found.account is not None:
-        yield from describe_sources(found.account)
-    if "unseen" in found.forbidden and "lost_write" not in found.anomalies:
+    elif result.account is not None:
+        yield from describe_sources(result.account)
+    if "unseen" in result.forbidden and "lost_write" not in result.anomalies:
         yield "If the consumers stopped before they had polled everything, use --ends-early."
-    for model, start in found.suggested_initial_values.items():
+    for model, start in result.suggested_initial_values.items():
         value = json.dumps(start, ensure_ascii=False)
         yield f"It holds if every object of the model {model} starts with {value}: use --initial {shlex.quote(value)}."
-    for other in found.weaker_models.values():
+    for other in result.weaker_models.values():
         yield f"It holds as {other}: use --model {other}."
-    if found.violations and found.linearizability.verdict == "holds":
+    if result.violations and result.linearizability.verdict == "holds":
         yield LEVEL_REMARK
 
 
 def describe_final_reads(final: FinalReads) -> str:
-    """Whether they are right, in a sentence."""
+    """Whether the final reads are right, in a sentence."""
     sums = " to ".join(map(str, dict.fromkeys(final.sums)))
     reads = quantity(len(final.values), "final read")
     if final.wrong:

@@ -69,7 +69,9 @@ def recording_of(finding: BugReport) -> Recorded | None:
     """The recording of a finding, if it has one, with what the checkers find. For another broker, it is its script."""
     if finding.scripts:
         steps = [step.split() for step in finding.scripts["bug"].split(";")]
-        rows = ((str(n), step[0], " ".join(step[1:]), n == len(steps)) for n, step in enumerate(steps, 1))
+        rows = (
+            (str(number), step[0], " ".join(step[1:]), number == len(steps)) for number, step in enumerate(steps, 1)
+        )
         return Recorded(
             "The script that shows it, step by step.", tuple(rows), 0, (f"This violates {finding.violates}.",)
         )
@@ -78,8 +80,8 @@ def recording_of(finding: BugReport) -> Recorded | None:
     if (entry := index.get(f"finding_{name}")) is None:
         return None
     history = read_history(RECORDED / entry["file"])
-    found = check_history(history, CheckOptions(model_in(entry["settings"])))
-    showing = involved(history, found)
+    result = check_history(history, CheckOptions(model_in(entry["settings"])))
+    showing = evidence_operations(history, result)
     operations = np.flatnonzero(history.type == EventType.INVOKE).tolist()
     shown = operations if len(operations) <= SHOWN_MAX else (sorted(showing) or operations)[:SHOWN_MAX]
     clock = clock_of(history)
@@ -87,20 +89,24 @@ def recording_of(finding: BugReport) -> Recorded | None:
         entry["about"],
         tuple(
             (
-                clock.format_time(one),
-                format_name(history.processes.names[int(history.process[one])]),
-                label(history, one),
-                one in showing,
+                clock.format_time(event),
+                format_name(history.processes.names[int(history.process[event])]),
+                label(history, event),
+                event in showing,
             )
-            for one in shown
+            for event in shown
         ),
         len(operations) - len(shown),
-        tuple(EXPLANATIONS[name] for name in found.forbidden),
+        tuple(EXPLANATIONS[name] for name in result.forbidden),
     )
 
 
-def involved(history: History, found: CheckResult) -> set[int]:
+def evidence_operations(history: History, result: CheckResult) -> set[int]:
     """The operations that show what is wrong."""
-    places = {place for name in found.forbidden for one in found.anomalies[name][:1] for place in references(one)}
-    contradictions = {event for cores in found.cores.values() for one in cores.violations for event in one.core}
+    places = {
+        place for name in result.forbidden for evidence in result.anomalies[name][:1] for place in references(evidence)
+    }
+    contradictions = {
+        event for cores in result.cores.values() for violation in cores.violations for event in violation.core
+    }
     return contradictions | {operation for place in places if (operation := operation_at(history, place)) != NONE}

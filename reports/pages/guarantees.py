@@ -33,27 +33,32 @@ class Cell:
 
 def guarantees_page(verdict: VerdictName, covered: Sequence[Coverage], results: Sequence[Result]) -> str:
     """Render the page for some guarantees and the results of their checks."""
-    behind = {one.guarantee.id: [result for result in results if result.concerns(one.guarantee.id)] for one in covered}
+    behind = {
+        coverage.guarantee.id: [result for result in results if result.concerns(coverage.guarantee.id)]
+        for coverage in covered
+    }
     return render_page(
         "guarantees.html",
         "What Kafka guarantees, and how far it is checked",
         styles=["guarantees.css"],
         verdict=verdict,
-        all_hold=all(verdict_of(one, results) == "holds" for one in covered),
+        all_hold=all(verdict_of(coverage, results) == "holds" for coverage in covered),
         headline=headline(verdict, covered, results),
         causes=list(causes(covered, results)),
         summary=summary(covered, results),
         headings=HEADINGS,
         kinds=KINDS,
         areas=[
-            (area, name, [one for one in covered if one.guarantee.area == area])
+            (area, name, [coverage for coverage in covered if coverage.guarantee.area == area])
             for area, name in AREAS.items()
-            if any(one.guarantee.area == area for one in covered)
+            if any(coverage.guarantee.area == area for coverage in covered)
         ],
         cells={
-            (one.guarantee.id, kind): cell_of(one, kind, behind[one.guarantee.id]) for one in covered for kind in KINDS
+            (coverage.guarantee.id, kind): cell_of(coverage, kind, behind[coverage.guarantee.id])
+            for coverage in covered
+            for kind in KINDS
         },
-        checks={name: [row_of(result) for result in found] for name, found in behind.items()},
+        checks={name: [row_of(result) for result in supporting] for name, supporting in behind.items()},
         ladder=list(ladder(results)),
         proofs=results_of("P", results),
         simulations=results_of("S", results),
@@ -87,29 +92,31 @@ def causes(covered: Sequence[Coverage], results: Sequence[Result]) -> Iterator[s
         yield from describe_lacks(covered, results)
 
 
-def cell_of(one: Coverage, kind: Kind, behind: Sequence[Result]) -> Cell:
+def cell_of(coverage: Coverage, kind: Kind, behind: Sequence[Result]) -> Cell:
     """What the checks say on a guarantee by one kind of evidence."""
-    name = one.guarantee.id
+    name = coverage.guarantee.id
     ours = [result for result in behind if kind in kinds_for(name, result)]
-    problems = tuple(describe(r.check, r.outcome) for r in ours if r.outcome.problem is not None)
-    fine = [r.outcome for r in ours if r.outcome.problem is None]
-    holds = tuple(outcome.summary for outcome in fine if outcome.caught is None and not outcome.examined)
-    if cases := sum(each.cases for outcome in fine for each in outcome.examined if each.guarantee == name):
+    problems = tuple(describe(result.check, result.outcome) for result in ours if result.outcome.problem is not None)
+    passed = [result.outcome for result in ours if result.outcome.problem is None]
+    holds = tuple(outcome.summary for outcome in passed if outcome.caught is None and not outcome.examined)
+    if cases := sum(
+        examination.cases for outcome in passed for examination in outcome.examined if examination.guarantee == name
+    ):
         holds = f"examined {quantity(cases, 'time')} in random runs", *holds
     if problems:
-        state = "failed" if any(r.outcome.exit_code_for(name) == 1 for r in ours) else "unknown"
-    elif kind in one.missing:
-        state = "left-out" if kind in one.untried else "missing"
+        state = "failed" if any(result.outcome.exit_code_for(name) == 1 for result in ours) else "unknown"
+    elif kind in coverage.missing:
+        state = "left-out" if kind in coverage.untried else "missing"
     else:
         state = "there" if ours else "not-needed"
-    return Cell(state, holds, sum(outcome.caught is not None for outcome in fine), problems)
+    return Cell(state, holds, sum(outcome.caught is not None for outcome in passed), problems)
 
 
 def kinds_for(guarantee: str, result: Result) -> set[Kind]:
     """The kinds of evidence that a result gives to a guarantee which it concerns, or would have given."""
     if result.check.may_examine:
         return {"S"}
-    return {each.kind for each in result.evidence if guarantee in (each.guarantee, result.outcome.breaks)}
+    return {evidence.kind for evidence in result.evidence if guarantee in (evidence.guarantee, result.outcome.breaks)}
 
 
 def row_of(result: Result) -> tuple[str, str, str]:
@@ -119,7 +126,7 @@ def row_of(result: Result) -> tuple[str, str, str]:
 
 def results_of(kind: Kind, results: Sequence[Result]) -> list[tuple[str, str]]:
     """The checks that are evidence of a kind, with their results."""
-    return [row_of(result)[:2] for result in results if any(e.kind == kind for e in result.evidence)]
+    return [row_of(result)[:2] for result in results if any(evidence.kind == kind for evidence in result.evidence)]
 
 
 def ladder(results: Sequence[Result]) -> Iterator[tuple[str, str]]:
@@ -139,6 +146,6 @@ def bugs_found(results: Sequence[Result]) -> Iterator[tuple[str, str, str]]:
     caught = {result.outcome.caught for result in results if result.outcome.problem is None}
     for bug in KNOWN_BUGS:
         shown_by = (*bug.demonstrated_by, *bug.simulated_by)
-        found = [f"{subject} ({name})" for subject, name in shown_by if name in caught]
-        if found:
-            yield bug.id, bug.title, ", ".join(found)
+        labels = [f"{subject} ({name})" for subject, name in shown_by if name in caught]
+        if labels:
+            yield bug.id, bug.title, ", ".join(labels)

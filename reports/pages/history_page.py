@@ -61,7 +61,7 @@ class CoreView:
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """The verdict with a sentence that tells it, and remarks that say what it doesn't cover."""
+    """The verdict with a sentence that states it, and remarks that say what it doesn't cover."""
 
     assessment: Assessment
     headline: str
@@ -69,32 +69,32 @@ class Verdict:
     with_all_evidence: bool = False
 
 
-def history_page(history: History | None, found: CheckResult, verdict: Verdict, losses: Losses | None) -> str:
+def history_page(history: History | None, result: CheckResult, verdict: Verdict, losses: Losses | None) -> str:
     """The page of a history, of which `losses` says what became of the acknowledged messages.
 
     There is no history for several files, or for the output of tools. Then nothing is drawn.
     """
     assessment = verdict.assessment
-    account = found.account
+    account = result.account
     everything = verdict.with_all_evidence
     has_losses = losses is not None and losses.gone > 0
     story: tuple[list[tuple[str, str]], Lanes | None] = ([], None)
     cores: tuple[CoreView, ...] = ()
-    findings = tuple(_findings(history, found, verdict, LOST if has_losses else frozenset()))
+    findings = tuple(_findings(history, result, verdict, LOST if has_losses else frozenset()))
     if history is None:
-        source = ", ".join(each.name for each in account.sources) if account else ""
+        source = ", ".join(source.name for source in account.sources) if account else ""
         run = None
         about = source
         groups = []
     else:
         clock = clock_of(history)
         source = history.source
-        lost = lost_acknowledgements(found.analysis.fates) if has_losses and found.analysis else np.empty(0, np.int64)
+        lost = lost_acknowledgements(result.analysis.fates) if has_losses and result.analysis else np.empty(0, np.int64)
         run = charts_of(history, lost)
-        about = _about(history, found, clock)
+        about = _about(history, result, clock)
         story = _story(history, losses, clock)
         groups = [] if losses is None else list(describe_groups(losses, clock))
-        cores = tuple(_cores(history, found, clock))
+        cores = tuple(_cores(history, result, clock))
     return render_page(
         "history.html",
         f"{assessment.verdict}: {source}",
@@ -103,8 +103,8 @@ def history_page(history: History | None, found: CheckResult, verdict: Verdict, 
         assessment=assessment,
         headline=verdict.headline,
         about=about,
-        partial=found.settings.partial,
-        suggestions=list(suggestions(found)),
+        partial=result.settings.partial,
+        suggestions=list(suggestions(result)),
         table=account and table_of(account, everything=everything),
         below_table=list(explain_table(account, everything=everything)) if account else [],
         groups=groups,
@@ -113,19 +113,19 @@ def history_page(history: History | None, found: CheckResult, verdict: Verdict, 
         findings=findings,
         cores=cores,
         remarks=verdict.remarks,
-        scope=assessment.scope(found),
+        scope=assessment.scope(result),
         allowed=[
-            (name, len(found.anomalies[name]), why) for name, why in found.allowed.items() if name in found.anomalies
+            (name, len(result.anomalies[name]), why) for name, why in result.allowed.items() if name in result.anomalies
         ],
     )
 
 
-def _about(history: History, found: CheckResult, clock: Clock) -> str:
-    operations = quantity(found.operations, "operation")
+def _about(history: History, result: CheckResult, clock: Clock) -> str:
+    operations = quantity(result.operations, "operation")
     processes = quantity(len(history.processes.names), "process", "processes")
     last = clock.seconds(len(history) - 1) if len(history) else None
     duration = "" if last is None else f" in {clock.format_time(len(history) - 1)}"
-    models = ", ".join((found.model, *(other.model for other in found.others)))
+    models = ", ".join((result.model, *(other.model for other in result.others)))
     return f"{operations} of {processes}{duration}, checked as {models}"
 
 
@@ -153,22 +153,22 @@ def _draw(history: History, involved: Sequence[int], meaning: str) -> Lanes | No
 
 
 def _findings(
-    history: History | None, found: CheckResult, verdict: Verdict, reported: frozenset[str]
+    history: History | None, result: CheckResult, verdict: Verdict, reported: frozenset[str]
 ) -> Iterator[FindingView]:
     """Yield the findings, the most severe first. Nothing is drawn for those that the story has `reported`."""
     drawn: set[frozenset[int]] = set()
     listed_max, drawn_max = (EVIDENCE_ALL, DRAWN_ALL) if verdict.with_all_evidence else (EVIDENCE_MAX, DRAWN_MAX)
     assessment = verdict.assessment
     for finding in (*assessment.failures, *assessment.tolerated):
-        evidence = found.anomalies.get(finding.name, ())
+        evidence = result.anomalies.get(finding.name, ())
         listed = list(evidence[:listed_max])
-        headings = tuple(dict.fromkeys(name for one in listed for name in one))
+        headings = tuple(dict.fromkeys(name for piece in listed for name in piece))
         yield FindingView(
             finding=finding,
             severity=SEVERITIES[finding.severity],
             is_tolerated=finding in assessment.tolerated,
             headings=tuple("what happened" if name == "edges" else name for name in headings),
-            rows=tuple(tuple(_format_field(one, name) for name in headings) for one in listed),
+            rows=tuple(tuple(_format_field(piece, name) for name in headings) for piece in listed),
             more=len(evidence) - len(listed),
             drawings=()
             if history is None or finding.name in reported
@@ -186,8 +186,8 @@ def _format_field(evidence: Evidence, name: str) -> str:
 
 def _draw_evidence(history: History, evidence: Sequence[Evidence], drawn: set[frozenset[int]]) -> Iterator[Lanes]:
     """Yield a drawing for each piece of evidence, unless its operations are in `drawn`."""
-    for one in evidence:
-        involved = frozenset(involved_operations(history, one))
+    for piece in evidence:
+        involved = frozenset(involved_operations(history, piece))
         drawing = None if involved in drawn else _draw(history, sorted(involved), "these operations show it")
         drawn.add(involved)
         if drawing is not None:
@@ -197,16 +197,16 @@ def _draw_evidence(history: History, evidence: Sequence[Evidence], drawn: set[fr
 def _format(value: Json) -> str:
     if isinstance(value, list):
         more = f", and {len(value) - VALUES_MAX} more" if len(value) > VALUES_MAX else ""
-        return ", ".join(_format(one) for one in value[:VALUES_MAX]) + more
+        return ", ".join(_format(item) for item in value[:VALUES_MAX]) + more
     return "" if value is None else format_name(value)
 
 
-def _cores(history: History, found: CheckResult, clock: Clock) -> Iterator[CoreView]:
+def _cores(history: History, result: CheckResult, clock: Clock) -> Iterator[CoreView]:
     """Yield the contradictions of all models."""
-    for model, cores in found.cores.items():
+    for model, cores in result.cores.items():
         for violation in cores.violations:
             where = "" if violation.key is None else f" {_format(violation.key)}"
             timeline = timeline_of_core(history, violation)
             operation, reason = violation.unplaceable[0]
-            what = f"{label(history, operation)} at {clock.format_time(operation)}"
-            yield CoreView(f"{model}{where}, {what}: {reason}", lanes_of(timeline))
+            subject = f"{label(history, operation)} at {clock.format_time(operation)}"
+            yield CoreView(f"{model}{where}, {subject}: {reason}", lanes_of(timeline))

@@ -17,7 +17,7 @@ from logproof.model.events import CLIENT
 from logproof.reports.pages.page import render_page
 
 GOLDEN_ANGLE = 137.508
-"""In degrees. Its multiples are colours that differ as much as they can."""
+"""The golden angle in degrees. Its multiples are colours that differ as much as they can."""
 FIRST_HUE = 255
 """The first consumers have no red, which is for partitions that nobody owns."""
 TICKS_MAX = 10
@@ -117,8 +117,12 @@ def describe(course: RebalanceResult, window: Window, partition: int, stretch: S
 
 def repeated_in(course: RebalanceResult, partition: int, stretch: Stretch) -> int:
     """How many records the consumer of a stretch has read although somebody had read them before."""
-    found = course.readers.partitions[partition].repetitions
-    return sum(one.records for one in found if stretch.is_read and stretch.start <= one.at < stretch.end)
+    repetitions = course.readers.partitions[partition].repetitions
+    return sum(
+        repetition.records
+        for repetition in repetitions
+        if stretch.is_read and stretch.start <= repetition.at < stretch.end
+    )
 
 
 def ticks(window: Window) -> Iterator[tuple[float, float, str]]:

@@ -130,7 +130,7 @@ def charts_of(history: History, lost: Ints) -> RunCharts | None:
     gone = np.bincount(axis.part_of(lost), minlength=axis.count)
     data = {
         "seconds": seconds,
-        "series": [_numbers(each) for each in series],
+        "series": [_numbers(line) for line in series],
         "gone": gone.tolist() if len(lost) else [],
     }
     return RunCharts(axis.count, tuple(_charts(series, gone, seconds)), _ticks(axis), _faults(axis), data)
@@ -171,11 +171,11 @@ def _measure(axis: Axis, name: str, events: Ints) -> FunctionSeries:
 
 def _percentile(values: Floats, sizes: Ints, share: float) -> Floats:
     """A percentile of each group. The values of a group follow each other in ascending order. NaN for empty groups."""
-    found = np.full(len(sizes), np.nan)
+    percentiles = np.full(len(sizes), np.nan)
     filled = sizes > 0
     rank = np.maximum(np.ceil(share * sizes[filled]).astype(np.int64), 1) - 1
-    found[filled] = values[(np.cumsum(sizes) - sizes)[filled] + rank]
-    return found
+    percentiles[filled] = values[(np.cumsum(sizes) - sizes)[filled] + rank]
+    return percentiles
 
 
 def _numbers(series: FunctionSeries) -> dict[str, object]:
@@ -198,14 +198,14 @@ def _numbers(series: FunctionSeries) -> dict[str, object]:
 
 def _charts(series: Sequence[FunctionSeries], gone: Ints, seconds: float) -> list[Chart]:
     styles = ("first", "second", "third")[: len(series)]
-    charts = [_linear("operations per second", [(s.name, s.rate) for s in series], styles)]
+    charts = [_linear("operations per second", [(line.name, line.rate) for line in series], styles)]
     if gone.any():
         charts.insert(0, _bars("acknowledged messages that are gone, per second", [("gone", gone / seconds)], ["lost"]))
-    known = [column for each in series for column in (each.median, each.slowest)]
+    known = [column for line in series for column in (line.median, line.slowest)]
     if any(not np.isnan(column).all() for column in known):
-        charts += [_latencies(each, style, known) for each, style in zip(series, styles, strict=True)]
-    if any(each.errors.any() for each in series):
-        errors = [(each.name, each.errors / seconds) for each in series]
+        charts += [_latencies(line, style, known) for line, style in zip(series, styles, strict=True)]
+    if any(line.errors.any() for line in series):
+        errors = [(line.name, line.errors / seconds) for line in series]
         charts.append(_bars("failed or without a response, per second", errors, styles))
     return charts
 
@@ -242,8 +242,8 @@ def _latencies(series: FunctionSeries, style: str, known: Sequence[Floats]) -> C
     high = max(high, low + 1)
 
     def heights(column: Floats) -> Floats:
-        found: Floats = 100 - 100 * (np.log10(np.maximum(column, 10.0**low)) - low) / (high - low)
-        return found
+        percent: Floats = 100 - 100 * (np.log10(np.maximum(column, 10.0**low)) - low) / (high - low)
+        return percent
 
     median = heights(series.median)
     slowest = heights(series.slowest)
@@ -258,7 +258,9 @@ def _latencies(series: FunctionSeries, style: str, known: Sequence[Floats]) -> C
 
 def _duration(power: int) -> str:
     """A power of ten of milliseconds."""
-    return f"{10 ** (power - 3):,} s" if power >= 3 else f"{10**power} ms" if power >= 0 else f"{10 ** (power + 3)} µs"
+    if power >= 3:
+        return f"{10 ** (power - 3):,} s"
+    return f"{10**power} ms" if power >= 0 else f"{10 ** (power + 3)} µs"
 
 
 def _line(heights: Floats) -> str:

@@ -45,7 +45,7 @@ class SpaceTime:
     nodes: tuple[str, ...]
     rows: tuple[Row, ...]
     loop: int | None
-    """The first row of the steps that repeat for ever."""
+    """The first row of the steps that repeat forever."""
 
     @property
     def lanes(self) -> tuple[tuple[str, int], ...]:

@@ -106,17 +106,17 @@ class RunningCluster:
         self._addresses = list[Address]()
         self.security = security
         for text in bootstrap.split(","):
-            found = re.fullmatch(r"\s*(?:\w+://)?\[?([\w.:-]+?)\]?:(\d{1,5})\s*", text, re.ASCII)
-            if found is None or not 0 < int(found[2]) < 1 << 16:
+            match = re.fullmatch(r"\s*(?:\w+://)?\[?([\w.:-]+?)\]?:(\d{1,5})\s*", text, re.ASCII)
+            if match is None or not 0 < int(match[2]) < 1 << 16:
                 raise UserError(f"--bootstrap {bootstrap}: must be HOST:PORT, or several with commas between them")
-            self._addresses.append((found[1], int(found[2])))
+            self._addresses.append((match[1], int(match[2])))
 
     def start(self) -> list[Address]:
-        """It runs already."""
+        """Do nothing, since the cluster runs already."""
         return self._addresses
 
     def connect(self, address: Address, seconds: float) -> socket.socket:
-        """With TLS and a login, if the user has asked for them."""
+        """Connect with TLS and a login, if the user has asked for them."""
         return open_connection(address, self.security, seconds)
 
     def inject(self, fault: str, address: Address) -> None:
@@ -207,12 +207,12 @@ class StartedNodes:
         return node
 
     def connect(self, address: Address, seconds: float) -> socket.socket:
-        """Only to this machine, and to the ports of the nodes: any other one may belong to another cluster."""
+        """Connect only to this machine, and to the ports of the nodes: any other one may belong to another cluster."""
         self._node_of(address)
         return open_connection((LOOPBACK, address[1]), self.security, seconds)
 
     def inject(self, fault: str, address: Address) -> None:
-        """By a signal."""
+        """Inject a fault by a signal."""
         service = self._local.services[self._node_of(address)]
         if fault == "stop":
             service.stop(STOP_SECONDS)

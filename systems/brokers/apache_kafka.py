@@ -80,20 +80,22 @@ class ApacheKafka:
         """Start the proxies, and write the hosts file of each node."""
         free = iter(free_ports(4 * len(NODES)))
         nodes = list[Node]()
-        ports = {n: {name: next(free) for name in ("CLIENT", *PEER_LISTENERS)} for n in NODES}
+        ports = {node: {name: next(free) for name in ("CLIENT", *PEER_LISTENERS)} for node in NODES}
         if can_cut_links():
             self._nodes.link({number: {name: ports[number][name] for name in PEER_LISTENERS} for number in NODES})
-        for number, own in ports.items():
-            proxy = Proxy(next(free), own["CLIENT"])
+        for number, node_ports in ports.items():
+            proxy = Proxy(next(free), node_ports["CLIENT"])
             self._nodes.client_proxies[number] = proxy
             path = self._nodes.write_hosts_file(number, NODES)
-            advertised = (f"{name}://node-{number}:{own[name]}" for name in PEER_LISTENERS)
+            advertised = (f"{name}://node-{number}:{node_ports[name]}" for name in PEER_LISTENERS)
             settings = dict(line.split("=") for line in SETTINGS.split()) | {
-                "controller.quorum.voters": ",".join(f"{n}@node-{n}:{ports[n]['CONTROLLER']}" for n in NODES),
-                "listeners": ",".join(f"{name}://{LOOPBACK}:{port}" for name, port in own.items()),
+                "controller.quorum.voters": ",".join(
+                    f"{node}@node-{node}:{ports[node]['CONTROLLER']}" for node in NODES
+                ),
+                "listeners": ",".join(f"{name}://{LOOPBACK}:{port}" for name, port in node_ports.items()),
                 "advertised.listeners": ",".join((f"CLIENT://{LOOPBACK}:{proxy.port}", *advertised)),
             }
-            nodes.append(Node(number, own["CLIENT"], settings, (*OPTIONS, f"-Djdk.net.hosts.file={path}")))
+            nodes.append(Node(number, node_ports["CLIENT"], settings, (*OPTIONS, f"-Djdk.net.hosts.file={path}")))
         return nodes
 
     def stop(self) -> None:

@@ -22,9 +22,9 @@ UNUSED_NAME: Final = "logproof-audit-of-settings"
 DENIED: Final = "TOPIC_AUTHORIZATION_FAILED"
 
 
-def read_cluster(at: Endpoint, names: Sequence[str] = (), seconds: float = SECONDS) -> ClusterFacts:
+def read_cluster(endpoint: Endpoint, names: Sequence[str] = (), seconds: float = SECONDS) -> ClusterFacts:
     """Read all topics, or the named ones. Raises UserError if no broker responds."""
-    admin, metadata = connect_admin(at, seconds)
+    admin, metadata = connect_admin(endpoint, seconds)
     racks: dict[int, str | None] = dict.fromkeys(metadata.brokers)
     may_read_acls = False
     with suppress(library().KafkaException):
@@ -37,10 +37,10 @@ def read_cluster(at: Endpoint, names: Sequence[str] = (), seconds: float = SECON
     problem = ""
     for broker in metadata.brokers.values():
         try:
-            features = read_features(broker.host, broker.port, at.settings, seconds)
+            features = read_features(broker.host, broker.port, endpoint.settings, seconds)
             break
         except (OSError, ValueError) as error:
-            problem = str(at.error(error))
+            problem = str(endpoint.error(error))
     return ClusterFacts(
         racks, topics, features, has_modern_groups(admin, seconds), unread, metadata.cluster_id or "", problem
     )
@@ -49,14 +49,14 @@ def read_cluster(at: Endpoint, names: Sequence[str] = (), seconds: float = SECON
 def read_topics(admin: Foreign, metadata: Foreign, names: Sequence[str], seconds: float) -> Iterator[TopicFacts]:
     """Each topic with its replicas and its settings."""
     for start in range(0, len(names), TOPICS_AT_ONCE):
-        some = names[start : start + TOPICS_AT_ONCE]
-        listed = [admin_library().ConfigResource("topic", name) for name in some if name in metadata.topics]
+        batch = names[start : start + TOPICS_AT_ONCE]
+        listed = [admin_library().ConfigResource("topic", name) for name in batch if name in metadata.topics]
         if listed:
             for resource, future in admin.describe_configs(listed, request_timeout=seconds).items():
                 partitions = [
                     Placement(
                         tuple(partition.replicas),
-                        tuple(n for n in partition.isrs if n in metadata.brokers and partition.leader >= 0),
+                        tuple(node for node in partition.isrs if node in metadata.brokers and partition.leader >= 0),
                     )
                     for partition in metadata.topics[resource.name].partitions.values()
                 ]
@@ -68,7 +68,7 @@ def read_topics(admin: Foreign, metadata: Foreign, names: Sequence[str], seconds
                         name: entry.value for name, entry in future.result().items() if name in WANTED and entry.value
                     }
                     yield TopicFacts(resource.name, partitions, config)
-        missing = (name for name in some if name not in metadata.topics)
+        missing = (name for name in batch if name not in metadata.topics)
         yield from (TopicFacts(name, problem="there is no such topic, or it may not be described") for name in missing)
 
 
@@ -79,7 +79,7 @@ def hidden_topics(admin: Foreign, seconds: float, *, may_read_acls: bool) -> Ite
     librdkafka gives an empty list of ACLs, and no error, if the broker refuses to tell them.
     """
     module = admin_library()
-    right = "name the topics with --topic, or"
+    advice = "name the topics with --topic, or"
     any_ = module.ResourcePatternType.ANY, None, None, module.AclOperation.ANY, module.AclPermissionType.ANY
     acls = admin.describe_acls(module.AclBindingFilter(module.ResourceType.TOPIC, None, *any_), request_timeout=seconds)
     error = error_of(acls) or ("" if may_read_acls else "CLUSTER_AUTHORIZATION_FAILED")
@@ -93,10 +93,10 @@ def hidden_topics(admin: Foreign, seconds: float, *, may_read_acls: bool) -> Ite
     )
     errors = {error_of(future) for future in results.values()} - {"", "UNKNOWN_TOPIC_OR_PART", "TOPIC_EXCEPTION"}
     if DENIED in errors:
-        yield f"the topics that ACLs may hide from this user: {right} allow it to describe all topics"
+        yield f"the topics that ACLs may hide from this user: {advice} allow it to describe all topics"
     elif errors or error not in ("", "_UNSUPPORTED_FEATURE", "SECURITY_DISABLED"):
         why = min(errors, default=error)
-        yield f"whether ACLs hide topics from this user ({why}): {right} allow it to describe the cluster"
+        yield f"whether ACLs hide topics from this user ({why}): {advice} allow it to describe the cluster"
 
 
 def has_modern_groups(admin: Foreign, seconds: float) -> bool:

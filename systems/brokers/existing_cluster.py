@@ -87,16 +87,16 @@ class Cluster:
         with suppress(library().KafkaException):
             topics = {}
             for name in self._made:  # a large cluster should not be asked for all topics again and again
-                found = self._admin.list_topics(self.prefix + name, timeout=1)
-                topics[name] = found.topics[self.prefix + name]
+                metadata = self._admin.list_topics(self.prefix + name, timeout=1)
+                topics[name] = metadata.topics[self.prefix + name]
             parts = {
-                format_key(name, n): partition
+                format_key(name, number): partition
                 for name, topic in topics.items()
-                for n, partition in topic.partitions.items()
+                for number, partition in topic.partitions.items()
             }
             is_in_sync = all(len(part.isrs) == len(part.replicas) for part in parts.values())
             self._layout = now = Layout(
-                frozenset(found.brokers), {key: parts[key].leader for key in sorted(parts)}, is_in_sync
+                frozenset(metadata.brokers), {key: parts[key].leader for key in sorted(parts)}, is_in_sync
             )
             self._brokers |= now.brokers
             return now.changes_since(before or now), is_in_sync and now.brokers == self._brokers
@@ -108,17 +108,16 @@ class Cluster:
 
     def stop(self) -> None:
         """Remove the created topics and groups."""
-        made = self._made
+        created = self._made
         self._made = ()
-        if made:
-            self.left = remove_groups(self._endpoint, sorted(self._groups)) + remove_topics(self._endpoint, made)
+        if created:
+            self.left = remove_groups(self._endpoint, sorted(self._groups)) + remove_topics(self._endpoint, created)
 
     def prepare(self, topics: Topics) -> None:
         self._made = topics.names
         make_topics(self._endpoint, topics)
 
     def client(self, settings: ClientSettings) -> Client:
-        """Create a client."""
         self._groups.add(settings.group)
         return connect(self._endpoint, settings)
 

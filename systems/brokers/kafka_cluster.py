@@ -151,8 +151,8 @@ class KafkaCluster:
         try:
             if self._plugin is not None:
                 compile_java(self._plugin, jars, classes)
-            for number, port, own, options in plan():
-                settings = {**own, "node.id": number, "log.dirs": folder / f"data-{number}"}
+            for number, port, node_settings, options in plan():
+                settings = {**node_settings, "node.id": number, "log.dirs": folder / f"data-{number}"}
                 text = "".join(f"{name}={value}\n" for name, value in settings.items())
                 text = text.replace("{node}", str(number))  # for a setting that differs, such as broker.rack
                 path = folder / f"node-{number}.properties"
@@ -184,12 +184,12 @@ class KafkaCluster:
                 self.nodes.client_proxies[number] = Proxy(advertised[number], ports[number])
         shared = {**LISTENERS, **self.settings, "controller.quorum.voters": f"{CONTROLLER}@{LOOPBACK}:{controller}"}
         options = (*HEAP, *(f"-Dorg.slf4j.simpleLogger.{name}={value}" for name, value in LOGGED.items()))
-        own = {"process.roles": "controller", "listeners": f"CONTROLLER://{LOOPBACK}:{controller}"}
-        nodes = [Node(CONTROLLER, controller, shared | own, options)]
+        node_settings = {"process.roles": "controller", "listeners": f"CONTROLLER://{LOOPBACK}:{controller}"}
+        nodes = [Node(CONTROLLER, controller, shared | node_settings, options)]
         for number in BROKERS:
-            own = {"process.roles": "broker", "listeners": f"PLAINTEXT://{LOOPBACK}:{ports[number]}"}
-            own["advertised.listeners"] = f"PLAINTEXT://{LOOPBACK}:{advertised[number]}"
-            nodes.append(Node(number, ports[number], shared | own, options))
+            node_settings = {"process.roles": "broker", "listeners": f"PLAINTEXT://{LOOPBACK}:{ports[number]}"}
+            node_settings["advertised.listeners"] = f"PLAINTEXT://{LOOPBACK}:{advertised[number]}"
+            nodes.append(Node(number, ports[number], shared | node_settings, options))
         return nodes
 
     def wait_until_up(self) -> None:
@@ -215,18 +215,22 @@ class KafkaCluster:
     def wait_for_isr(self, key: tuple[str, int], size: int, through: Broker, seconds: float = 90.0) -> PartitionState:
         """Wait until `size` replicas are in sync. Raises TimeoutError after `seconds`."""
         topic, partition = key
-        what = f"{size} in-sync replicas of {format_key(*key)}"
-        found = self.wait_for_metadata(
-            topic, lambda found: partition in found and len(found[partition].isr) == size, through, what, seconds
+        description = f"{size} in-sync replicas of {format_key(*key)}"
+        partitions = self.wait_for_metadata(
+            topic,
+            lambda states: partition in states and len(states[partition].isr) == size,
+            through,
+            description,
+            seconds,
         )
-        return found[partition]
+        return partitions[partition]
 
     def wait_for_metadata(
         self,
         topic: str,
         is_reached: Callable[[Mapping[int, PartitionState]], bool],
         through: Broker,
-        what: str,
+        description: str,
         seconds: float = 90.0,
     ) -> Mapping[int, PartitionState]:
         """Wait until a broker's metadata of a topic are as wanted. Raises TimeoutError after `seconds`.
@@ -236,16 +240,16 @@ class KafkaCluster:
         end = now() + seconds
         while now() < end:
             with suppress(OSError, Refused):
-                if is_reached(found := requests.describe_topic(through.port, topic)[1]):
-                    return found
+                if is_reached(partitions := requests.describe_topic(through.port, topic)[1]):
+                    return partitions
             Event().wait(LOOK_SECONDS)
-        raise TimeoutError(f"broker {through.number} does not know of {what} after {seconds:.0f} s")
+        raise TimeoutError(f"broker {through.number} does not know of {description} after {seconds:.0f} s")
 
     def delete_topic(self, topic: str, *through: Broker) -> None:
         """Delete a topic, and wait until each of these brokers has applied the deletion."""
         requests.delete_topic(through[0].port, topic)
         for broker in through:
-            self.wait_for_metadata(topic, lambda found: not found, broker, f"the deletion of {topic}")
+            self.wait_for_metadata(topic, lambda partitions: not partitions, broker, f"the deletion of {topic}")
 
 
 def run_tool(command: list[str]) -> str:

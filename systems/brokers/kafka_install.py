@@ -58,8 +58,8 @@ def java() -> str:
         problem = f"JAVA_HOME is {home}, which has no bin/java" if home else "java is not on the path"
         raise UserError(f"{problem}; Apache Kafka {VERSION} needs Java {JAVA_MIN} or newer")
     completed = subprocess.run([program, "-version"], capture_output=True, text=True, check=False)  # noqa: S603 - fixed
-    found = re.search(r'version "(\d+)', completed.stderr + completed.stdout)
-    if found is None or int(found[1]) < JAVA_MIN:
+    match = re.search(r'version "(\d+)', completed.stderr + completed.stdout)
+    if match is None or int(match[1]) < JAVA_MIN:
         text = (completed.stderr + completed.stdout).strip().partition("\n")[0]
         raise UserError(f"{program} says {text!r}; Apache Kafka {VERSION} needs Java {JAVA_MIN} or newer")
     return program

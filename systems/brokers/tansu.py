@@ -68,11 +68,11 @@ class Tansu:
         if not os.access(program, os.X_OK):
             program = Path(shutil.copy(program, self._nodes.folder))
             program.chmod(0o700)
-        self._port, own = free_ports(2)
-        command = [str(program), *ARGUMENTS.format(port=own, advertised_port=self._port).split()]
-        service = Service("tansu", command, (own,), self._nodes.folder / "tansu.log")
+        self._port, broker_port = free_ports(2)
+        command = [str(program), *ARGUMENTS.format(port=broker_port, advertised_port=self._port).split()]
+        service = Service("tansu", command, (broker_port,), self._nodes.folder / "tansu.log")
         self._nodes.services[0] = service
-        self._nodes.client_proxies[0] = Proxy(self._port, own)
+        self._nodes.client_proxies[0] = Proxy(self._port, broker_port)
         self._nodes.start()
         try:
             self._wait()

@@ -33,7 +33,10 @@ def remainders() -> np.ndarray[Any, np.dtype[np.int64]]:
 
 REMAINDERS = remainders()
 STRIPE = 256
-"""The instruction takes three cycles, but one can start in each. So three stripes of so many bytes go side by side."""
+"""The instruction takes three cycles, but one can start in each.
+
+So three stripes of this many bytes go side by side.
+"""
 
 
 def shifts() -> np.ndarray[Any, np.dtype[np.int64]]:
@@ -47,26 +50,26 @@ def shifts() -> np.ndarray[Any, np.dtype[np.int64]]:
 SHIFTS = shifts()
 
 
-def load_big_endian(code: Instructions, data: Value, at: Value, size: Value) -> Value:
-    """See `big_endian`."""
+def load_big_endian(code: Instructions, data: Value, position: Value, size: Value) -> Value:
+    """Emit the code of `big_endian`."""
     kind = ir.integer(8 * size.only.constant)
     builder = code.builder
     number = builder.call_external(
-        f"llvm.bswap.{kind}", kind, builder.load(memory.address(builder, data, [at]), typ=kind, align=1)
+        f"llvm.bswap.{kind}", kind, builder.load(memory.address(builder, data, [position]), typ=kind, align=1)
     )
     return Value(SIGNED, (number if kind == I64 else builder.convert("sext", number, I64),))
 
 
-def add_eight_bytes(code: Instructions, crc: Value, data: Value, at: Value) -> Value:
-    """See `add_word`."""
+def add_eight_bytes(code: Instructions, crc: Value, data: Value, position: Value) -> Value:
+    """Emit the code of `add_word`."""
     builder = code.builder
-    word = builder.load(memory.address(builder, data, [at]), typ=I64, align=1)
+    word = builder.load(memory.address(builder, data, [position]), typ=I64, align=1)
     if has_feature("sse4.2"):
         return Value(SIGNED, (builder.call_external("llvm.x86.sse42.crc32.64.64", I64, crc.only, word),))
     if has_feature("crc") and has_feature("neon"):
         added = builder.call_external("llvm.aarch64.crc32cx", I32, builder.convert("trunc", crc.only, I32), word)
         return Value(SIGNED, (builder.zext(added, I64),))
-    return code.call_function(cast("Any", add_bytes).source, [crc, data, at, Value(SIGNED, (I64(8),))])
+    return code.call_function(cast("Any", add_bytes).source, [crc, data, position, Value(SIGNED, (I64(8),))])
 
 
 big_endian = cast("Callable[[Any, int, int], int]", load_big_endian)
@@ -76,9 +79,9 @@ add_word = cast("Callable[[int, Any, int], int]", add_eight_bytes)
 
 
 @machine_code
-def add_bytes(crc: int, data: Any, at: int, count: int) -> int:
+def add_bytes(crc: int, data: Any, position: int, count: int) -> int:
     """A CRC after some bytes."""
-    for k in range(at, at + count):
+    for k in range(position, position + count):
         crc = REMAINDERS[(crc ^ data[k]) & 0xFF] ^ (crc >> 8)
     return crc
 
@@ -99,11 +102,11 @@ def crc32c(data: Any) -> int:
     for start in range(0, stripes_end, 3 * STRIPE):
         second = 0
         third = 0
-        for at in range(start, start + STRIPE, 8):
-            crc = add_word(crc, data, at)
-            second = add_word(second, data, at + STRIPE)
-            third = add_word(third, data, at + 2 * STRIPE)
+        for position in range(start, start + STRIPE, 8):
+            crc = add_word(crc, data, position)
+            second = add_word(second, data, position + STRIPE)
+            third = add_word(third, data, position + 2 * STRIPE)
         crc = skip_stripe(skip_stripe(crc) ^ second) ^ third
-    for at in range(stripes_end, words_end, 8):
-        crc = add_word(crc, data, at)
+    for position in range(stripes_end, words_end, 8):
+        crc = add_word(crc, data, position)
     return add_bytes(crc, data, words_end, data.shape[0] - words_end) ^ ALL_BITS

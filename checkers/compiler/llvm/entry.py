@@ -79,7 +79,12 @@ class Entry:
 
     def machine_code_for(self, arguments: Sequence[Any]) -> tuple[Callable[[int, int], int], Kind | None]:
         """The machine code for arguments of these types, and the kind of its result."""
-        key = tuple([(a.dtype, a.ndim) if isinstance(a, np.ndarray) else shape_of(a) for a in arguments])
+        key = tuple(
+            [
+                (argument.dtype, argument.ndim) if isinstance(argument, np.ndarray) else shape_of(argument)
+                for argument in arguments
+            ]
+        )
         if key not in self._loaded:
             with _lock:
                 if key not in self._loaded:
@@ -151,12 +156,11 @@ class Call:
 def shape_of(argument: object) -> object:
     """A key for the type of an argument that is not an array."""
     if isinstance(argument, tuple):
-        return tuple((a.dtype, a.ndim) if isinstance(a, np.ndarray) else shape_of(a) for a in argument)
+        return tuple((item.dtype, item.ndim) if isinstance(item, np.ndarray) else shape_of(item) for item in argument)
     return isinstance(argument, np.uint64)
 
 
 def kind_of(argument: object) -> Kind:
-    """The kind of an argument."""
     if isinstance(argument, np.ndarray):
         return ArrayOf(argument.dtype, (None,) * argument.ndim)
     if isinstance(argument, tuple):
@@ -206,7 +210,9 @@ def describe_result(returns: Kind | None) -> str:
 def result_from(text: str) -> Kind | None:
     """Decode the kind of a result."""
     numbers = tuple(SIGNED if letter == "s" else UNSIGNED for letter in text.removeprefix("t"))
-    return TupleOf(numbers) if text.startswith("t") else numbers[0] if numbers else None
+    if text.startswith("t"):
+        return TupleOf(numbers)
+    return numbers[0] if numbers else None
 
 
 def write_entry(unit: Unit, source: Source, kinds: Sequence[Kind]) -> Kind | None:

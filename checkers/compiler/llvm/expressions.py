@@ -60,12 +60,11 @@ class Expressions:
         self.code = code
 
     def value(self, node: ast.expr) -> Value:
-        """The value of an expression."""
         writer = WRITERS.get(type(node))
         if writer is None:
             raise CompileError(f"{ast.unparse(node)} can't be compiled")
-        found: Value = getattr(self, writer)(node)
-        return found
+        result: Value = getattr(self, writer)(node)
+        return result
 
     def constant(self, node: ast.Constant) -> Value:
         """A constant number."""
@@ -109,14 +108,15 @@ class Expressions:
         if name in self.code.variables:
             places = self.code.variables[name]
             loaded = (
-                self.code.builder.load(p, typ=t) for p, t in zip(places.parts, part_types(places.kind), strict=True)
+                self.code.builder.load(place, typ=part_type)
+                for place, part_type in zip(places.parts, part_types(places.kind), strict=True)
             )
             return Value(places.kind, tuple(loaded))
-        found = self.code.source.resolve(name)
-        if isinstance(found, int):
-            return literal(int(found))
-        if isinstance(found, np.ndarray):
-            return Value(ArrayOf(found.dtype, found.shape), (self.code.unit.table(found),))
+        resolved = self.code.source.resolve(name)
+        if isinstance(resolved, int):
+            return literal(int(resolved))
+        if isinstance(resolved, np.ndarray):
+            return Value(ArrayOf(resolved.dtype, resolved.shape), (self.code.unit.table(resolved),))
         raise CompileError(f"{name} is no value")
 
     def attribute(self, node: ast.Attribute) -> Value:
@@ -185,8 +185,8 @@ class Expressions:
         intrinsic = INTRINSICS.get(callee, callee)
         if not callable(intrinsic):
             raise CompileError(f"{ast.unparse(node.func)} can't be called")
-        found: Value = intrinsic(self.code, *arguments)
-        return found
+        result: Value = intrinsic(self.code, *arguments)
+        return result
 
     def callee(self, node: ast.expr) -> Any:
         """The called function."""
@@ -204,10 +204,10 @@ class Expressions:
             return self.all_or_any(node)
         if isinstance(node, ast.Compare):
             return self.comparison(node)
-        found = self.operand(node)
-        if not isinstance(found.kind, Number):
+        operand = self.operand(node)
+        if not isinstance(operand.kind, Number):
             raise CompileError(f"{ast.unparse(node)} is no number: it can't be a condition")
-        return self.code.builder.icmp_unsigned("!=", found.only, I64(0))
+        return self.code.builder.icmp_unsigned("!=", operand.only, I64(0))
 
     def operand(self, node: ast.expr) -> Value:
         """The value of an expression that may be tested for its truth."""
@@ -219,13 +219,13 @@ class Expressions:
 
     def first_that_decides(self, node: ast.BoolOp) -> Value:
         """`and` and `or` with Python's result, which is the operand that decides."""
-        found = self.operand(node.values[0])
+        result = self.operand(node.values[0])
         for part in node.values[1:]:
-            bit = self.code.builder.icmp_unsigned("!=", found.only, I64(0))
+            bit = self.code.builder.icmp_unsigned("!=", result.only, I64(0))
             rest = partial(self.operand, part)
-            before = itself(found)
-            found = self.code.choice(bit, *((rest, before) if isinstance(node.op, ast.And) else (before, rest)))
-        return found
+            before = itself(result)
+            result = self.code.choice(bit, *((rest, before) if isinstance(node.op, ast.And) else (before, rest)))
+        return result
 
     def comparison(self, node: ast.Compare) -> Any:
         """One comparison, or a chain of them that ends at the first false one."""

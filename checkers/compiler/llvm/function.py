@@ -87,7 +87,7 @@ class FunctionCompiler:
             try:
                 self.statement(statement)
             except CompileError as error:
-                if error.args[1:]:
+                if len(error.args) > 1:
                     raise
                 raise CompileError(
                     f"{error}, in {self.code.source.name}: {ast.unparse(statement)}", statement
@@ -158,8 +158,8 @@ class FunctionCompiler:
             values = elements_of(value)
             if len(values) != len(target.elts):
                 raise CompileError(f"{len(values)} values are assigned to {len(target.elts)} names")
-            for one, part in zip(target.elts, values, strict=True):
-                self.store(one, part)
+            for element, part in zip(target.elts, values, strict=True):
+                self.store(element, part)
         else:
             self.code.store(*self.place(target), value)
 
@@ -251,7 +251,7 @@ class FunctionCompiler:
         if known is not None:
             return self.code.builder.icmp_signed("<" if known > 0 else ">", now, last)
         is_up = self.code.builder.icmp_signed(">", step.only, I64(0))
-        above, below = (self.code.builder.icmp_signed(o, now, last) for o in (">", "<"))
+        above, below = (self.code.builder.icmp_signed(operator, now, last) for operator in (">", "<"))
         return self.code.builder.select(is_up, below, above)
 
     def give_back(self, node: ast.Return) -> None:

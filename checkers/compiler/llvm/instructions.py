@@ -67,7 +67,7 @@ class Instructions:
 
     def call_function(self, source: Source, arguments: Sequence[Value]) -> Value:
         """Call a compiled function. It returns its fault, and stores the result at a given address."""
-        kinds = tuple(SIGNED if a.kind == LITERAL else a.kind for a in arguments)
+        kinds = tuple(SIGNED if argument.kind == LITERAL else argument.kind for argument in arguments)
         callee = self.unit.compile_function(source, kinds)
         returns = part_types(callee.returns) if callee.returns is not None else ()
         if callee.caller_bytes:
@@ -75,13 +75,15 @@ class Instructions:
             room = self.builder.gep(start, I64(callee.caller_bytes))
         else:
             room = self.local(ir.array(I64, max(len(returns), 1)))
-        status = self.builder.call(callee.function.name, ir.I32, [room, *(part for a in arguments for part in a.parts)])
+        status = self.builder.call(
+            callee.function.name, ir.I32, [room, *(part for argument in arguments for part in argument.parts)]
+        )
         if callee.can_fail:
             self.faults.pass_on(self.builder, status)
         if callee.returns is None:
             return tuple_of(())
         places = memory.words(self.builder, room, len(returns))
-        loaded = (self.builder.load(p, typ=t) for p, t in zip(places, returns, strict=True))
+        loaded = (self.builder.load(place, typ=part_type) for place, part_type in zip(places, returns, strict=True))
         return Value(callee.returns, tuple(loaded))
 
     def local(self, kind: Any) -> Any:
@@ -161,10 +163,10 @@ class Instructions:
         end = self.builder.function.append_basic_block()
         known = []
         for bit in bits[:-1]:
-            found = bit()
+            outcome = bit()
             further = self.builder.function.append_basic_block()
             known.append(self.builder.block)
-            self.builder.cbranch(found, *((further, end) if is_all else (end, further)))
+            self.builder.cbranch(outcome, *((further, end) if is_all else (end, further)))
             self.builder.position_at_end(further)
         last = bits[-1]()
         before = self.builder.block
@@ -184,16 +186,16 @@ class Instructions:
         ends = []
         for block, compute in zip(blocks, (if_true, if_false), strict=False):
             self.builder.position_at_end(block)
-            found = compute()
-            ends.append((found, self.builder.block))
+            result = compute()
+            ends.append((result, self.builder.block))
             self.builder.branch(blocks[2])
         self.builder.position_at_end(blocks[2])
         kind = merge_kinds(ends[0][0].kind, ends[1][0].kind)
         parts = []
         for position, part in enumerate(part_types(kind)):
             either = self.builder.phi(part)
-            for found, block in ends:
-                either.add_incoming(found.parts[position], block)
+            for result, block in ends:
+                either.add_incoming(result.parts[position], block)
             parts.append(either)
         return Value(kind, tuple(parts))
 
@@ -223,7 +225,7 @@ class Instructions:
 
     def is_equal(self, left: Value, right: Value) -> Any:
         """Whether two arrays, sequences, records or tuples are equal; slots past the end of a sequence don't count."""
-        if left.kind != right.kind and any(memory.is_optional(one.kind) for one in (left, right)):
+        if left.kind != right.kind and any(memory.is_optional(operand.kind) for operand in (left, right)):
             return self.stands_for(*((left, right) if memory.is_optional(left.kind) else (right, left)))
         if left.kind != right.kind and not (isinstance(left.kind, TupleOf) and isinstance(right.kind, TupleOf)):
             raise CompileError("values of different types are compared")
@@ -237,11 +239,11 @@ class Instructions:
         def has_same(name: str) -> Any:
             a, b = (memory.load(self.builder, *memory.field(self.builder, record, name)) for record in (left, right))
             if name == "items" and memory.is_sequence(left.kind):
-                found = memory.load(self.builder, *memory.field(self.builder, left, "count"))
-                return self.have_equal_elements(a, b, found)
+                count = memory.load(self.builder, *memory.field(self.builder, left, "count"))
+                return self.have_equal_elements(a, b, count)
             return self.compare("==", a, b)
 
-        names = [n for n in left.kind.dtype.names or () if n != "removed" or not memory.is_sequence(left.kind)]
+        names = [name for name in left.kind.dtype.names or () if name != "removed" or not memory.is_sequence(left.kind)]
         return self.decide([partial(has_same, name) for name in names], is_all=True)
 
     def stands_for(self, optional: Value, other: Value) -> Any:
@@ -253,8 +255,8 @@ class Instructions:
 
     def have_equal_elements(self, left: Value, right: Value, count: Value) -> Any:
         """Whether the first elements of two arrays are equal."""
-        found = self.call_function(source_of_are_equal(), [left, right, count])
-        return self.builder.icmp_unsigned("!=", found.only, I64(0))
+        result = self.call_function(source_of_are_equal(), [left, right, count])
+        return self.builder.icmp_unsigned("!=", result.only, I64(0))
 
 
 def are_equal(left: Sequence[Any], right: Sequence[Any], count: int) -> bool:

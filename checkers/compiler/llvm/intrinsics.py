@@ -117,13 +117,13 @@ def number(value: Value) -> Any:
 
 
 def as_unsigned(code: Instructions, value: Value) -> Value:
-    """See `uint64`."""
+    """Emit the code of `uint64`."""
     del code
     return Value(UNSIGNED, (number(value),))
 
 
 def as_signed(code: Instructions, value: Value) -> Value:
-    """See `int64`; also Python's `int`."""
+    """Emit the code of `int64`; also Python's `int`."""
     del code
     return Value(SIGNED, (number(value),))
 
@@ -217,7 +217,7 @@ def copy(code: Instructions, value: Value) -> Value:
 
 
 def ask_for(code: Instructions, array: Value, index: Value) -> Value:
-    """See `prefetch`."""
+    """Emit the code of `prefetch`."""
     address = memory.address(code.builder, array, [index])
     code.builder.call_external("llvm.prefetch.p0", ir.VOID, address, I32(0), I32(3), I32(1))
     return index
@@ -229,36 +229,36 @@ def bytes_of(code: Instructions, array: Value) -> Any:
 
 
 def copy_bytes(code: Instructions, target: Value, source: Value) -> Value:
-    """See `copy_array`."""
+    """Emit the code of `copy_array`."""
     code.builder.call_external("memcpy", POINTER, target.only, source.only, bytes_of(code, source))
     return target
 
 
 def compare_bytes(code: Instructions, longer: Value, start: Value) -> Value:
-    """See `begins_with`."""
+    """Emit the code of `begins_with`."""
     order = code.builder.call_external("memcmp", I32, longer.only, start.only, bytes_of(code, start))
     return code.number(code.builder.icmp_unsigned("==", order, I32(0)))
 
 
 def load_atomically(code: Instructions, array: Value, index: Value) -> Value:
-    """See `load_shared`."""
+    """Emit the code of `load_shared`."""
     place = memory.address(code.builder, array, [index])
     return Value(UNSIGNED, (code.builder.load_atomic(place),))
 
 
 def compare_and_swap(code: Instructions, array: Value, index: Value, word: Value) -> Value:
-    """See `set_if_zero`."""
+    """Emit the code of `set_if_zero`."""
     return code.number(code.builder.cmpxchg(memory.address(code.builder, array, [index]), I64(0), word.only))
 
 
 def add_atomically(code: Instructions, array: Value, index: Value, amount: Value) -> Value:
-    """See `add_shared`."""
+    """Emit the code of `add_shared`."""
     place = memory.address(code.builder, array, [index])
     return Value(SIGNED, (code.builder.atomic_add(place, amount.only),))
 
 
 def compare_eight(code: Instructions, array: Value, index: Value, word: Value) -> Value:
-    """See `find_in_eight`."""
+    """Emit the code of `find_in_eight`."""
     builder = code.builder
     kind = ir.vector(I64, 8)
     words = builder.load(memory.address(builder, array, [index]), typ=kind, align=8)
@@ -268,19 +268,19 @@ def compare_eight(code: Instructions, array: Value, index: Value, word: Value) -
 
 
 def count_trailing_zeros(code: Instructions, bits: Value) -> Value:
-    """See `lowest_bit`."""
+    """Emit the code of `lowest_bit`."""
     return Value(SIGNED, (code.builder.call_external("llvm.cttz.i64", I64, number(bits), ir.I1(1)),))
 
 
 def address(code: Instructions, array: Value) -> Value:
-    """See `address_of`."""
+    """Emit the code of `address_of`."""
     return Value(SIGNED, (code.builder.convert("ptrtoint", array.only, I64),))
 
 
 def call_address(code: Instructions, function: Value, *arguments: Value) -> Value:
-    """See `call_at`."""
+    """Emit the code of `call_at`."""
     pointer = code.builder.convert("inttoptr", number(function), POINTER)
-    return Value(SIGNED, (code.builder.call(pointer.name, I64, [number(a) for a in arguments]),))
+    return Value(SIGNED, (code.builder.call(pointer.name, I64, [number(argument) for argument in arguments]),))
 
 
 INTRINSICS: Mapping[object, object] = {

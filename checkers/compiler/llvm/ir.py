@@ -77,7 +77,7 @@ def lanes(element: Type, values: Sequence[int]) -> Operand:
 
 
 class Phi(Operand):
-    """A value that depends on the block from which the present one was entered. It has a line at the start of that."""
+    """A value that depends on the block from which the current one was entered. It has a line at the start of that."""
 
     __slots__ = ("_incoming", "_line", "block")
 
@@ -237,16 +237,18 @@ class Builder:
         return self._compute(POINTER, f"alloca {kind}")
 
     def gep(self, pointer: Operand, distance: Operand) -> Operand:
-        """The address that is so many bytes after another."""
+        """The address that is this many bytes after another."""
         return self._compute(POINTER, f"getelementptr i8, ptr {pointer.name}, i64 {distance.name}")
 
     def load(self, pointer: Operand, typ: Type, align: int = 0) -> Operand:
         """Read memory. Without `align`, the address is aligned as usual for the type."""
-        return self._compute(typ, f"load {typ}, ptr {pointer.name}{f', align {align}' if align else ''}")
+        alignment = f", align {align}" if align else ""
+        return self._compute(typ, f"load {typ}, ptr {pointer.name}{alignment}")
 
     def store(self, value: Operand, pointer: Operand, align: int = 0) -> None:
         """Write memory."""
-        self.block.lines.append(f"store {value}, ptr {pointer.name}{f', align {align}' if align else ''}")
+        alignment = f", align {align}" if align else ""
+        self.block.lines.append(f"store {value}, ptr {pointer.name}{alignment}")
 
     def load_atomic(self, pointer: Operand) -> Operand:
         """Read a word, and acquire what was written before it."""
@@ -270,7 +272,9 @@ class Builder:
 
     def call_external(self, name: str, returns: Type, *arguments: Operand) -> Any:
         """Call a function that LLVM or C defines."""
-        self.function.module.globals[name] = f"declare {returns} @{name}({', '.join(a.type for a in arguments)})"
+        self.function.module.globals[name] = (
+            f"declare {returns} @{name}({', '.join(argument.type for argument in arguments)})"
+        )
         return self.call(f"@{name}", returns, arguments)
 
     def branch(self, target: Block) -> None:
@@ -283,5 +287,4 @@ class Builder:
         self._terminate(f"br {bit}, label %{if_true.name}, label %{if_false.name}{weights}")
 
     def ret(self, value: Operand) -> None:
-        """Return."""
         self._terminate(f"ret {value}")

@@ -76,11 +76,11 @@ def text_of(marked: Marked) -> str:
     """The code of a function and of everything that it calls, with the constants that they read."""
     lines: list[str] = []
     functions = [marked]
-    for one in functions:
-        code = one.function.__code__
+    for function in functions:
+        code = function.function.__code__
         lines += describe_code(code)
         for name in code.co_names:
-            value = one.function.__globals__.get(name)
+            value = function.function.__globals__.get(name)
             if isinstance(value, Marked):
                 if value not in functions:
                     functions.append(value)
@@ -88,7 +88,7 @@ def text_of(marked: Marked) -> str:
             elif isinstance(value, int | np.ndarray):
                 lines.append(f"{name} is {value if isinstance(value, int) else (value.dtype, value.tolist())}")
     # It is the source that is compiled, and a file may have changed since it was loaded.
-    for file in dict.fromkeys(one.function.__code__.co_filename for one in functions):
+    for file in dict.fromkeys(function.function.__code__.co_filename for function in functions):
         linecache.checkcache(file)
         lines += linecache.getlines(file)
     return "\n".join(lines)

@@ -88,18 +88,20 @@ def elements_of(value: Value) -> tuple[Value, ...]:
     """The values in a tuple."""
     if not isinstance(value.kind, TupleOf):
         raise CompileError("a tuple is needed here")
-    found = []
+    elements = []
     first = 0
     for kind in value.kind.parts:
         last = first + len(part_types(kind))
-        found.append(Value(kind, value.parts[first:last]))
+        elements.append(Value(kind, value.parts[first:last]))
         first = last
-    return tuple(found)
+    return tuple(elements)
 
 
 def tuple_of(values: tuple[Value, ...]) -> Value:
     """Combine values into a tuple."""
-    return Value(TupleOf(tuple(v.kind for v in values)), tuple(part for v in values for part in v.parts))
+    return Value(
+        TupleOf(tuple(value.kind for value in values)), tuple(part for value in values for part in value.parts)
+    )
 
 
 def literal(number: int) -> Value:

@@ -38,6 +38,6 @@ class CompiledModule:
 
     def source(self, function: str) -> Source:
         """One of the functions."""
-        found = self.syntax_trees.resolve(function)
-        assert isinstance(found, Source)
-        return found
+        resolved = self.syntax_trees.resolve(function)
+        assert isinstance(resolved, Source)
+        return resolved

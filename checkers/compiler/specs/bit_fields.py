@@ -75,8 +75,12 @@ def chunk_row(chunk: Sequence[Field], bits: int) -> tuple[int, int, int, int, tu
     """A chunk as plain numbers, which generated source can hold."""
     first = chunk[0]
     lanes = tuple(
-        ((f.offset - first.offset) * 8 // bits, f.slot.scalar.low, f.slot.scalar.high - f.slot.scalar.low)
-        for f in chunk
+        (
+            (field.offset - first.offset) * 8 // bits,
+            field.slot.scalar.low,
+            field.slot.scalar.high - field.slot.scalar.low,
+        )
+        for field in chunk
     )
     return bits, first.offset, first.slot.word, first.slot.shift, lanes
 
@@ -93,9 +97,9 @@ def gatherer(layout: Layout, words: int) -> Callable[[Instructions, Value], Valu
             lows = constant_lanes(bits, {lane: low for lane, low, _ in lanes}, 0)
             coded = builder.sub(builder.bitcast(chunk, vector), lows)
             spans = constant_lanes(bits, {lane: span for lane, _, span in lanes}, -1)
-            wrong = builder.icmp_unsigned(">", coded, spans)
-            wrong = builder.zext(builder.bitcast(wrong, ir.integer(64 // bits)), I64)
-            values[0] = builder.or_(values[0], wrong)
+            out_of_range = builder.icmp_unsigned(">", coded, spans)
+            out_of_range = builder.zext(builder.bitcast(out_of_range, ir.integer(64 // bits)), I64)
+            values[0] = builder.or_(values[0], out_of_range)
             gathered = extract_bits(code, builder.bitcast(coded, I64), bits, lanes)
             values[word + 1] = builder.or_(values[word + 1], builder.shl(gathered, I64(shift)))
         return tuple_of(tuple(Value(UNSIGNED, (value,)) for value in values))
@@ -114,10 +118,10 @@ def scatterer(layout: Layout) -> Callable[[Instructions, Value, Value], Value]:
             spread_out = builder.bitcast(deposit_bits(code, gathered, bits, lanes), vector)
             lows = constant_lanes(bits, {lane: low for lane, low, _ in lanes}, 0)
             fresh = builder.bitcast(builder.add(spread_out, lows), I64)
-            mine = sum(((1 << bits) - 1) << (lane * bits) for lane, _, _ in lanes)
+            lane_mask = sum(((1 << bits) - 1) << (lane * bits) for lane, _, _ in lanes)
             target = memory.offset(builder, record.only, I64(offset))
-            others = builder.and_(builder.load(target, typ=I64, align=1), I64(~mine & (1 << 64) - 1))
-            builder.store(builder.or_(others, builder.and_(fresh, I64(mine))), target, align=1)
+            others = builder.and_(builder.load(target, typ=I64, align=1), I64(~lane_mask & (1 << 64) - 1))
+            builder.store(builder.or_(others, builder.and_(fresh, I64(lane_mask))), target, align=1)
         return tuple_of(())
 
     return scatter

@@ -59,8 +59,11 @@ def cache_key_by(instance: Instance, read: Reader) -> CacheKey:
             "actions": [action.source for action in instance.actions],
             "properties": (spec.invariants, spec.step_properties, spec.reachable),
             "constraints": spec.constraints,
-            LIVENESS: [(e.name, e.goal, e.trigger) for e in spec.liveness],
-            "refinements": [(r.mapping, cache_key_by(upper_instance(instance, r), read).digest) for r in spec.refines],
+            LIVENESS: [(eventually.name, eventually.goal, eventually.trigger) for eventually in spec.liveness],
+            "refinements": [
+                (refinement.mapping, cache_key_by(upper_instance(instance, refinement), read).digest)
+                for refinement in spec.refines
+            ],
         }
         parts = {
             "spec": spec.name,
@@ -114,8 +117,8 @@ class _Code:
             yield str(value if isinstance(value, bool) else int(value))
         elif isinstance(value, tuple | list):
             yield f"{len(value)} values"
-            for one in value:
-                yield from self.describe(one)
+            for item in value:
+                yield from self.describe(item)
         elif isinstance(value, type) and issubclass(value, Record):
             yield from describe_shape(self.instance.shape_of(value))
         elif isinstance(value, FunctionType) and not is_from_python(value):
@@ -173,11 +176,15 @@ def text_and_names(function: FunctionType) -> tuple[str, tuple[str, ...]]:
 def describe_tree(node: object, names: set[str]) -> str:
     """A syntax tree as text. The names in it are added to `names`."""
     if isinstance(node, list):
-        kept = (one for one in node if not (isinstance(one, ast.Expr) and isinstance(one.value, ast.Constant)))
-        return f"[{','.join(describe_tree(one, names) for one in kept)}]"
+        kept = (child for child in node if not (isinstance(child, ast.Expr) and isinstance(child.value, ast.Constant)))
+        return f"[{','.join(describe_tree(child, names) for child in kept)}]"
     if not isinstance(node, ast.AST):
         return repr(node)
     if isinstance(node, ast.Name):
         names.add(node.id)
-    fields = ((name, v) for name, v in ast.iter_fields(node) if name not in WITHOUT_MEANING and v not in (None, []))
-    return f"{type(node).__name__}({','.join(f'{name}={describe_tree(v, names)}' for name, v in fields)})"
+    fields = (
+        (name, child)
+        for name, child in ast.iter_fields(node)
+        if name not in WITHOUT_MEANING and child not in (None, [])
+    )
+    return f"{type(node).__name__}({','.join(f'{name}={describe_tree(child, names)}' for name, child in fields)})"

@@ -35,14 +35,17 @@ class CanonicalSource(PackSource):
         return f"canonical({state}, spare, scratch)" if self.symmetry.kinds else self.call_pack(state)
 
     def tables(self) -> Iterator[str]:
-        """Also, for each kind, the old name of each new one (OLD); and what becomes of values that hold ids (NEW)."""
+        """The lookup tables, including for each kind the old name of each new id (OLD) and the renamed values (NEW)."""
         yield from super().tables()
         for kind, members in self.symmetry.kinds:
-            old = [[r[kind].index(i) for i in range(members)] for r in self.renamings]
+            old = [[renaming[kind].index(i) for i in range(members)] for renaming in self.renamings]
             yield f"OLD_{self.kinds[kind]} = table({old})"
             yield from self.colour_tables(kind)
         for scalar, table in self.renaming_tables().items():
-            new = [[rename_scalar(scalar, v, r) for v in range(NONE, scalar.high + 1)] for r in self.renamings]
+            new = [
+                [rename_scalar(scalar, value, renaming) for value in range(NONE, scalar.high + 1)]
+                for renaming in self.renamings
+            ]
             yield f"{table} = table({new})"
 
     def renaming_tables(self) -> dict[Scalar, str]:
@@ -51,8 +54,8 @@ class CanonicalSource(PackSource):
         A set of sets may have too many values for a table, so it is renamed by that of its elements.
         """
         leaves = [scalar for _, scalar in self.instance.struct.leaves()]
-        found = (self.table_type(scalar) for scalar in leaves if holds_ids(scalar, self.kinds))
-        return {scalar: f"NEW{k}" for k, scalar in enumerate(dict.fromkeys(found))}
+        table_types = (self.table_type(scalar) for scalar in leaves if holds_ids(scalar, self.kinds))
+        return {scalar: f"NEW{k}" for k, scalar in enumerate(dict.fromkeys(table_types))}
 
     @staticmethod
     def table_type(scalar: Scalar) -> Scalar:
@@ -71,18 +74,18 @@ class CanonicalSource(PackSource):
     def rename(self) -> str:
         """Writes into `t` what `s` is under renaming `g`."""
         lines = [f"def {self.prefix}rename(s, t, g):"]
-        names = [(self.kinds[kind], n) for kind, n in self.symmetry.kinds]
-        lines += [f"    {kind}_{i} = OLD_{kind}[g, {i}]" for kind, n in names for i in range(n)]
+        names = [(self.kinds[kind], count) for kind, count in self.symmetry.kinds]
+        lines += [f"    {kind}_{i} = OLD_{kind}[g, {i}]" for kind, name in names for i in range(name)]
         lines += self.move_elements(self.instance.struct, "t", "s")
         for slot in self.packing.slots:
-            there = presence_condition(self.instance.struct, slot.path, "t")
-            lines += self.rename_leaf(slot.scalar, f"t.{show_path(slot.path)}", there)
+            presence = presence_condition(self.instance.struct, slot.path, "t")
+            lines += self.rename_leaf(slot.scalar, f"t.{show_path(slot.path)}", presence)
         for bag in self.packing.bags:
             for index in range(len(bag.places)):
                 for leaf in bag.leaves:
                     path = (*bag.path, "items", index, *leaf.path)
-                    there = presence_condition(self.instance.struct, path, "t")
-                    lines += self.rename_leaf(leaf.scalar, f"t.{show_path(path)}", there)
+                    presence = presence_condition(self.instance.struct, path, "t")
+                    lines += self.rename_leaf(leaf.scalar, f"t.{show_path(path)}", presence)
         return "\n".join([*lines, "    return 0"])
 
     def move_elements(self, shape: Shape, target: str, source: str) -> Iterator[str]:
@@ -98,9 +101,9 @@ class CanonicalSource(PackSource):
             for name, inner in shape.fields:
                 yield from self.move_elements(inner, f"{target}.{name}", f"{source}.{name}")
 
-    def rename_leaf(self, scalar: Scalar, place: str, there: str) -> Iterator[str]:
+    def rename_leaf(self, scalar: Scalar, place: str, presence: str) -> Iterator[str]:
         """Rename what a leaf holds, if it holds ids and is there. An id that does not exist is an IndexError."""
-        indent = f"    if {there}: " if there else "    "
+        indent = f"    if {presence}: " if presence else "    "
         if holds_ids(scalar, self.kinds):
             table = self.renaming_tables()[self.table_type(scalar)]
             is_set_of_sets = scalar.element is not None and scalar.element.element is not None
@@ -142,38 +145,44 @@ class CanonicalSource(PackSource):
 
     def coloured_array(self, kind: str) -> tuple[str, Vector] | None:
         """The first array of the state that is indexed by a kind."""
-        arrays = ((name, s) for name, s in self.instance.struct.fields if isinstance(s, Vector) and s.index == kind)
+        arrays = (
+            (name, shape)
+            for name, shape in self.instance.struct.fields
+            if isinstance(shape, Vector) and shape.index == kind
+        )
         return next(arrays, None)
 
     def colour_tables(self, kind: str) -> Iterator[str]:
         """Where the parts of an element lie that no renaming changes."""
-        found = self.coloured_array(kind)
-        if found is None or not isinstance(found[1].element, Struct):
+        array = self.coloured_array(kind)
+        if array is None or not isinstance(array[1].element, Struct):
             return
         slots = []
         used = 0
-        for path, scalar in fixed_leaves(found[1].element):
+        for path, scalar in fixed_leaves(array[1].element):
             if not scalar.is_id and scalar.element is None and used + scalar.bits <= COLOUR_BITS:
                 slots.append(Slot(path, scalar, 0, used))
                 used += scalar.bits
-        layout = layout_of(found[1].element, slots, self.storage_bits)
+        layout = layout_of(array[1].element, slots, self.storage_bits)
         yield f"colour_{self.kinds[kind]} = gatherer({layout}, 1)"
 
     def colour(self, kind: str, i: int) -> str:
         """A number that element `i` has whatever ids are called: its plain fields, and whether it holds its own id."""
-        found = self.coloured_array(kind)
-        assert found is not None
-        name, shape = found
+        array = self.coloured_array(kind)
+        assert array is not None
+        name, shape = array
         place = f"s.{name}[{i}]"
         if isinstance(shape.element, Scalar):
             return f"uint64({place})" if not shape.element.is_id and shape.element.element is None else "uint64(0)"
         own = [
-            f"uint64({place}{steps(p)} == {i})" for p, s in fixed_leaves(shape.element) if s.is_id and s.kind == kind
+            f"uint64({place}{steps(path)} == {i})"
+            for path, scalar in fixed_leaves(shape.element)
+            if scalar.is_id and scalar.kind == kind
         ]
         own += [
-            f"uint64(({place}{steps(p)} >> {i}) & 1)"
-            for p, s in fixed_leaves(shape.element)
-            if s.element is not None and s.element.is_id and s.element.kind == kind
+            f"uint64(({place}{steps(path)} >> {i}) & 1)"
+            for path, scalar in fixed_leaves(shape.element)
+            if scalar.element is not None and scalar.element.is_id and scalar.element.kind == kind
         ]
         mixed = f"colour_{self.kinds[kind]}({place})[1]" if isinstance(shape.element, Struct) else "uint64(0)"
         for bit in own:

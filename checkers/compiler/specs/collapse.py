@@ -40,15 +40,15 @@ def collapsed_words(words: int) -> int:
 
 
 @machine_code
-def block_in(state: Any, k: int) -> Any:
+def block_in(state: Any, block: int) -> Any:
     """A block of a packed state."""
-    return state[block_start(state, k) :][:BLOCK_WORDS]
+    return state[block_start(state, block) :][:BLOCK_WORDS]
 
 
 @machine_code
-def number_in(numbers: Any, k: int) -> int:
+def number_in(numbers: Any, block: int) -> int:
     """The number of a block of a collapsed state."""
-    return int64(numbers[k >> 1] >> uint64(32 * (k & 1)) & uint64(0xFFFFFFFF))
+    return int64(numbers[block >> 1] >> uint64(32 * (block & 1)) & uint64(0xFFFFFFFF))
 
 
 @machine_code
@@ -62,8 +62,8 @@ def restore_state(rows: Any, n: int, first: int, blocks: Any, state: Any) -> Non
 @machine_code
 def restore_states(numbers: Any, blocks: Any, states: Any) -> None:
     """Write the packed states for which some rows stand."""
-    for n in range(states.shape[0]):
-        restore_state(numbers, n, n, blocks, states[n])
+    for number in range(states.shape[0]):
+        restore_state(numbers, number, number, blocks, states[number])
 
 
 @machine_code
@@ -89,16 +89,16 @@ def collapse_rows(rows: Any, collapsed: Any, pool: Pool) -> None:
     """Collapse rows that end with a hash and a parent."""
     width = collapsed.shape[1] - 2
     words = rows.shape[1] - 2
-    for n in range(rows.shape[0]):
-        collapse_state(rows[n][:words], collapsed[n], pool)
-        collapsed[n, width], collapsed[n, width + 1] = rows[n, words], rows[n, words + 1]
+    for number in range(rows.shape[0]):
+        collapse_state(rows[number][:words], collapsed[number], pool)
+        collapsed[number, width], collapsed[number, width + 1] = rows[number, words], rows[number, words + 1]
 
 
 @machine_code
-def put_number(numbers: Any, k: int, number: int) -> None:
+def put_number(numbers: Any, block: int, number: int) -> None:
     """Change the number of a block."""
-    shift = uint64(32 * (k & 1))
-    numbers[k >> 1] = numbers[k >> 1] & ~(uint64(0xFFFFFFFF) << shift) | uint64(number) << shift
+    shift = uint64(32 * (block & 1))
+    numbers[block >> 1] = numbers[block >> 1] & ~(uint64(0xFFFFFFFF) << shift) | uint64(number) << shift
 
 
 @machine_code
@@ -109,21 +109,21 @@ def number_of(block: Any, pool: Pool) -> int:
     """
     table, blocks, count = pool
     hashed = uint64(0)
-    own = -1
+    new_number = -1
     for k in range(BLOCK_WORDS):
         hashed += scramble(block[k], k)
     tag = hashed >> uint64(32)
-    at = int64(tag * uint64(table.shape[0]) >> uint64(32))
+    slot_index = int64(tag * uint64(table.shape[0]) >> uint64(32))
     while True:
-        slot = load_shared(table, at)
+        slot = load_shared(table, slot_index)
         number = int64(slot & uint64(0xFFFFFFFF)) - 1
         if slot == 0:
-            if own < 0:
-                own = add_shared(count, 0, 1)
-                copy_array(blocks[own], block)
-            if set_if_zero(table, at, tag << uint64(32) | uint64(own + 1)):
-                return own
+            if new_number < 0:
+                new_number = add_shared(count, 0, 1)
+                copy_array(blocks[new_number], block)
+            if set_if_zero(table, slot_index, tag << uint64(32) | uint64(new_number + 1)):
+                return new_number
         elif slot >> uint64(32) == tag and not are_different(blocks[number], block):
             return number
         else:
-            at = at + 1 if at + 1 < table.shape[0] else 0
+            slot_index = slot_index + 1 if slot_index + 1 < table.shape[0] else 0

@@ -77,8 +77,8 @@ class CompiledSpec:
         states = np.zeros(AFTER + self.generator.successors_max() + 1, self.dtype)
         fill_defaults(states[BLANK], self.instance.struct)
         uppers = [
-            np.zeros(4, pad_dtype(dtype_of(u.instance.struct, self.generator.storage_bits)))
-            for u in self.generator.uppers
+            np.zeros(4, pad_dtype(dtype_of(upper.instance.struct, self.generator.storage_bits)))
+            for upper in self.generator.uppers
         ]
         for source, records in zip(self.generator.uppers, uppers, strict=True):
             fill_defaults(records[3], source.instance.struct)

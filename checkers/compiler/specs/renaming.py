@@ -35,7 +35,7 @@ class Symmetry:
     def renamings(self) -> Iterator[Renaming]:
         """All renamings, starting with the identity."""
         names = [kind for kind, _ in self.kinds]
-        for choice in itertools.product(*(itertools.permutations(range(n)) for _, n in self.kinds)):
+        for choice in itertools.product(*(itertools.permutations(range(count)) for _, count in self.kinds)):
             yield dict(zip(names, choice, strict=True))
 
 
@@ -44,7 +44,7 @@ NO_SYMMETRY = Symmetry()
 
 def generators(symmetry: Symmetry) -> Iterator[Renaming]:
     """Renamings that exchange two neighbours. All others are combinations of these."""
-    same = {kind: tuple(range(n)) for kind, n in symmetry.kinds}
+    same = {kind: tuple(range(count)) for kind, count in symmetry.kinds}
     for kind, n in symmetry.kinds:
         for i in range(n - 1):
             yield same | {kind: (*range(i), i + 1, i, *range(i + 2, n))}
@@ -52,8 +52,8 @@ def generators(symmetry: Symmetry) -> Iterator[Renaming]:
 
 def symmetry_of(struct: Struct) -> Symmetry:
     """The symmetry that the declared ids of a state allow."""
-    found = {kind: members for kind, members, _ in ids_in(struct)}
-    return Symmetry(tuple((kind, n) for kind, n in sorted(found.items()) if 1 < n <= MAX_MEMBERS))
+    members_by_kind = {kind: members for kind, members, _ in ids_in(struct)}
+    return Symmetry(tuple((kind, count) for kind, count in sorted(members_by_kind.items()) if 1 < count <= MAX_MEMBERS))
 
 
 def rename_ids(shape: Shape, value: Any, renaming: Renaming) -> Any:
@@ -79,5 +79,5 @@ def rename_scalar(scalar: Scalar, value: int, renaming: Renaming) -> int:
         return renaming[scalar.kind][value]
     if scalar.element is None:
         return value
-    members = (m for m in range(scalar.element.high + 1) if value >> m & 1)
-    return sum(1 << rename_scalar(scalar.element, m, renaming) for m in members)
+    members = (member for member in range(scalar.element.high + 1) if value >> member & 1)
+    return sum(1 << rename_scalar(scalar.element, member, renaming) for member in members)

@@ -15,8 +15,8 @@ from logproof.checkers.compiler.specs.dtypes import blank_record
 
 
 @machine_code
-def rename_set_of_sets(members: int, names: Any, g: int) -> int:
-    """A set of sets under renaming `g`; `names[g, m + 1]` is what becomes of member `m`.
+def rename_set_of_sets(members: int, names: Any, renaming: int) -> int:
+    """A set of sets under renaming `renaming`; `names[g, m + 1]` is what becomes of member `m`.
 
     What is no member stays as it is, so that packing finds it out of range.
     """
@@ -26,7 +26,7 @@ def rename_set_of_sets(members: int, names: Any, g: int) -> int:
     result = members >> size << size
     for member in range(size):
         if (members >> member) & 1:
-            result |= 1 << names[g, member + 1]
+            result |= 1 << names[renaming, member + 1]
     return result
 
 
@@ -34,13 +34,13 @@ def rename_set_of_sets(members: int, names: Any, g: int) -> int:
 def have_same_rows(rows: Any, others: Any, end: int, width: int) -> bool:
     """Whether two flat tables of `end` words have the same rows, as often and in any order. Overwrites `others`."""
     for first in range(0, end, width):
-        at = first
-        while at < end and not begins_with(others[at:], rows[first : first + width]):
-            at += width
-        if at == end:
+        position = first
+        while position < end and not begins_with(others[position:], rows[first : first + width]):
+            position += width
+        if position == end:
             return False
-        if at != first:
-            copy_array(others[at:], others[first : first + width])
+        if position != first:
+            copy_array(others[position:], others[first : first + width])
     return True
 
 

@@ -35,7 +35,7 @@ PARTITIONS = 1 << PARTITION_BITS
 
 # What a task reports, by position: why it stopped, at which state, and on which property; which predicates it met.
 REASON, POSITION, PROPERTY, MET, COUNTS = range(5)
-"""From COUNTS on, it has how often each action was taken, and then how many states were outside the constraints."""
+"""From COUNTS on, a report has the count of each action, and then that of the states outside the constraints."""
 DONE, BROKEN_INVARIANT, BROKEN_STEP, BROKEN_REFINEMENT, DEADLOCK, FULL = range(6)
 # What a task is told, by position: ablation bits, then masks of properties and predicates, then what to do.
 FLAGS, INVARIANTS, STEP_PROPERTIES, WANTED, REFINEMENTS, EXPAND, FIND_DEADLOCK, LINES = range(8)
@@ -60,7 +60,7 @@ class Options:
 
 def ablation_names(spec: Spec) -> tuple[str, ...]:
     """The ablations in the order of their bits."""
-    return tuple(a.name for a in spec.ablations)
+    return tuple(ablation.name for ablation in spec.ablations)
 
 
 class Generator:
@@ -74,7 +74,7 @@ class Generator:
         self.actions = instance.actions
         refinements = self.spec.refines if options.refinements else ()
         uppers = [upper_instance(instance, refinement) for refinement in refinements]
-        self.storage_bits = max(i.storage_bits for i in (instance, *uppers))
+        self.storage_bits = max(level.storage_bits for level in (instance, *uppers))
         """The width of the integers that unpacked states are made of."""
         self.pack = CanonicalSource(instance, options.symmetry, storage_bits=self.storage_bits)
         self.is_wide = instance.packing.words > CHAINED_WORDS_MAX
@@ -113,7 +113,7 @@ class Generator:
     def source(self) -> str:
         """The whole module. Raises SpecError where a state may have more steps than there is room for."""
         refuse_too_many_steps(self.spec, self.actions)
-        uppers = [text for u in self.uppers for text in u.functions()]
+        uppers = [text for upper in self.uppers for text in upper.functions()]
         packing = [*self.pack.tables(), *self.pack.functions(), self.canonicalise(), END_OF_PACKING]
         body = [*uppers, *self.twin_functions(), self.expand()]
         tables = [text for upper in self.uppers for text in upper.pack.tables()]
@@ -129,9 +129,9 @@ class Generator:
 
     def packing_words(self) -> int:
         """How many words packing needs: to sort messages and to tell elements apart, or for a wide state."""
-        packings = [self.instance.packing, *(u.instance.packing for u in self.uppers)]
-        longest = max((len(bag.places) for p in packings for bag in p.bags), default=0)
-        return max(longest + sum(n for _, n in self.pack.symmetry.kinds) + 1, self.instance.packing.words)
+        packings = [self.instance.packing, *(upper.instance.packing for upper in self.uppers)]
+        longest = max((len(bag.places) for packing in packings for bag in packing.bags), default=0)
+        return max(longest + sum(count for _, count in self.pack.symmetry.kinds) + 1, self.instance.packing.words)
 
     def twin_functions(self) -> Iterator[str]:
         """The functions that compare a state with its renamings."""
@@ -139,14 +139,20 @@ class Generator:
         translator = self.translator
         if twins.predicates:
             always = (*self.spec.constraints, *self.spec.reachable)
-            masks = {p: f"control[{INVARIANTS}] & {1 << k}" for k, p in enumerate(self.spec.invariants)}
+            masks = {predicate: f"control[{INVARIANTS}] & {1 << k}" for k, predicate in enumerate(self.spec.invariants)}
             yield twins.predicates_agree(
-                [("True" if p in always else masks[p], translator.predicate_name(p)) for p in twins.predicates]
+                [
+                    ("True" if predicate in always else masks[predicate], translator.predicate_name(predicate))
+                    for predicate in twins.predicates
+                ]
             )
         if twins.actions:
             yield twins.note_step([condition for condition, _, _ in self.step_violations()])
             yield twins.list_steps(
-                [(a, translator.name_of(a.source), self.effects.clean(a.source)) for a in twins.actions]
+                [
+                    (action, translator.name_of(action.source), self.effects.clean(action.source))
+                    for action in twins.actions
+                ]
             )
             yield twins.steps_agree()
 
@@ -158,7 +164,7 @@ class Generator:
 
     def successors_max(self) -> int:
         """How many steps a state can have at most."""
-        return sum(binding_count(a) for a in self.actions)
+        return sum(binding_count(action) for action in self.actions)
 
     def pack_state(self, state: str) -> Iterator[str]:
         """Pack a state in canonical form, and hash it as `hash_table.hash_state` does.
@@ -175,7 +181,7 @@ class Generator:
             yield from (f"hashed = mix(hashed, {word})" for word in words)
 
     def pack_successor(self) -> Iterator[str]:
-        """Get the words and the hash of `t`, and tell whether it differs from the state `i` before the step."""
+        """Get the words and the hash of `t`, and return whether it differs from the state `i` before the step."""
         if self.repacks:
             before, after = (f"(numbers_of({s}, 64), numbers_of({s}, {self.storage_bits}))" for s in "st")
             yield from ["make_blank(t)"] if self.pack.packing.needs_tidying else []
@@ -269,7 +275,7 @@ class Generator:
                 f"def expand(rows, lo, hi, stride, offset, out, filled, {states}, {rest}):",
                 f"    spare = states[{SPARE} : {SPARE + 1}]",
                 f"    after = states[{AFTER}:]",
-                *(f"    up{u.index} = uppers[{u.index}]" for u in self.uppers),
+                *(f"    up{upper.index} = uppers[{upper.index}]" for upper in self.uppers),
                 f"    s = states[{CURRENT}]",
                 "    _flags = control" if self.options.coverage else f"    _flags = control[{FLAGS}]",
                 f"    wanted = control[{WANTED}]",
@@ -280,7 +286,7 @@ class Generator:
                 "    for i in range(lo, hi):",
                 f"        report[{POSITION}] = i",
                 "        if slack < 0:",
-                f"            slack = room - max({', '.join(f'filled[{p}]' for p in range(PARTITIONS))})",
+                f"            slack = room - max({', '.join(f'filled[{index}]' for index in range(PARTITIONS))})",
                 "            if slack < 0:",
                 *self.stop("                ", FULL, 0),
                 *self.load_state(),
@@ -346,7 +352,7 @@ class Generator:
     def outside(self, indent: str, *statements: str) -> Iterator[str]:
         """Statements for the case that `s` is outside the constraints."""
         if self.spec.constraints:
-            calls = (f"{self.translator.predicate_name(one)}(s, _flags)" for one in self.spec.constraints)
+            calls = (f"{self.translator.predicate_name(constraint)}(s, _flags)" for constraint in self.spec.constraints)
             yield f"{indent}if not ({' and '.join(calls)}):"
             yield from (f"{indent}    {statement}" for statement in statements)
 

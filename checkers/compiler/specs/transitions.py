@@ -31,7 +31,7 @@ GAMMA = 0x9E3779B97F4A7C15
 
 def all_steps(generator: Generator) -> tuple[Step, ...]:
     """Every action with every binding; the position of a step is its number in compiled code."""
-    return tuple(Instance.step(a, binding) for a in generator.actions for binding in a.bindings())
+    return tuple(Instance.step(action, binding) for action in generator.actions for binding in action.bindings())
 
 
 def compile_graph(instance: Instance, predicates: tuple[Member, ...] = ()) -> CompiledSpec:
@@ -67,8 +67,13 @@ class _Source:
         generator = self.generator
 
         def write() -> str:
-            own = functions()  # which translates what they call
-            parts = [*generator.pack.tables(), *generator.translator.texts, *generator.pack.functions(), *own]
+            function_texts = functions()  # which translates what they call
+            parts = [
+                *generator.pack.tables(),
+                *generator.translator.texts,
+                *generator.pack.functions(),
+                *function_texts,
+            ]
             return "\n\n".join(parts) + "\n"
 
         text = cached_text(generator, f"{purpose} {key_parts}", write)

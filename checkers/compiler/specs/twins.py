@@ -27,8 +27,12 @@ class TwinSource:
         """`doubted` has the names of the functions to check."""
         spec = pack.instance.spec
         self.pack = pack
-        self.predicates = [p for p in (*spec.invariants, *spec.constraints, *spec.reachable) if p.__name__ in doubted]
-        needs_all_steps = any(p.__name__ in doubted for p in spec.step_properties)
+        self.predicates = [
+            predicate
+            for predicate in (*spec.invariants, *spec.constraints, *spec.reachable)
+            if predicate.__name__ in doubted
+        ]
+        needs_all_steps = any(predicate.__name__ in doubted for predicate in spec.step_properties)
         self.actions = [action for action in pack.instance.actions if needs_all_steps or action.name in doubted]
         self.width = pack.packing.words + 1
         """The words of a step: its successor in canonical form, and its action."""

@@ -80,7 +80,9 @@ def blocks_differ(code: Instructions, left: Value, right: Value, block: Value) -
     builder = code.builder
     kind = ir.vector(I64, BLOCK_WORDS)
     distance = builder.mul(block.only, I64(BLOCK_BYTES))
-    a, b = (builder.load(memory.offset(builder, one.only, distance), typ=kind, align=1) for one in (left, right))
+    a, b = (
+        builder.load(memory.offset(builder, operand.only, distance), typ=kind, align=1) for operand in (left, right)
+    )
     lanes = builder.bitcast(builder.icmp_unsigned("!=", a, b), ir.integer(BLOCK_WORDS))
     return code.number(builder.icmp_unsigned("!=", lanes, lanes.type(0)))
 
@@ -112,15 +114,15 @@ def unpack_changes(packed: Any, last: Any, numbers: Any, fields: Any, words: Any
     added = uint64(0)
     left = packed.shape[0] // CHANGED_SHARE
     for block in range(block_count(packed)):
-        at = block_start(packed, block)
-        if are_different(packed[at:], last[at:]):
-            for word in range(at, at + BLOCK_WORDS):
+        start = block_start(packed, block)
+        if are_different(packed[start:], last[start:]):
+            for word in range(start, start + BLOCK_WORDS):
                 if packed[word] != last[word]:
                     if left == 0:
                         return added, 0
                     added += scramble(packed[word], word) - scramble(last[word], word)
                     last[word] = packed[word]
-                    left = left - 1
+                    left -= 1
                     for k in range(words[word, 0], words[word, 1]):
                         if fields[k, WORD] == word:
                             coded = packed[word] >> uint64(fields[k, SHIFT]) & uint64(fields[k, MASK])

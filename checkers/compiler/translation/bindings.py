@@ -58,7 +58,7 @@ def value_count(scalar: Scalar) -> int:
 
 
 def for_each_text(predicate: str, states: int, parameters: Parameters) -> str:
-    """The source of a function `{name}`: whether a predicate over so many states holds for all its parameters."""
+    """The source of a function `{name}`: whether a predicate over this many states holds for all its parameters."""
     given = "".join(f"s{k}, " for k in range(states))
     loops = binding_loops(parameters, "    ")
     return "\n".join(
@@ -74,7 +74,7 @@ def for_each_text(predicate: str, states: int, parameters: Parameters) -> str:
 
 def binding_count(action: BoundAction) -> int:
     """How many bindings an action has."""
-    return prod(value_count(s) for _, s in action.parameters)
+    return prod(value_count(scalar) for _, scalar in action.parameters)
 
 
 def refuse_too_many_steps(spec: Spec, actions: Sequence[BoundAction]) -> None:

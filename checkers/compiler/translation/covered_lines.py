@@ -78,10 +78,10 @@ class CoveredLines:
         """The lines whose words are 0 although the line before them has run."""
         ran = {line for line, word in zip(self.lines, words[self.first_word :], strict=True) if word}
         return tuple(
-            sorted(n for n, before in self.lines.items() if n not in ran and (before is None or before in ran))
+            sorted(line for line, before in self.lines.items() if line not in ran and (before is None or before in ran))
         )
 
 
 def reads_ablation(source: Source, test: ast.expr) -> bool:
     """Whether a condition names an ablation."""
-    return any(isinstance(n, ast.Name) and isinstance(source.value_of(n.id), Ablation) for n in ast.walk(test))
+    return any(isinstance(node, ast.Name) and isinstance(source.value_of(node.id), Ablation) for node in ast.walk(test))

@@ -26,10 +26,10 @@ def check_flow(definition: ast.FunctionDef, report: Report, *, accepting: bool =
 
     Where a function is `accepting`, a path may return nothing; its caller knows what that means.
     """
-    parameters = frozenset(a.arg for a in definition.args.args)
+    parameters = frozenset(argument.arg for argument in definition.args.args)
     end = _Flow(names_assigned_in(definition) | names_ended_in(definition), report).block(definition.body, parameters)
-    returns = [n for n in walk(definition) if isinstance(n, ast.Return)]
-    if accepting or not any(gives_value(r) for r in returns):
+    returns = [node for node in walk(definition) if isinstance(node, ast.Return)]
+    if accepting or not any(gives_value(statement) for statement in returns):
         return
     for node in returns:
         if not gives_value(node):
@@ -91,7 +91,9 @@ class _Flow:
 
 def names_assigned_in(node: ast.AST) -> frozenset[str]:
     """The names that a piece of code assigns."""
-    return frozenset(n.id for n in walk(node) if isinstance(n, ast.Name) and isinstance(n.ctx, ast.Store))
+    return frozenset(
+        child.id for child in walk(node) if isinstance(child, ast.Name) and isinstance(child.ctx, ast.Store)
+    )
 
 
 def names_ended_in(node: ast.AST) -> frozenset[str]:

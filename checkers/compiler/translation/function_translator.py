@@ -186,14 +186,14 @@ class FunctionTranslator(ast.NodeTransformer):
 
     def block(self, statements: Iterable[ast.stmt]) -> list[ast.stmt]:
         """Translate a list of statements."""
-        found: list[ast.stmt] = []
+        translated: list[ast.stmt] = []
         for statement in statements:
             word = self.words.get(getattr(statement, "lineno", 0))
             if word is not None:  # only the first time, or threads would fight for the word
-                found += ast.parse(f"if {FLAGS}[{word}] == 0:\n    {FLAGS}[{word}] = 1").body
+                translated += ast.parse(f"if {FLAGS}[{word}] == 0:\n    {FLAGS}[{word}] = 1").body
             result = self.visit(statement)
-            found += result if isinstance(result, list) else [result]
-        return found or [ast.Pass()]
+            translated += result if isinstance(result, list) else [result]
+        return translated or [ast.Pass()]
 
     def constant(self, node: ast.AST | None, value: object) -> ast.expr:
         """The expression for a value that is known before the run."""
@@ -221,8 +221,8 @@ class FunctionTranslator(ast.NodeTransformer):
         if isinstance(value, ModuleType):
             raise self.refusal(node, f"{node.id} is a module: call a function of it, or read a constant of it")
         if value is MISSING or isinstance(value, FunctionType):
-            what = "has no value" if value is MISSING else "is a function: call it"
-            raise self.refusal(node, f"{node.id} {what}; a spec computes with ints and bools")
+            problem = "has no value" if value is MISSING else "is a function: call it"
+            raise self.refusal(node, f"{node.id} {problem}; a spec computes with ints and bools")
         return self.constant(node, value)
 
     def value_of(self, node: ast.Name) -> object:
@@ -250,23 +250,24 @@ class FunctionTranslator(ast.NodeTransformer):
     def own_names(self, variables: Iterable[str]) -> Iterator[tuple[str, str]]:
         """Some variables, each with a name that is not used elsewhere in the function."""
         for name in variables:
-            own = name
-            while own in self.locals or own in self.variables:
-                own += "_"
-            self.variables.add(own)
-            yield name, own
+            unique_name = name
+            while unique_name in self.locals or unique_name in self.variables:
+                unique_name += "_"
+            self.variables.add(unique_name)
+            yield name, unique_name
 
     def range_of(self, node: ast.expr) -> ast.expr:
         """The range of a loop."""
         assert isinstance(node, ast.Call)
         if node.keywords or not 1 <= len(node.args) <= 3:
             raise self.refusal(node, "range takes one to three values")
-        ends = [self.visit(a) for a in node.args]
+        ends = [self.visit(argument) for argument in node.args]
         if len(ends) > 1:  # between which a step might leave 64 bits
             checks = ("_end", "_end", "_step")
-            known = [isinstance(e, ast.Constant) and 0 < abs(as_int(e)) < 1 << 60 for e in ends]
+            known = [isinstance(end, ast.Constant) and 0 < abs(as_int(end)) < 1 << 60 for end in ends]
             ends = [
-                e if k else ast.Call(name_expression(c), [e], []) for e, k, c in zip(ends, known, checks, strict=False)
+                end if value else ast.Call(name_expression(check), [end], [])
+                for end, value, check in zip(ends, known, checks, strict=False)
             ]
         return ast.copy_location(ast.Call(name_expression("range"), ends, []), node)
 
@@ -342,7 +343,7 @@ class FunctionTranslator(ast.NodeTransformer):
     def visit_AugAssign(self, node: ast.AugAssign) -> list[ast.stmt]:
         self.refuse_constant(node.target)
         before: list[ast.stmt] = []
-        calls = any(isinstance(n, ast.Call) for n in walk(node))
+        calls = any(isinstance(child, ast.Call) for child in walk(node))
         target = self.with_computed_indexes(node.target, before) if calls else node.target
         load = copy_tree(target)
         load.ctx = ast.Load()  # type: ignore[attr-defined]
@@ -408,7 +409,7 @@ class FunctionTranslator(ast.NodeTransformer):
 
     def function_text(self, name: str, parameters: Iterable[str], body: list[ast.stmt]) -> str:
         """The source of a compiled function. Reports locals that may be read before they have a value."""
-        arguments = ast.arguments([], [ast.arg(p) for p in parameters], None, [], [], None, [])
+        arguments = ast.arguments([], [ast.arg(parameter) for parameter in parameters], None, [], [], None, [])
         result = ast.FunctionDef(name, arguments, body, [], None, None, lineno=self.line)
         if self.whole:  # what stands for refused code says nothing
             check_flow(result, self.refuse, accepting=self.source.function in self.translator.accepting)
@@ -475,19 +476,21 @@ class FunctionTranslator(ast.NodeTransformer):
             raise self.refusal(node, f"{name} is not a spec function: define one with `def`, in the spec language")
         if self.translator.is_being_translated(callee):
             raise self.refusal(node, f"{name} calls itself: write a loop")
-        if any(isinstance(a, ast.Starred) for a in node.args) or any(k.arg is None for k in node.keywords):
+        if any(isinstance(argument, ast.Starred) for argument in node.args) or any(
+            keyword.arg is None for keyword in node.keywords
+        ):
             raise self.refusal(node, "`*` can't be used here: write each argument out")
         try:
-            source = source_of(callee, [*(None for _ in node.args), *(k.arg for k in node.keywords)])
+            source = source_of(callee, [*(None for _ in node.args), *(keyword.arg for keyword in node.keywords)])
         except SpecError as error:
             raise self.refusal(node, str(error)) from error
-        given = [self.visit(a) for a in (*node.args, *(k.value for k in node.keywords))]
+        given = [self.visit(argument) for argument in (*node.args, *(keyword.value for keyword in node.keywords))]
         target = self.translator.translate(source)
         count = self.translator.returned_values[target]
         if count != returns:
             names = ", ".join("abcdefgh"[:count])
-            right = f"{count} values: write {names} = {name}(...)" if count else f"one value, and not {returns}"
-            self.refuse(node, f"{name} returns {right}")
+            advice = f"{count} values: write {names} = {name}(...)" if count else f"one value, and not {returns}"
+            self.refuse(node, f"{name} returns {advice}")
         return ast.Call(name_expression(target), [*given, name_expression(FLAGS)], [])
 
     def builtin(self, node: ast.Call, callee: Any) -> ast.expr:
@@ -496,28 +499,30 @@ class FunctionTranslator(ast.NodeTransformer):
         if node.keywords or not least <= len(node.args) <= most:
             raise self.refusal(node, f"{callee.__name__} takes {least}{' or more' if most > least else ''} values here")
         name = "_magnitude" if callee is abs else callee.__name__
-        return ast.Call(name_expression(name), [self.visit(a) for a in node.args], [])
+        return ast.Call(name_expression(name), [self.visit(argument) for argument in node.args], [])
 
     def enabled_call(self, node: ast.Call) -> ast.expr:
         """Call a function that tries an action on copies of a state, for all values of the other parameters."""
         action = node.args[0] if len(node.args) > 1 and not node.keywords else None
-        found = self.value_of(action) if isinstance(action, ast.Name) and not self.is_local(action.id) else 0
-        if not isinstance(found, FunctionType) or self.translator.is_being_translated(found):
+        callee = self.value_of(action) if isinstance(action, ast.Name) and not self.is_local(action.id) else 0
+        if not isinstance(callee, FunctionType) or self.translator.is_being_translated(callee):
             raise self.refusal(node, "enabled takes an action, a state, and maybe parameters: enabled(action, state)")
         name = self.translator.unique_name(f"{self.name}_enabled")
         given = [f"p{k}" for k in range(len(node.args) - 1)]
         state, *free = given
-        for element in element_domains(found):
-            if element in list(vars(found)["domains"])[: len(free)]:
+        for element in element_domains(callee):
+            if element in list(vars(callee)["domains"])[: len(free)]:
                 raise self.refusal(node, f"enabled tries every element for {element}: leave it out")
-        each = binding_loops(action_parameters(found, self.translator.bounds, self.name)[len(free) :], "    ")
-        arguments = f"_copy({state}), {''.join(f'{p}, ' for p in free)}{each.arguments}{FLAGS}"
-        lines = [f"def {name}({', '.join(given)}, {FLAGS}):", *each.lines]
-        lines += [f"{each.inside}if {self.translator.translate(source_of(found))}({arguments}):"]
-        lines += [f"{each.inside}    return True", "    return False"]
+        loops = binding_loops(action_parameters(callee, self.translator.bounds, self.name)[len(free) :], "    ")
+        arguments = f"_copy({state}), {''.join(f'{parameter}, ' for parameter in free)}{loops.arguments}{FLAGS}"
+        lines = [f"def {name}({', '.join(given)}, {FLAGS}):", *loops.lines]
+        lines += [f"{loops.inside}if {self.translator.translate(source_of(callee))}({arguments}):"]
+        lines += [f"{loops.inside}    return True", "    return False"]
         self.inner.append("\n".join(lines))
         self.translator.trees += [("", function) for function in ast.parse(self.inner[-1]).body]
-        return ast.Call(name_expression(name), [*(self.visit(a) for a in node.args[1:]), name_expression(FLAGS)], [])
+        return ast.Call(
+            name_expression(name), [*(self.visit(argument) for argument in node.args[1:]), name_expression(FLAGS)], []
+        )
 
     def visit_Return(self, node: ast.Return) -> ast.AST | list[ast.stmt]:
         call = node.value
@@ -554,8 +559,8 @@ def quantifier_domain(writer: FunctionTranslator, node: ast.Call) -> ast.Generat
 def decisions(writer: FunctionTranslator, generator: ast.GeneratorExp, *, universal: bool) -> list[ast.stmt]:
     """Loops that return at the first decisive element, followed by the return for all others."""
 
-    def return_if_decisive(found: ast.expr) -> list[ast.stmt]:
-        decides = ast.UnaryOp(ast.Not(), found) if universal else found
+    def return_if_decisive(decisive: ast.expr) -> list[ast.stmt]:
+        decides = ast.UnaryOp(ast.Not(), decisive) if universal else decisive
         return [ast.If(decides, [ast.Return(ast.Constant(value=not universal))], [])]
 
     return [*loops(writer, generator, generator.elt, return_if_decisive), ast.Return(ast.Constant(value=universal))]
@@ -563,7 +568,7 @@ def decisions(writer: FunctionTranslator, generator: ast.GeneratorExp, *, univer
 
 def is_fold(name: str, node: ast.Call) -> bool:
     """Whether a call of `min` or `max` goes over elements instead of a few numbers. `sum` always does."""
-    over = len(node.args) == 1 or any(isinstance(a, ast.GeneratorExp) for a in node.args)
+    over = len(node.args) == 1 or any(isinstance(argument, ast.GeneratorExp) for argument in node.args)
     return name == "sum" or over or bool(node.keywords)
 
 
@@ -573,11 +578,11 @@ def fold(writer: FunctionTranslator, name: str, node: ast.Call) -> ast.expr:
     Without an element and a default, `min` and `max` have a fault, as in Python.
     """
     generator = generator_in(node)
-    defaults = [k.value for k in node.keywords if k.arg == "default" and name != "sum"]
+    defaults = [keyword.value for keyword in node.keywords if keyword.arg == "default" and name != "sum"]
     if not isinstance(generator, ast.GeneratorExp) or len(defaults) != len(node.keywords):
         allowed = "" if name == "sum" else ", and default=... where there may be no element"
         raise writer.refusal(node, f"{name} takes one generator expression or container{allowed}")
-    if any(isinstance(n, ast.Call) for default in defaults for n in walk(default)):
+    if any(isinstance(child, ast.Call) for default in defaults for child in walk(default)):
         raise writer.refusal(node, "a default is a number or a name here: call functions before")
     if name == "sum":
         body = total(writer, generator)
@@ -645,11 +650,13 @@ def call_of_loops(
 
     The caller must add the values of the further `parameters`, which come last.
     """
-    used = {n.id for statement in body for n in walk(statement) if isinstance(n, ast.Name)}
+    used = {child.id for statement in body for child in walk(statement) if isinstance(child, ast.Name)}
     free = sorted(used & (writer.locals | set(writer.renamed.values())) - {RESULT})
     name = writer.translator.unique_name(f"{writer.name}_{kind}")
     writer.inner.append(writer.function_text(name, [FLAGS, *free, *parameters], body))
-    return ast.Call(name_expression(name), [ast.copy_location(name_expression(n), node) for n in [FLAGS, *free]], [])
+    return ast.Call(
+        name_expression(name), [ast.copy_location(name_expression(name), node) for name in [FLAGS, *free]], []
+    )
 
 
 # --------------------------------------------------------------------------------------------------------------- tuples
@@ -670,11 +677,11 @@ def compare(writer: FunctionTranslator, node: ast.Compare) -> ast.expr | None:
     if any(isinstance(op, ast.In | ast.NotIn) for op in node.ops):
         if len(node.ops) > 1:
             raise writer.refusal(node, "write a comparison with `in` by itself, and join it to others by `and`")
-        found = membership(writer, node.left, node.comparators[0])
-        return found if isinstance(node.ops[0], ast.In) else ast.UnaryOp(ast.Not(), found)
+        test = membership(writer, node.left, node.comparators[0])
+        return test if isinstance(node.ops[0], ast.In) else ast.UnaryOp(ast.Not(), test)
     if not any(isinstance(operand, ast.Tuple) for operand in operands):
         return None
-    lengths = {len(o.elts) if isinstance(o, ast.Tuple) else 0 for o in operands}
+    lengths = {len(operand.elts) if isinstance(operand, ast.Tuple) else 0 for operand in operands}
     if len(operands) != 2 or len(lengths) != 1 or lengths == {0} or not isinstance(node.ops[0], ORDER):
         raise writer.refusal(
             node, "a tuple can only be compared with another of the same length, as in (a, b) < (c, d)"
@@ -690,8 +697,8 @@ def equality(node: ast.Compare) -> ast.expr:
         return node
     if not all(isinstance(operand, PLACES) for operand in operands):
         return node
-    found = ast.Call(name_expression("_same"), list(operands), [])
-    return found if isinstance(node.ops[0], ast.Eq) else ast.UnaryOp(ast.Not(), found)
+    comparison = ast.Call(name_expression("_same"), list(operands), [])
+    return comparison if isinstance(node.ops[0], ast.Eq) else ast.UnaryOp(ast.Not(), comparison)
 
 
 def membership(writer: FunctionTranslator, value: ast.expr, others: ast.expr) -> ast.expr:
@@ -702,18 +709,18 @@ def membership(writer: FunctionTranslator, value: ast.expr, others: ast.expr) ->
         if not others.elts:
             raise writer.refusal(others, "nothing is in an empty tuple")
         names = [f"other{k}" for k in range(len(others.elts))]
-        found = " | ".join(f"_same(value, {name})" for name in names)
+        test = " | ".join(f"_same(value, {name})" for name in names)
         arguments = [writer.visit(value), *values_of(writer, others)]
     elif writer.called_by(others) is range:
         if len(others.args) == 3:  # type: ignore[attr-defined]
             raise writer.refusal(others, "a range after `in` has no step")
         names = ["start", "end"]
-        found = "(start <= value) & (value < end)"
-        ends = [writer.visit(a) for a in others.args]  # type: ignore[attr-defined]
+        test = "(start <= value) & (value < end)"
+        ends = [writer.visit(argument) for argument in others.args]  # type: ignore[attr-defined]
         arguments = [writer.visit(value), *([ast.Constant(0)] if len(ends) == 1 else []), *ends]
     else:
         return ast.Call(name_expression("_is_among"), [writer.visit(value), writer.visit(others)], [])
-    text = f"def {{name}}(value, {', '.join(names)}):\n    return {found}"
+    text = f"def {{name}}(value, {', '.join(names)}):\n    return {test}"
     return ast.Call(name_expression(writer.translator.define_once("is_one_of", text)), arguments, [])
 
 
@@ -726,12 +733,12 @@ def values_of(writer: FunctionTranslator, node: ast.expr) -> list[ast.expr]:
 def assign(writer: FunctionTranslator, target: ast.Tuple | ast.List, value: ast.expr) -> list[ast.stmt]:
     """Translate `a, b = x, y` or `a, b = f(...)`. All values are computed before the first one is assigned."""
     count = len(target.elts)
-    if not all(isinstance(t, ast.Name | ast.Attribute | ast.Subscript) for t in target.elts):
+    if not all(isinstance(element, ast.Name | ast.Attribute | ast.Subscript) for element in target.elts):
         raise writer.refusal(target, "write one name or field for each value on the left")
     names = [writer.temporary() for _ in range(count)]
     if isinstance(value, ast.Tuple) and len(value.elts) == count:
         values = zip(names, values_of(writer, value), strict=True)
-        statements: list[ast.stmt] = [ast.Assign([ast.Name(name, ast.Store())], one) for name, one in values]
+        statements: list[ast.stmt] = [ast.Assign([ast.Name(name, ast.Store())], item) for name, item in values]
     elif isinstance(value, ast.Call):
         statements = [
             ast.Assign(

@@ -20,13 +20,13 @@ def check_language(instance: Instance, translator: Translator, effects: Effects)
     refused: list[str] = []
     others = Translator.of(instance)  # what only some modules need
     predicates: tuple[Function, ...] = (*spec.invariants, *spec.step_properties, *spec.reachable, *spec.constraints)
-    for one, functions in (
+    for own_translator, functions in (
         (translator, tuple(action.source for action in instance.actions)),
         (translator, predicates),
-        (others, (*liveness_predicates(spec), *(r.mapping for r in spec.refines))),
+        (others, (*liveness_predicates(spec), *(refinement.mapping for refinement in spec.refines))),
     ):
         try:
-            one.require(functions)
+            own_translator.require(functions)
         except SpecError as error:
             refused += str(error).splitlines()
         if translator.covered is not None:
@@ -35,7 +35,7 @@ def check_language(instance: Instance, translator: Translator, effects: Effects)
         refused += [
             line for predicate in (*predicates, *liveness_predicates(spec)) for line in effects.forbidden(predicate)
         ]
-        refused += [line for r in spec.refines for line in effects.forbidden(r.mapping, allowed=(1,))]
+        refused += [line for refinement in spec.refines for line in effects.forbidden(refinement.mapping, allowed=(1,))]
         refused += [line for action in instance.actions for line in effects.lost_changes(action.source)]
     if refused:
         raise SpecError("\n".join(dict.fromkeys(refused)))
@@ -44,4 +44,4 @@ def check_language(instance: Instance, translator: Translator, effects: Effects)
 def liveness_predicates(spec: Spec) -> Iterator[Function]:
     """The predicates of the liveness properties."""
     for eventually in spec.liveness:
-        yield from (p for p in (eventually.goal, eventually.trigger) if p is not None)
+        yield from (predicate for predicate in (eventually.goal, eventually.trigger) if predicate is not None)

@@ -25,13 +25,13 @@ ENDS = 1 << 61
 def within_64_bits(compute: Callable[..., int]) -> Callable[..., int]:
     """Wrap a computation so that it raises OverflowError if the result exceeds 64 bits."""
 
-    def checked(*values: int) -> int:
+    def apply_with_check(*values: int) -> int:
         result = compute(*values)
         if not -(1 << 63) <= result < 1 << 63:
             raise OverflowError(f"{result} takes more than 64 bits")
         return int(result)
 
-    return checked
+    return apply_with_check
 
 
 def check_index(index: int) -> int:
@@ -80,14 +80,14 @@ PLAIN: dict[str, Any] = {
 
 def table(values: Any) -> Any:
     """A constant table. Compiled code has an array instead."""
-    return ConstantTable(table(v) if isinstance(v, tuple) else v for v in values)
+    return ConstantTable(table(value) if isinstance(value, tuple) else value for value in values)
 
 
 class Replica:
     """The translated functions of an instance in plain Python, with the lines of their source."""
 
     def __init__(self, instance: Instance) -> None:
-        ablations = [a.name for a in instance.spec.ablations]
+        ablations = [ablation.name for ablation in instance.spec.ablations]
         self.translator = Translator.of(instance)
         self.flags = sum(1 << k for k, name in enumerate(ablations) if name in instance.active_ablations)
         self.scope: dict[str, Any] = PLAIN | {"table": table}
@@ -124,9 +124,11 @@ def overflow_place(instance: Instance, state: Record) -> str:
     """The file, line and function where a value exceeds 64 bits in a state, and the value. Empty if there is none."""
     replica = Replica(instance)
     spec = instance.spec
-    members = [member for p in (*spec.invariants, *spec.reachable) for member in instance.predicate(p).members]
+    members = [
+        member for predicate in (*spec.invariants, *spec.reachable) for member in instance.predicate(predicate).members
+    ]
     calls = [partial(replica.function(member.source), state, *member.binding) for member in members]
-    members = [member for p in spec.step_properties for member in instance.predicate(p).members]
+    members = [member for predicate in spec.step_properties for member in instance.predicate(predicate).members]
     for action in instance.actions:
         function = replica.function(action.source)
         calls += [partial(_attempt, function, state, binding) for binding in action.bindings()]

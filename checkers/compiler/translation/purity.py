@@ -112,7 +112,7 @@ class _Stores:
     def __init__(self, effects: Effects, source: Source) -> None:
         self.effects = effects
         self.source = source
-        self.nodes = [n for statement in source.body for n in walk(statement)]
+        self.nodes = [node for statement in source.body for node in walk(statement)]
         self.parts: dict[str, Parameters] = {name: frozenset({name}) for name in source.parameters}
         self.assignments = [pair for node in self.nodes for pair in assignments_by(node)]
         while self.assign():
@@ -158,16 +158,16 @@ class _Stores:
         source = called_source(self.source, node)
         if source is None:
             return None
-        values = [*node.args, *(k.value for k in node.keywords)]
+        values = [*node.args, *(keyword.value for keyword in node.keywords)]
         return self.effects.writes_of(source), list(zip(source.parameters, values, strict=True))
 
     def summary(self) -> Writes:
         """The effects of the whole function."""
         places: dict[str, tuple[int, str]] = {}
-        for node in sorted(self.nodes, key=lambda n: getattr(n, "lineno", 0)):
+        for node in sorted(self.nodes, key=lambda node: getattr(node, "lineno", 0)):
             for name, callee in self.stores(node):
                 places.setdefault(name, (node.lineno, callee))  # type: ignore[attr-defined]
-        returns = [n.value for n in self.nodes if isinstance(n, ast.Return) and n.value is not None]
+        returns = [node.value for node in self.nodes if isinstance(node, ast.Return) and node.value is not None]
         return Writes(places, self.parts_of(returns))
 
     def stores(self, node: ast.AST) -> Iterator[tuple[str, str]]:
@@ -215,11 +215,11 @@ def makes_record(caller: Source, node: ast.Call) -> bool:
 
 def called_source(caller: Source, node: ast.Call) -> Source | None:
     """The called spec function. None for a builtin, and for calls that the translator refuses."""
-    found = callee_of(caller, node)
-    if not isinstance(found, FunctionType) or found is enabled or is_from_python(found):
+    callee = callee_of(caller, node)
+    if not isinstance(callee, FunctionType) or callee is enabled or is_from_python(callee):
         return None
     try:
-        return source_of(found, [*(None for _ in node.args), *(k.arg for k in node.keywords)])
+        return source_of(callee, [*(None for _ in node.args), *(keyword.arg for keyword in node.keywords)])
     except SpecError:
         return None
 
@@ -252,8 +252,8 @@ class _Paths:
     def statement(self, node: ast.stmt, *, stored: bool) -> bool | None:
         """Like `block`, for one statement."""
         if isinstance(node, ast.Return):
-            fine = is_true(node) or (not stored and self.returns_cleanly(node.value))
-            return False if fine else None  # nothing comes after
+            is_clean = is_true(node) or (not stored and self.returns_cleanly(node.value))
+            return False if is_clean else None  # nothing comes after
         if isinstance(node, ast.If):
             attempt = isinstance(node.test, ast.UnaryOp) and isinstance(node.test.op, ast.Not)
             tested = self.stores(node.test)
@@ -272,10 +272,12 @@ class _Paths:
         if value is None or not self.stores(value):
             return True
         if isinstance(value, ast.BoolOp) and isinstance(value.op, ast.And):
-            return not any(self.stores(v) for v in value.values[:-1]) and self.returns_cleanly(value.values[-1])
+            return not any(self.stores(operand) for operand in value.values[:-1]) and self.returns_cleanly(
+                value.values[-1]
+            )
         if isinstance(value, ast.Call):
             callee = called_source(self.source, value)
-            arguments = [*value.args, *(k.value for k in value.keywords)]
+            arguments = [*value.args, *(keyword.value for keyword in value.keywords)]
             return callee is not None and self.effects.source_clean(callee) and not any(map(self.stores, arguments))
         return False
 
@@ -313,8 +315,8 @@ def only_computes(source: Source, call: ast.Call) -> bool:
     callee = called_source(source, call)
     if callee is None:
         return makes_record(source, call)
-    nodes = (n for statement in callee.body for n in walk(statement))
-    has_result = any(isinstance(n, ast.Return) and n.value is not None for n in nodes)
+    nodes = (node for statement in callee.body for node in walk(statement))
+    has_result = any(isinstance(node, ast.Return) and node.value is not None for node in nodes)
     return is_new_set(source, call) or (has_result and not has_effect(source, call))
 
 
@@ -329,7 +331,7 @@ def has_effect(source: Source, code: ast.AST, callers: tuple[FunctionType, ...] 
         if (
             is_store
             or isinstance(node, ast.Assert)
-            or (callee and any(has_effect(callee, s, callers) for s in callee.body))
+            or (callee and any(has_effect(callee, statement, callers) for statement in callee.body))
         ):
             return True
     return False
@@ -343,12 +345,16 @@ def is_new_set(source: Source, value: ast.expr) -> bool:
 
 def is_read_later(body: ast.AST, assignment: ast.stmt, name: str) -> bool:
     """Whether a local is read after an assignment, or in another statement of a loop around it."""
-    loops = [n for n in walk(body) if isinstance(n, ast.For) and assignment in walk(n)]
-    start = min((n.lineno, n.col_offset) for n in (assignment, *loops))
-    own = set(walk(assignment))
-    reads = [n for n in walk(body) if isinstance(n, ast.Name) and isinstance(n.ctx, ast.Load)]
-    reads += [n.target for n in walk(body) if isinstance(n, ast.AugAssign) and isinstance(n.target, ast.Name)]
-    return any(n.id == name and n not in own and (n.lineno, n.col_offset) >= start for n in reads)
+    loops = [node for node in walk(body) if isinstance(node, ast.For) and assignment in walk(node)]
+    start = min((node.lineno, node.col_offset) for node in (assignment, *loops))
+    in_assignment = set(walk(assignment))
+    reads = [node for node in walk(body) if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Load)]
+    reads += [
+        node.target for node in walk(body) if isinstance(node, ast.AugAssign) and isinstance(node.target, ast.Name)
+    ]
+    return any(
+        read.id == name and read not in in_assignment and (read.lineno, read.col_offset) >= start for read in reads
+    )
 
 
 def advice(source: Source, call: ast.Call) -> str:

@@ -59,11 +59,11 @@ def definition_of(function: FunctionType) -> Definition:
         definitions, codes = definitions_in(text_of_file(function), code.co_filename)
     except (OSError, TypeError, SyntaxError) as error:
         raise SpecError(f"{function.__qualname__}: its source can't be read ({error})") from error
-    found = [d for d in definitions.get(code.co_firstlineno, ()) if is_of(d, code)]
-    if len(found) != 1 or (code not in codes and PYTEST_REWRITES not in function.__globals__):
+    candidates = [candidate for candidate in definitions.get(code.co_firstlineno, ()) if is_of(candidate, code)]
+    if len(candidates) != 1 or (code not in codes and PYTEST_REWRITES not in function.__globals__):
         raise SpecError(f"{place_of(function)}: its source has changed since it was loaded: load it again")
-    own = frozenset((*code.co_varnames, *code.co_cellvars))
-    definition = with_module_names(found[0], own, partial(outer_value, function))
+    local_names = frozenset((*code.co_varnames, *code.co_cellvars))
+    definition = with_module_names(candidates[0], local_names, partial(outer_value, function))
     if any(isinstance(node, ast.Assign) and len(node.targets) > 1 for node in walk(definition)):
         definition = _SingleTargets(function).visit(copy_tree(definition))
     return definition
@@ -91,7 +91,7 @@ class _SingleTargets(ast.NodeTransformer):
 
 
 def text_of_file(function: FunctionType) -> str:
-    """The present text of the file that has a function. Raises OSError.
+    """The current text of the file that has a function. Raises OSError.
 
     `inspect.findsource` gives the same, but first resolves the paths of all imported modules.
     """
@@ -110,13 +110,15 @@ def place_of(function: FunctionType) -> str:
 def definitions_in(text: str, file: str) -> tuple[dict[int, list[Definition]], frozenset[CodeType]]:
     """The functions of a module by the line where their code begins, and the code of each."""
     tree = ast.parse(text, file)
-    found: dict[int, list[Definition]] = {}
+    definitions: dict[int, list[Definition]] = {}
     for node in walk(tree):
         if isinstance(node, ast.FunctionDef):
-            found.setdefault(min([node.lineno, *(d.lineno for d in node.decorator_list)]), []).append(node)
+            definitions.setdefault(
+                min([node.lineno, *(decorator.lineno for decorator in node.decorator_list)]), []
+            ).append(node)
         elif isinstance(node, ast.Lambda):
-            found.setdefault(node.lineno, []).append(node)
-    return found, frozenset(codes_in(compile(tree, file, "exec", dont_inherit=True)))
+            definitions.setdefault(node.lineno, []).append(node)
+    return definitions, frozenset(codes_in(compile(tree, file, "exec", dont_inherit=True)))
 
 
 def is_of(definition: Definition, code: CodeType) -> bool:
@@ -127,7 +129,9 @@ def is_of(definition: Definition, code: CodeType) -> bool:
     first = (body.lineno, body.col_offset)
     last = (body.end_lineno or 0, body.end_col_offset or 0)
     places = ((line or 0, column or 0) for line, _, column, _ in code.co_positions())
-    return code.co_name == "<lambda>" and first == min((p for p in places if first <= p < last), default=None)
+    return code.co_name == "<lambda>" and first == min(
+        (place for place in places if first <= place < last), default=None
+    )
 
 
 # ------------------------------------------------------------------------------------------------------------ the call
@@ -174,21 +178,25 @@ def with_positions(action: Source) -> Source:
 
 def declared_arguments(function: FunctionType) -> list[str | None]:
     """The arguments that a declared function gets: one or two states, and the parameters with a domain."""
-    needed = [p for p in inspect.signature(function).parameters.values() if p.default is p.empty]
+    needed = [
+        parameter
+        for parameter in inspect.signature(function).parameters.values()
+        if parameter.default is parameter.empty
+    ]
     if hasattr(function, "domains"):
         two_states = len(needed) > 1 and needed[1].name not in function.domains and function.domains
         return [None] * (1 + bool(two_states) + len(function.domains))
-    if any(p.kind in (p.VAR_POSITIONAL, p.VAR_KEYWORD) for p in needed):
+    if any(parameter.kind in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD) for parameter in needed):
         raise SpecError(f"{place_of(function)}: takes any arguments: name them, or put functools.wraps over it")
-    return [p.name if p.kind is p.KEYWORD_ONLY else None for p in needed]
+    return [parameter.name if parameter.kind is parameter.KEYWORD_ONLY else None for parameter in needed]
 
 
 def arguments_by_name(
     function: FunctionType, signature: ast.arguments, given: Sequence[str | None]
 ) -> tuple[tuple[str, ...], tuple[str, ...]]:
     """The parameter for each argument, and those that belong to `*parameters`."""
-    positional = [a.arg for a in (*signature.posonlyargs, *signature.args)]
-    by_name = {a.arg for a in (*signature.args, *signature.kwonlyargs)}
+    positional = [argument.arg for argument in (*signature.posonlyargs, *signature.args)]
+    by_name = {argument.arg for argument in (*signature.args, *signature.kwonlyargs)}
     count = sum(name is None for name in given)
     extra: tuple[str, ...] = ()
     if signature.vararg is not None:
@@ -199,7 +207,7 @@ def arguments_by_name(
     needed = known - set(parameters_with_defaults(function, signature))
     fits = set(names) <= known and len(set(names)) == len(names) and needed <= set(names)
     if not fits or {name for name in given if name is not None} - by_name:
-        wanted = ", ".join([*positional, *(a.arg for a in signature.kwonlyargs)]) or "nothing"
+        wanted = ", ".join([*positional, *(argument.arg for argument in signature.kwonlyargs)]) or "nothing"
         raise SpecError(f"{function.__name__} takes {wanted}; give each of them once")
     return tuple(name for name in names if name is not None), extra
 
@@ -214,27 +222,34 @@ def unused_name(wanted: str, function: FunctionType) -> str:
 
 def parameters_with_defaults(function: FunctionType, signature: ast.arguments) -> dict[str, object]:
     """The default of each parameter that has one."""
-    positional = [a.arg for a in (*signature.posonlyargs, *signature.args)]
+    positional = [argument.arg for argument in (*signature.posonlyargs, *signature.args)]
     values = function.__defaults__ or ()
     return dict(zip(positional[len(positional) - len(values) :], values, strict=True)) | (function.__kwdefaults__ or {})
 
 
 def defaults_of(function: FunctionType, given: Sequence[str], signature: ast.arguments) -> dict[str, object]:
     """The values of the parameters that get no argument."""
-    return {n: v for n, v in parameters_with_defaults(function, signature).items() if n not in given}
+    return {
+        name: default for name, default in parameters_with_defaults(function, signature).items() if name not in given
+    }
 
 
 def expand_parameters(body: list[ast.stmt], signature: ast.arguments, extra: Sequence[str]) -> list[ast.stmt]:
     """The statements of a function in which each of its `*parameters` has its own name. `**named` is always empty."""
     rest = signature.vararg.arg if signature.vararg else None
     named = signature.kwarg.arg if signature.kwarg else None
-    for call in (n for statement in body for n in walk(statement) if isinstance(n, ast.Call)):
+    call_nodes = (node for statement in body for node in walk(statement) if isinstance(node, ast.Call))
+    for call in call_nodes:
         arguments: list[ast.expr] = []
         for argument in call.args:
             star = isinstance(argument, ast.Starred) and is_name(argument.value, rest)
-            arguments += [ast.copy_location(ast.Name(n, ast.Load()), argument) for n in extra] if star else [argument]
+            arguments += (
+                [ast.copy_location(ast.Name(name, ast.Load()), argument) for name in extra] if star else [argument]
+            )
         call.args = arguments
-        call.keywords = [k for k in call.keywords if k.arg is not None or not is_name(k.value, named)]
+        call.keywords = [
+            keyword for keyword in call.keywords if keyword.arg is not None or not is_name(keyword.value, named)
+        ]
     return body
 
 
@@ -254,12 +269,12 @@ ValueOf = Callable[[str], object]
 """Gives the value of a name that a function does not assign."""
 
 
-def with_module_names(tree: Tree, own: frozenset[str], value_of: ValueOf) -> Tree:
+def with_module_names(tree: Tree, local_names: frozenset[str], value_of: ValueOf) -> Tree:
     """The tree of a function whose own names, its parameters and locals, are given; the tree itself stays as it is."""
-    roots = {n.id for n in walk(tree) if isinstance(n, ast.Name)} - own
+    roots = {node.id for node in walk(tree) if isinstance(node, ast.Name)} - local_names
     if not any(isinstance(value_of(name), NAMESPACES) for name in roots):
         return tree
-    return _ModuleNames(own, value_of).visit(copy_tree(tree))  # type: ignore[no-any-return]
+    return _ModuleNames(local_names, value_of).visit(copy_tree(tree))  # type: ignore[no-any-return]
 
 
 class _ModuleNames(ast.NodeTransformer):

@@ -21,14 +21,14 @@ def walk(tree: ast.AST) -> list[ast.AST]:
             if isinstance(value, ast.AST):
                 nodes.append(value)
             elif type(value) is list:
-                nodes += [one for one in value if isinstance(one, ast.AST)]
+                nodes += [child for child in value if isinstance(child, ast.AST)]
     return nodes
 
 
 def copy_tree(tree: Tree) -> Tree:
     """A deep copy of a syntax tree or of a list of them, in a fifth of the time of `copy.deepcopy`."""
     if isinstance(tree, list):
-        return cast("Tree", [copy_tree(one) for one in tree])
+        return cast("Tree", [copy_tree(child) for child in tree])
     if not isinstance(tree, ast.AST):
         return tree
     copy = ast.AST.__new__(type(tree))
@@ -56,11 +56,13 @@ def as_int(node: ast.Constant) -> int:
 
 def counters_in(nodes: Sequence[ast.AST]) -> set[str]:
     """The names that the nodes of a body bind only as variables of loops over range(n). They are never negative."""
-    loops = [n for n in nodes if isinstance(n, (ast.For, ast.comprehension))]
-    counting = [n.target for n in loops if counts_from_zero(n.iter)]
+    loops = [node for node in nodes if isinstance(node, (ast.For, ast.comprehension))]
+    counting = [loop.target for loop in loops if counts_from_zero(loop.iter)]
     known = {id(target) for target in counting}
-    stored = [n for n in nodes if isinstance(n, ast.Name) and isinstance(n.ctx, ast.Store)]
-    return {n.id for n in counting if isinstance(n, ast.Name)} - {n.id for n in stored if id(n) not in known}
+    stored = [node for node in nodes if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store)]
+    return {loop.id for loop in counting if isinstance(loop, ast.Name)} - {
+        node.id for node in stored if id(node) not in known
+    }
 
 
 def counts_from_zero(iterable: ast.expr) -> bool:
@@ -73,14 +75,19 @@ def counts_from_zero(iterable: ast.expr) -> bool:
 
 def assigned_names(nodes: Sequence[ast.AST]) -> set[str]:
     """The names that the nodes of a body assign, without the variables of generator expressions."""
-    inner = {id(n) for g in nodes if isinstance(g, ast.GeneratorExp) for n in walk(g)}
-    names = (n for n in nodes if isinstance(n, ast.Name) and id(n) not in inner)
-    return {n.id for n in names if isinstance(n.ctx, ast.Store)}
+    inner = {
+        id(child)
+        for comprehension in nodes
+        if isinstance(comprehension, ast.GeneratorExp)
+        for child in walk(comprehension)
+    }
+    names = (node for node in nodes if isinstance(node, ast.Name) and id(node) not in inner)
+    return {name.id for name in names if isinstance(name.ctx, ast.Store)}
 
 
 def targets_of(generator: ast.GeneratorExp) -> set[str]:
     """The variables of a generator expression."""
-    return {n.id for g in generator.generators for n in walk(g.target) if isinstance(n, ast.Name)}
+    return {node.id for clause in generator.generators for node in walk(clause.target) if isinstance(node, ast.Name)}
 
 
 def unparse(tree: ast.AST) -> str:
@@ -120,6 +127,6 @@ def constant_of(value: object, bounds: Mapping[str, int], ablations: tuple[str, 
 
 def fold_constants(node: ast.BinOp) -> int | None:
     """Compute an operation on constants. Returns None if an operand is not constant."""
-    values = [n.value for n in (node.left, node.right) if isinstance(n, ast.Constant)]
+    values = [operand.value for operand in (node.left, node.right) if isinstance(operand, ast.Constant)]
     fold = FOLDED.get(type(node.op))
     return int(fold(*values)) if fold is not None and len(values) == 2 else None

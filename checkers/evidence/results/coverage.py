@@ -26,8 +26,8 @@ class Coverage:
     @property
     def missing(self) -> tuple[Kind, ...]:
         """The kinds of evidence that it needs and lacks, in the order of KINDS."""
-        there = {e.kind for e in self.evidence}
-        return tuple(kind for kind in KINDS if kind in self.guarantee.needed and kind not in there)
+        present = {piece.kind for piece in self.evidence}
+        return tuple(kind for kind in KINDS if kind in self.guarantee.needed and kind not in present)
 
     @property
     def lacking(self) -> tuple[Kind, ...]:
@@ -53,19 +53,19 @@ def coverage(
 
     `refuted` is the part of the evidence that does not count, and `left_out` is further evidence that was not checked.
     """
-    found: dict[str, list[Evidence]] = {name: [] for name in GUARANTEES}
-    for one in evidence:
-        if one.guarantee not in found:
-            raise SpecError(f"{one.subject}.{one.property}: {one.guarantee} is no guarantee")
-        found[one.guarantee].append(one)
+    by_guarantee: dict[str, list[Evidence]] = {name: [] for name in GUARANTEES}
+    for piece in evidence:
+        if piece.guarantee not in by_guarantee:
+            raise SpecError(f"{piece.subject}.{piece.property}: {piece.guarantee} is no guarantee")
+        by_guarantee[piece.guarantee].append(piece)
     return tuple(
         Coverage(
             GUARANTEES[name],
-            tuple(one for one in ones if one not in refuted),
-            {one: refuted[one] for one in ones if one in refuted},
-            tuple(sorted({one.kind for one in left_out if one.guarantee == name})),
+            tuple(one for one in pieces if one not in refuted),
+            {one: refuted[one] for one in pieces if one in refuted},
+            tuple(sorted({omitted.kind for omitted in left_out if omitted.guarantee == name})),
         )
-        for name, ones in found.items()
+        for name, pieces in by_guarantee.items()
     )
 
 
@@ -103,13 +103,13 @@ def refuted_evidence(results: Sequence[Result]) -> dict[Evidence, str]:
     return reasons | dict.fromkeys(failed, "a check has not passed")
 
 
-def verdict_of(one: Coverage, results: Sequence[Result]) -> VerdictName:
+def verdict_of(covered: Coverage, results: Sequence[Result]) -> VerdictName:
     """A guarantee holds if all its checks have passed, and it has the evidence that it needs."""
-    name = one.guarantee.id
+    name = covered.guarantee.id
     codes = {result.outcome.exit_code_for(name) for result in results if result.concerns(name)}
     if 1 in codes:
         return "violated"
-    return "unknown" if 2 in codes or one.lacking or not one.evidence else "holds"
+    return "unknown" if 2 in codes or covered.lacking or not covered.evidence else "holds"
 
 
 def overall_verdict(results: Sequence[Result], *, has_enough_evidence: bool) -> VerdictName:

@@ -104,8 +104,8 @@ class KeptResults:
         return self.folder / f"{digest_of([name])}.json"
 
     def _is_valid(self, kept: Kept, run: Callable[..., Any]) -> bool:
-        requested = self._cache_key(kept.cache_key.parts.keys() - {CALL}, run)
-        return kept.outcome.problem is None and kept.cache_key == requested and all(requested.parts.values())
+        current_key = self._cache_key(kept.cache_key.parts.keys() - {CALL}, run)
+        return kept.outcome.problem is None and kept.cache_key == current_key and all(current_key.parts.values())
 
     def _cache_key(self, code: Iterable[str], run: Callable[..., Any]) -> CacheKey:
         return self._code.cache_key((PYTHON, *code)) | {CALL: describe_call(run)}

@@ -33,13 +33,16 @@ class Result:
     check: GuaranteeCheck
     outcome: CheckOutcome
     seconds: float = 0.0
-    """How long it took; nothing if its result was kept from an earlier run."""
+    """How long the check took; nothing if its result was kept from an earlier run."""
     is_kept: bool = False
 
     @cached_property
     def cases(self) -> dict[Evidence, int]:
-        """How often its runs have examined each property."""
-        return {simulated(each.guarantee, each.property): each.cases for each in self.outcome.examined}
+        """How often the check's runs have examined each property."""
+        return {
+            simulated(examination.guarantee, examination.property): examination.cases
+            for examination in self.outcome.examined
+        }
 
     @cached_property
     def evidence(self) -> dict[Evidence, None]:

@@ -28,7 +28,7 @@ CASES = ((500, 1000), (5_000, 1000), (5_000, 4), (20_000, 12), (0, 5))
 """linger.ms, and how many records fit a batch."""
 BATCH_SIZES = (1, 30, 100, 300, 1000)
 GAIN_MIN: Final = 1.1
-"""In batches of a thousand records, text takes at least so many times less than in batches of thirty."""
+"""The least factor by which text compresses better in batches of a thousand records than in batches of thirty."""
 
 
 # ---------------------------------------------------------------------------------------------------------- batch sizes
@@ -46,8 +46,8 @@ def mean_batch(settings: ProducerSettings, seed: int) -> float:
     def poll() -> None:
         nonlocal batches, records
         for request in producer.poll(now, 0):
-            batches = batches + 1
-            records = records + request.batch.header.record_count
+            batches += 1
+            records += request.batch.header.record_count
             producer.handle_response(request.number, Produced(Error.NONE, 0), now, 0)
 
     for ticket, gap in enumerate(chance.exponential(GAP_MS, RECORDS).tolist()):
@@ -67,18 +67,19 @@ def compare_batches(change: Callable[[ProducerSettings], ProducerSettings]) -> T
         size = HEADER_BYTES + room * size_of(None, b"")
         settings = ProducerSettings(batch_size=size, linger_ms=linger)
         formula = records_per_batch(1 / GAP_MS, linger, room)
-        found = mean_batch(change(settings), seed=1)
-        if abs(found / formula - 1) > TOLERANCE:
-            what = (
-                f"linger.ms={linger}, room for {room}: {formula:.2f} records per batch by the formula, {found:.2f} sent"
+        simulated = mean_batch(change(settings), seed=1)
+        if abs(simulated / formula - 1) > TOLERANCE:
+            subject = (
+                f"linger.ms={linger}, room for {room}: "
+                f"{formula:.2f} records per batch by the formula, {simulated:.2f} sent"
             )
-            return TrialResult(f"{len(CASES)} settings", what)
+            return TrialResult(f"{len(CASES)} settings", subject)
     return TrialResult(f"{len(CASES)} settings, {RECORDS:,} records each, within {TOLERANCE:.0%}")
 
 
 @tries("CLI-1")
 def batches_are_as_large_as_the_formula() -> TrialResult:
-    """By linger.ms, batch.size and the rate of the records."""
+    """Compare runs with the formula for several values of linger.ms, batch.size and the rate of the records."""
     return compare_batches(lambda settings: settings)
 
 
@@ -125,7 +126,7 @@ def compression_gains_with_the_batch_size() -> TrialResult:
 
 
 def records_are_compressed_one_by_one() -> TrialResult:
-    """As if every record were a batch of its own."""
+    """A control: compress every record as a batch of its own."""
     return compare_compression(lambda measured, count: measured[1] * count)
 
 

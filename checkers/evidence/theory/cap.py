@@ -68,24 +68,26 @@ def linearizable_protocols(messages: int) -> tuple[int, int]:
     """How many protocols serve every run as one copy would, and how many there are."""
     runs = list(every_run(VALUES, OPERATIONS))
     tried = 0
-    right = 0
+    linearizable = 0
     for replicas in every_protocol(messages):
         tried += 1
-        right += all(is_linearizable(responses_of(replicas, run, messages)) for run in runs)
-    return right, tried
+        linearizable += all(is_linearizable(responses_of(replicas, run, messages)) for run in runs)
+    return linearizable, tried
 
 
 @tries("CAP-1")
 def no_small_protocol_beats_a_partition() -> TrialResult:
-    """Without messages, every protocol gives itself away."""
-    right, tried = linearizable_protocols(messages=0)
-    return TrialResult(f"{tried:,} protocols with 2 states per replica", f"{right} are linearizable" if right else "")
+    """Without messages, every protocol has a run that is not linearizable."""
+    linearizable, tried = linearizable_protocols(messages=0)
+    return TrialResult(
+        f"{tried:,} protocols with 2 states per replica", f"{linearizable} are linearizable" if linearizable else ""
+    )
 
 
 def a_message_gets_through() -> TrialResult:
-    """With one message, some protocols are right."""
-    right, tried = linearizable_protocols(messages=1)
-    return TrialResult(f"{tried:,} protocols", f"{right} of {tried:,} are linearizable" if right else "")
+    """With one message, some protocols are linearizable."""
+    linearizable, tried = linearizable_protocols(messages=1)
+    return TrialResult(f"{tried:,} protocols", f"{linearizable} of {tried:,} are linearizable" if linearizable else "")
 
 
 def try_settings(configurations: Sequence[Configuration], *, is_cut: bool) -> TrialResult:

@@ -81,7 +81,7 @@ def describe(events: tuple[Event, ...]) -> str:
 
 
 def every_run(events: int, entry: Entry = vector_entry) -> Iterator[RunSoFar]:
-    """Every run of up to so many events, shorter ones first."""
+    """Every run of up to this many events, shorter ones first."""
     runs = [RunSoFar()]
     for _ in range(events):
         runs = [run.extend(event, entry) for run in runs for event in run.next_events()]
@@ -100,7 +100,7 @@ def try_runs(entry: Entry) -> TrialResult:
 
 @tries("VC-1")
 def clocks_tell_what_happened_before() -> TrialResult:
-    """In both directions for vector clocks, and in one for Lamport clocks."""
+    """Clock order matches happened-before: in both directions for vector clocks, and in one for Lamport clocks."""
     return try_runs(vector_entry)
 
 

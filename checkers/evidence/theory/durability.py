@@ -42,8 +42,8 @@ def difference(scheme: Scheme, switches: Switches) -> str:
     shares = [run.hours_unavailable / run.hours for run in runs]
     half = stdtrit(RUNS - 1, (1 + CONFIDENCE) / 2) * np.std(shares, ddof=1) / RUNS**0.5
     if abs(np.mean(shares) - chain.unavailable) > half:
-        found = f"{np.mean(shares):.4f} ± {half:.4f} of the time, where the chain expects {chain.unavailable:.4f}"
-        return f"{name}: the cluster refuses writes for {found}"
+        problem = f"{np.mean(shares):.4f} ± {half:.4f} of the time, where the chain expects {chain.unavailable:.4f}"
+        return f"{name}: the cluster refuses writes for {problem}"
     return ""
 
 
@@ -55,13 +55,13 @@ def compare(*schemes: Scheme) -> TrialResult:
 
 @tries("REP-10")
 def chain_agrees_with_the_cluster() -> TrialResult:
-    """With three replicas, of which two must be in sync."""
+    """Compare the Markov chain with a cluster that has three replicas, of which two must be in sync."""
     return compare(USUAL)
 
 
 @tries("REP-10")
 def chain_agrees_with_weaker_settings() -> TrialResult:
-    """With min.insync.replicas=1."""
+    """Compare the Markov chain with a cluster that has min.insync.replicas=1."""
     return compare(*WEAKER)
 
 
@@ -74,5 +74,5 @@ def checks() -> Iterator[GuaranteeCheck]:
     """The checks of this module."""
     for trial, *bugs in ((chain_agrees_with_the_cluster, last_replica_standing), (chain_agrees_with_weaker_settings,)):
         for check in trial_checks("M", "durability", trial, *bugs):
-            evidence = (*check.evidence, *(replace(one, kind="S") for one in check.evidence))
+            evidence = (*check.evidence, *(replace(evidence, kind="S") for evidence in check.evidence))
             yield replace(check, evidence=evidence)

@@ -47,11 +47,11 @@ def draw_hardware(choices: Choices) -> Hardware:
     return Hardware(latency, jitter, network, disk)
 
 
-def differs(formula: float, measured: float, what: str, tolerance: float = TOLERANCE) -> str:
+def differs(formula: float, measured: float, subject: str, tolerance: float = TOLERANCE) -> str:
     """How a formula differs from a measurement by more than the tolerance, if it does."""
     if abs(measured / formula - 1) <= tolerance:
         return ""
-    return f"{what}: {formula:.4g} by the formula, but {measured:.4g} in the cluster"
+    return f"{subject}: {formula:.4g} by the formula, but {measured:.4g} in the cluster"
 
 
 @cache
@@ -63,8 +63,8 @@ def producer_of(seed: int) -> tuple[Pipeline, Hardware, float]:
     acks = choices.pick((ACKS_ALL, 1), "acks")
     in_flight = choices.pick((5, 1), "requests in flight")
     settings = producer_settings(acks=acks, batch_size=choices.between(300, 4000, "batch size"), in_flight=in_flight)
-    found = measure_producer(hardware, settings, replicas, BATCHES, seed)
-    return Pipeline(found.batch_bytes, in_flight, replicas, acks_all=acks == ACKS_ALL), hardware, found.batch_rate
+    measured = measure_producer(hardware, settings, replicas, BATCHES, seed)
+    return Pipeline(measured.batch_bytes, in_flight, replicas, acks_all=acks == ACKS_ALL), hardware, measured.batch_rate
 
 
 def compare_producers(formula: Formula) -> TrialResult:
@@ -73,10 +73,10 @@ def compare_producers(formula: Formula) -> TrialResult:
     for seed in range(PRODUCERS):
         pipeline, hardware, rate = producer_of(seed)
         expected = formula(pipeline, hardware)
-        what = f"seed {seed}: batches per µs with {pipeline} and {hardware}"
-        if problem := differs(expected, rate, what, TOLERANCE_AT_LIMITS):
+        subject = f"seed {seed}: batches per µs with {pipeline} and {hardware}"
+        if problem := differs(expected, rate, subject, TOLERANCE_AT_LIMITS):
             return TrialResult(f"{seed + 1} producers", problem)
-        far_off += filter(None, [differs(expected, rate, what)])
+        far_off += filter(None, [differs(expected, rate, subject)])
     near = f"{PRODUCERS - len(far_off)} of {PRODUCERS} producers with random settings within {TOLERANCE:.0%}"
     problem = "; ".join(far_off) if len(far_off) * 20 > PRODUCERS else ""
     return TrialResult(f"{near}, and all within {TOLERANCE_AT_LIMITS:.0%}", problem)
@@ -84,18 +84,18 @@ def compare_producers(formula: Formula) -> TrialResult:
 
 @tries("QUE-2")
 def producers_are_as_fast_as_the_formula() -> TrialResult:
-    """By batch size, requests in flight, acks, replicas, latency, network and disk."""
+    """Compare runs with the formula, by batch size, requests in flight, acks, replicas and hardware."""
     return compare_producers(batch_rate)
 
 
 def followers_cost_nothing() -> TrialResult:
-    """As if a batch were acknowledged without them."""
+    """A control: the formula assumes that a batch is acknowledged without the followers."""
     return compare_producers(lambda pipeline, hardware: batch_rate(replace(pipeline, acks_all=False), hardware))
 
 
 @tries("QUE-2")
 def consumers_are_as_fast_as_the_formula() -> TrialResult:
-    """By the size of responses, latency and network."""
+    """Compare runs with the formula for several values of response size, latency and network."""
     for seed in range(CONSUMERS):
         choices = choices_from_seed(seed)
         hardware = replace(draw_hardware(choices), disk_rate=float("inf"))
@@ -119,8 +119,8 @@ def latencies_are_as_the_formula_says() -> TrialResult:
         for share in PERCENTILES:
             formula = latency_percentile(share, hardware, replicas - 1, linger)
             for name, times in zip(("acknowledged", "read"), measured, strict=True):
-                what = f"seed {seed}: µs until {share:.0%} are {name}, with {replicas} replicas and {hardware}"
-                if problem := differs(formula, float(np.quantile(times, share)), what):
+                subject = f"seed {seed}: µs until {share:.0%} are {name}, with {replicas} replicas and {hardware}"
+                if problem := differs(formula, float(np.quantile(times, share)), subject):
                     return TrialResult(f"{seed + 1} clusters", problem)
     return TrialResult(f"{LATENCIES} clusters with random settings, within {TOLERANCE:.0%}")
 
@@ -133,4 +133,6 @@ def checks() -> Iterator[GuaranteeCheck]:
         (latencies_are_as_the_formula_says,),
     ):
         for check in trial_checks("M", "performance", trial, *bugs):
-            yield replace(check, evidence=(*check.evidence, *(replace(one, kind="S") for one in check.evidence)))
+            yield replace(
+                check, evidence=(*check.evidence, *(replace(evidence, kind="S") for evidence in check.evidence))
+            )

@@ -67,12 +67,12 @@ CASES = (
 
 @tries("QUE-1")
 def little_law_holds_on_every_path() -> TrialResult:
-    """With whole numbers, so that both sides must be equal and not only close."""
+    """Check Little's law with whole numbers, so that both sides must be equal and not only close."""
     return compare_sides(time_spent)
 
 
 def customers_still_there_are_forgotten() -> TrialResult:
-    """Only those count who have left by the end."""
+    """A control: count only the customers who have left by the end."""
     return compare_sides(lambda visits, end: time_spent([visit for visit in visits if visit.departure <= end], end))
 
 
@@ -111,7 +111,7 @@ def little_law_holds_in_the_cluster() -> TrialResult:
         while len(simulation.events) < EVENTS:
             pending = sum(node.pending for node in cluster.senders)
             simulation.run_events(1)
-            area = area + pending * (simulation.now - before)
+            area += pending * (simulation.now - before)
             before = simulation.now
         spent = waiting_time(cluster, simulation.now)
         if area != spent:
@@ -146,9 +146,9 @@ def constant_service_waits_as_long_as_random() -> TrialResult:
 
 def outside_interval(case: Case) -> str:
     """How a formula lies outside of the confidence interval of its simulation, if it does."""
-    found = np.array([simulate(case, seed) for seed in range(REPLICATIONS)])
+    samples = np.array([simulate(case, seed) for seed in range(REPLICATIONS)])
     expected = case.formula.waiting_time, case.formula.refused
-    for name, values, formula in zip(("waiting time", "share of refused customers"), found.T, expected, strict=True):
+    for name, values, formula in zip(("waiting time", "share of refused customers"), samples.T, expected, strict=True):
         half = stdtrit(REPLICATIONS - 1, (1 + CONFIDENCE) / 2) * values.std(ddof=1) / REPLICATIONS**0.5
         if abs(values.mean() - formula) > half:
             return f"{case.name}: the {name} is {formula:.3f}, but {values.mean():.3f} ± {half:.3f} in simulations"

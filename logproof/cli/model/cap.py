@@ -32,8 +32,15 @@ def run(arguments: Namespace) -> None:
 def table_of(partition: Partition) -> Table:
     rows = []
     for configuration in CONFIGURATIONS:
-        found = cut_off(partition, configuration)
+        result = cut_off(partition, configuration)
         rows.append(
-            (configuration.describe(), *found.small, *found.large, found.lost, found.outdated, found.is_linearizable)
+            (
+                configuration.describe(),
+                *result.small,
+                *result.large,
+                result.lost,
+                result.outdated,
+                result.is_linearizable,
+            )
         )
     return Table(partition.name[0].upper() + partition.name[1:], COLUMNS, rows)

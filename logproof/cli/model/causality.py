@@ -24,10 +24,10 @@ def run(arguments: Namespace) -> None:
     history = read_history(arguments.history)
     if (processes := len(history.processes.names)) > PROCESSES_MAX:
         raise UserError(f"{arguments.history}: {processes:,} processes are too many; the limit is {PROCESSES_MAX:,}")
-    found = causality_of(history)
+    causality = causality_of(history)
     columns = [Column("client"), Column("read this message"), Column("before its cause")]
-    rows = [(str(early.process), describe(early.effect), describe(early.cause)) for early in found.early[:EXAMPLES]]
-    title = f"{len(found.early):,} of {found.reads:,} reads came after a message that depends on them"
+    rows = [(str(early.process), describe(early.effect), describe(early.cause)) for early in causality.early[:EXAMPLES]]
+    title = f"{len(causality.early):,} of {causality.reads:,} reads came after a message that depends on them"
     print_tables(arguments, [Table(title, columns, rows)], [NOTE])
 
 

@@ -19,7 +19,7 @@ BATCH_SIZES = (1, 10, 100, 1000)
 VALUE_BYTES = 100
 SEED = 5
 TIMES = 20
-"""So often a batch is encoded to measure the speed. The fastest time counts, since others use the machine, too."""
+"""How often a batch is encoded to measure the speed. The fastest time counts, since others use the machine, too."""
 MB = 1e6
 
 
@@ -51,9 +51,11 @@ def cells_of(payload: str, codec: Compression, rows: Sequence[CompressionRow], *
 def measure_speed(payload: str, codec: Compression) -> Iterator[float]:
     """The MB of values per second that are encoded on this machine, for each number of records."""
     data = PAYLOADS[payload](np.random.default_rng(SEED), max(BATCH_SIZES) * VALUE_BYTES)
-    values = [data[at : at + VALUE_BYTES] for at in range(0, len(data), VALUE_BYTES)]
+    values = [data[start : start + VALUE_BYTES] for start in range(0, len(data), VALUE_BYTES)]
     for size in BATCH_SIZES:
-        batch = Batch(0, [Record(n, n, None, value) for n, value in enumerate(values[:size])], compression=codec)
+        batch = Batch(
+            0, [Record(number, number, None, value) for number, value in enumerate(values[:size])], compression=codec
+        )
         yield size * VALUE_BYTES / min(seconds_to_encode(batch) for _ in range(TIMES)) / MB
 
 

@@ -49,13 +49,13 @@ def run(arguments: Namespace) -> None:
 
 
 def row_of(scheme: Scheme, failures: Failures) -> tuple[str | float, ...]:
-    found = forecast(scheme, failures)
+    result = forecast(scheme, failures)
     needed = "majority" if scheme.is_quorum else f"ISR of {scheme.needed}"
     needed += ", unclean elections" * scheme.unclean_elections
     return (
         scheme.replicas,
         needed,
-        found.loss_within_a_year,
-        1 / found.losses_per_year if found.losses_per_year >= sys.float_info.min else "never",
-        found.unavailable * HOURS_PER_YEAR * SECONDS["h"],
+        result.loss_within_a_year,
+        1 / result.losses_per_year if result.losses_per_year >= sys.float_info.min else "never",
+        result.unavailable * HOURS_PER_YEAR * SECONDS["h"],
     )

@@ -103,8 +103,8 @@ def keys_in(
                 return f"the column {names[places[0]].strip()}", cells
     has_columns = is_table and any(all(delimiter in text for text in texts[-3:]) for delimiter in DELIMITERS)
     if column or has_columns:
-        right = f"name the one with the keys with --column; the file begins with {shorten_value(''.join(texts[:1]))}"
-        raise BadLine(1, f"there is no column or field {column or 'key'}; {right}")
+        advice = f"name the one with the keys with --column; the file begins with {shorten_value(''.join(texts[:1]))}"
+        raise BadLine(1, f"there is no column or field {column or 'key'}; {advice}")
     if is_table:
         return "one key on each line", cells_of(lines, 0, [""], ",", 0)
     return "one key on each line", ((number, text) for number, text in lines if text.strip())
@@ -114,7 +114,9 @@ def field_in(texts: Sequence[str], wanted: str) -> str | None:
     """The name of the field with the keys, if the lines are JSON and have one."""
     if re.match(r'\s*\[\s*[{"]', "".join(texts[:2])):
         raise BadLine(1, "is an array of JSON; put each record on a line of its own, as jq -c '.[]' does")
-    for text in (text for text in texts if text.lstrip().startswith("{")):
+    for text in texts:
+        if not text.lstrip().startswith("{"):
+            continue
         with suppress(ValueError, RecursionError, StopIteration):
             return str(next(name for name in json.loads(text) if plain_name(name) == wanted))
     return None

@@ -50,12 +50,12 @@ def run(arguments: Namespace) -> None:
     """Print the parts by linger.ms, and by the share of refused requests."""
     if arguments.plot is not None:
         refuse_plot(arguments.plot)
-    load, hardware = requested(arguments)
+    load, hardware = parse_load(arguments)
 
     def line_of(load: Load) -> Line:
-        found = latency_of(load, hardware)
+        latency = latency_of(load, hardware)
         records = 0 if arguments.no_simulation else records_to_measure(load, hardware)
-        return Line(load, found, sum(measure_latency(load, hardware, records)) if records else None)
+        return Line(load, latency, sum(measure_latency(load, hardware, records)) if records else None)
 
     lingers = sorted({load.linger, *(ms * US_PER_MS for ms in LINGERS_MS)})
     by_linger = [line_of(replace(load, linger=linger, refused=0)) for linger in lingers]
@@ -80,7 +80,7 @@ def run(arguments: Namespace) -> None:
     print_tables(arguments, tables, [NOTE, OVERLOAD] if is_overloaded else [NOTE])
 
 
-def requested(arguments: Namespace) -> tuple[Load, Hardware]:
+def parse_load(arguments: Namespace) -> tuple[Load, Hardware]:
     """What the arguments describe. Raises UserError."""
     if not arguments.network or not arguments.disk:
         raise UserError("--network and --disk must be above 0")

@@ -21,7 +21,7 @@ def plot_limits(topic: Topic, file: Path) -> None:
         for rates, names in equal_limits(topics).items():
             axes.plot(kib, [rate / MB for rate in rates], linewidth=1.5, label=",\n".join(names))
         axes.plot(
-            kib, [throughput(one) / MB for one in topics], color="black", linewidth=5, alpha=0.25, label="the topic"
+            kib, [throughput(topic) / MB for topic in topics], color="black", linewidth=5, alpha=0.25, label="the topic"
         )
         axes.plot([topic.batch / 1024], [throughput(topic) / MB], "o", color="black", label="this batch size")
         axes.set(xscale="log", yscale="log", xlabel="batch size in KiB", ylabel="MB per second")
@@ -31,8 +31,8 @@ def plot_limits(topic: Topic, file: Path) -> None:
 
 def equal_limits(topics: Sequence[Topic]) -> dict[tuple[float, ...], list[str]]:
     """The limits for each topic with the resources that have them, so that no line hides another one."""
-    found: dict[tuple[float, ...], list[str]] = {}
+    names_by_values: dict[tuple[float, ...], list[str]] = {}
     every = [limits(topic) for topic in topics]
     for name in every[0]:
-        found.setdefault(tuple(float(f"{rates[name]:.3g}") for rates in every), []).append(name)
-    return found
+        names_by_values.setdefault(tuple(float(f"{rates[name]:.3g}") for rates in every), []).append(name)
+    return names_by_values

@@ -19,7 +19,7 @@ KEYS = 10_000
 HOT_KEYS = 5
 ROWS_MAX = 24
 UNLIKELY, KEYS_FOR_A_TEST = 0.001, 5
-"""Pearson's test needs so many keys for each partition."""
+"""Pearson's test needs this many keys for each partition."""
 GROWTH = (
     Column("scheme"),
     Column("fullest / mean", ".2f"),

@@ -31,7 +31,8 @@ def plot_into(file: Path) -> Iterator[Any]:
     with mpl.rc_context({"svg.hashsalt": "logproof", "font.size": 10}):
         figure = Figure(figsize=(8, 4.5), layout="constrained")
         image = BytesIO()
-        yield (axes := figure.add_subplot())
+        axes = figure.add_subplot()
+        yield axes
         axes.grid(visible=True, alpha=0.3)
         axes.legend(fontsize=8)
         figure.savefig(

@@ -33,7 +33,9 @@ class Table:
     def lines(self, width: int) -> Iterator[str]:
         """The title and the table."""
         cells = [Row(tuple(column.name for column in self.columns))]
-        cells += [Row(tuple(c.format(cell) for c, cell in zip(self.columns, row, strict=True))) for row in self.rows]
+        cells += [
+            Row(tuple(column.format(cell) for column, cell in zip(self.columns, row, strict=True))) for row in self.rows
+        ]
         yield printable(self.title)
         yield from lines_of(cells, widths_of(cells, width), [str] * len(self.columns))
 

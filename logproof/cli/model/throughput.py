@@ -24,11 +24,11 @@ def run(arguments: Namespace) -> None:
             arguments.partitions, arguments.brokers, arguments.replicas, arguments.producers, arguments.consumers,
             arguments.in_flight, arguments.batch, arguments.fetch, arguments.rtt, arguments.network, arguments.disk,
         )  # fmt: skip
-        found = limits(topic)
+        topic_limits = limits(topic)
     except ValueError as error:
         raise UserError(str(error)) from error
-    lowest = min(found, key=lambda name: found[name])
-    by_limit = sorted(found.items(), key=lambda item: item[1])
+    lowest = min(topic_limits, key=lambda name: topic_limits[name])
+    by_limit = sorted(topic_limits.items(), key=lambda item: item[1])
     changes = [
         (f"--{NAMES.get(name, name)}", factor - 1)
         for name, factor in doublings(topic).items()
@@ -36,7 +36,7 @@ def run(arguments: Namespace) -> None:
     ]
     tables = [
         Table(
-            f"{format_size(found[lowest])} per second; the limit is: {lowest}",
+            f"{format_size(topic_limits[lowest])} per second; the limit is: {lowest}",
             (Column("resource"), Column("allows per second", format_size, "bytes")),
             by_limit,
         ),

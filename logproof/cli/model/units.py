@@ -21,10 +21,10 @@ SMALLEST, LARGEST = 1e-18, 1e18
 
 def parse(text: str, units: Mapping[str, float], example: str) -> float:
     """A number with a unit. Only 0 needs none. Raises ArgumentTypeError."""
-    found = NUMBER.fullmatch(text.strip())
+    match = NUMBER.fullmatch(text.strip())
     base = next(f" {unit}" for unit, factor in units.items() if factor == 1)
-    if found and (found[2] in units or (not found[2] and float(found[1]) == 0)):
-        return within_range(float(found[1]) * units.get(found[2], 1), text, base)
+    if match and (match[2] in units or (not match[2] and float(match[1]) == 0)):
+        return within_range(float(match[1]) * units.get(match[2], 1), text, base)
     raise ArgumentTypeError(f"{text!r} needs a number and a unit, such as {example}; units are {', '.join(units)}")
 
 

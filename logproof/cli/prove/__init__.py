@@ -76,10 +76,10 @@ def format_proof(proof: Proof, proved: ProofResult, *, deep: bool) -> str:
 
 def format_controls(proved: ProofResult) -> str:
     """What was broken on purpose, and whether the proof then failed."""
-    failed = ", ".join(c.broken for c in proved.controls if c.failed)
-    silent = ", ".join(c.broken for c in proved.controls if not c.failed)
-    said = (f"fails for {failed}" if failed else "", f"DOES NOT FAIL for {silent}" if silent else "")
-    return ", ".join(filter(None, said)) or "none"
+    failed = ", ".join(control.broken for control in proved.controls if control.failed)
+    silent = ", ".join(control.broken for control in proved.controls if not control.failed)
+    phrases = (f"fails for {failed}" if failed else "", f"DOES NOT FAIL for {silent}" if silent else "")
+    return ", ".join(filter(None, phrases)) or "none"
 
 
 def as_json(proof: Proof, proved: ProofResult, *, deep: bool) -> dict[str, object]:
@@ -92,6 +92,9 @@ def as_json(proof: Proof, proved: ProofResult, *, deep: bool) -> dict[str, objec
         "obligations": proved.obligations,
         "paths": proved.paths,
         "seconds": round(proved.seconds, 6),
-        "negative_control": [{"broken": c.broken, "failed": c.failed, "detail": c.detail} for c in proved.controls],
+        "negative_control": [
+            {"broken": control.broken, "failed": control.failed, "detail": control.detail}
+            for control in proved.controls
+        ],
         "detail": proved.detail,
     }

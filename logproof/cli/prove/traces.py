@@ -73,15 +73,15 @@ def run(arguments: Namespace) -> int:
 def select_properties(instance: Instance, names: list[str]) -> SafetyProperties:
     """The invariants and step properties that are named; all of them without names. Raises UserError."""
     spec = instance.spec
-    known = [p.__name__ for p in (*spec.invariants, *spec.step_properties)]
+    known = [predicate.__name__ for predicate in (*spec.invariants, *spec.step_properties)]
     names = [current_property(name, known) for name in names]
     for name in names:
         if name not in known:
             raise UserError(f"{spec.name} has no invariant or step property {name!r}; it has {', '.join(known)}")
     wanted = names or known
     return SafetyProperties(
-        tuple(p for p in spec.invariants if p.__name__ in wanted),
-        tuple(p for p in spec.step_properties if p.__name__ in wanted),
+        tuple(predicate for predicate in spec.invariants if predicate.__name__ in wanted),
+        tuple(predicate for predicate in spec.step_properties if predicate.__name__ in wanted),
     )
 
 

@@ -16,7 +16,8 @@ def as_text(result: Recording) -> Iterator[str]:
     for error, count in sorted(result.errors.items()):
         yield f"  error {error}: {count:,}"
     for client, keys in sorted(result.behind.items()):
-        yield f"incomplete: {client} has not reached the end of {', '.join(f'{k} (at {at})' for k, at in keys.items())}"
+        positions = ", ".join(f"{key} (at {offset})" for key, offset in keys.items())
+        yield f"incomplete: {client} has not reached the end of {positions}"
     for client in result.gave_up:
         yield f"incomplete: {client} ended early, because it could not reach the system"
     if result.missing_faults:

@@ -19,7 +19,7 @@ from logproof.systems.workload.simulated import PlannedFault, record_group
 GROUP_BUGS: Final = tuple(name for name, part in PARTS.items() if part == "group")
 POLLS_PER_CRASH: Final = 50
 FAULT_MS: Final = 15_000
-"""It is longer than the session of a broker, so another one takes over."""
+"""How long a fault lasts: longer than the session of a broker, so that another broker takes over."""
 
 
 def selects_group(given: Mapping[str, str], bug: str | None) -> bool:
@@ -28,7 +28,7 @@ def selects_group(given: Mapping[str, str], bug: str | None) -> bool:
 
 
 def record_requested_group(given: Mapping[str, str], operations: int, seed: int, bug: str | None) -> Recording:
-    """Record the history of a group in which so many polls return records. Raises UserError for a wrong setting."""
+    """Record the history of a group in which this many polls return records. Raises UserError for a wrong setting."""
     if bug not in (None, *GROUP_BUGS):
         raise UserError(f"--bug {bug}: for a group, choose from {', '.join(GROUP_BUGS)}")
     texts = [f"{name}={value}" for name, value in given.items()]

@@ -16,7 +16,7 @@ from logproof.reports.history_verdict.text import describe_losses, format_eviden
 from logproof.systems.workload.recipes import Recipe
 
 EVIDENCE_MAX = 3
-"""How many cases of an expected finding are told."""
+"""How many cases of an expected finding are shown."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,16 +36,16 @@ class RecipeOutcome:
 
 
 def check_recording(recipe: Recipe, history: History) -> RecipeOutcome:
-    found = check_history(history, CheckOptions(settings=settings_of(history)))
-    assessment = apply_failure_rule(found, FailureRule())
-    return RecipeOutcome(*_compare(recipe, history, assessment), found, assessment)
+    result = check_history(history, CheckOptions(settings=settings_of(history)))
+    assessment = apply_failure_rule(result, FailureRule())
+    return RecipeOutcome(*_compare(recipe, history, assessment), result, assessment)
 
 
 def describe_verdict(history: History) -> tuple[VerdictName, list[str]]:
     """The verdict on a recording without a recipe, and what `logproof check` says of it."""
-    found = check_history(history, CheckOptions(settings=settings_of(history)))
-    assessment = apply_failure_rule(found, FailureRule())
-    return assessment.verdict, list(report(history, found, assessment, everything=False))
+    result = check_history(history, CheckOptions(settings=settings_of(history)))
+    assessment = apply_failure_rule(result, FailureRule())
+    return assessment.verdict, list(report(history, result, assessment, everything=False))
 
 
 def _compare(recipe: Recipe, history: History, assessment: Assessment) -> tuple[VerdictName, str]:
@@ -65,18 +65,20 @@ def _compare(recipe: Recipe, history: History, assessment: Assessment) -> tuple[
 
 def build_story(recipe: Recipe, history: History, outcome: RecipeOutcome) -> Iterator[str]:
     """Yield what became of the acknowledged messages, or all findings if the outcome is not as expected."""
-    found = outcome.found
+    result = outcome.found
     assessment = outcome.assessment
     if outcome.verdict != "holds":
-        yield from report(history, found, assessment, everything=False)
+        yield from report(history, result, assessment, everything=False)
         return
-    losses = losses_in(found)
+    losses = losses_in(result)
     # The word of a verdict would promise its exit code, and a recipe's says whether the outcome is the expected one.
-    yield f"as expected: {verdict_line(found, assessment, losses).partition(': ')[2] or recipe.outcome}"
+    yield f"as expected: {verdict_line(result, assessment, losses).partition(': ')[2] or recipe.outcome}"
     if losses is not None:
         yield from describe_losses(history, losses, is_headline=not assessment.failures)
     if losses is None or not losses.gone:
         for finding in assessment.failures:
             if finding.name in recipe.shows:
                 yield f"  {finding.explanation}"
-                yield from (f"    {format_evidence(one)}" for one in found.anomalies[finding.name][:EVIDENCE_MAX])
+                yield from (
+                    f"    {format_evidence(evidence)}" for evidence in result.anomalies[finding.name][:EVIDENCE_MAX]
+                )

@@ -16,7 +16,11 @@ from logproof.specs.findings import BugReport
 
 def show_on_cluster(finding: BugReport, arguments: Namespace) -> int:
     """Reproduce a finding, and report in how many rounds it was seen. Returns the exit code."""
-    case: Case = "control" if arguments.control else "remedy" if arguments.remedy else "bug"
+    case: Case = "bug"
+    if arguments.control:
+        case = "control"
+    elif arguments.remedy:
+        case = "remedy"
     reproduction = reproduction_of(finding)
     if finding.scripts and arguments.out is not None:
         raise UserError(f"--out: {finding.name} is a script of requests, and has no history")

@@ -100,7 +100,11 @@ def figures_of(recorded: recording.Recording, seconds: float) -> Recording:
     return Recording(
         events=len(events),
         seconds=seconds,
-        outcomes=Counter((e.function, e.type) for e in events if e.type != "invoke" and e.process not in NO_CLIENTS),
+        outcomes=Counter(
+            (event.function, event.type)
+            for event in events
+            if event.type != "invoke" and event.process not in NO_CLIENTS
+        ),
         errors=Counter(str(event.error) for event in events if event.error is not None),
         faults=[str(event.value) for event in noted if event.function in ("fault", "heal")],
         missing_faults="; ".join(str(event.value) for event in noted if event.function == MISSING_FAULTS),
@@ -119,6 +123,7 @@ def configuration_of(recorded: recording.Recording) -> list[str]:
     }
     hidden = {"switches", "producer_switches", "one_step_per_event", "groups", "offsets_topic"}
     return [
-        f"  {name}: {', '.join(f'{f.name}={getattr(part, f.name)}' for f in fields(part) if f.name not in hidden)}"
+        f"  {name}: "
+        + ", ".join(f"{field.name}={getattr(part, field.name)}" for field in fields(part) if field.name not in hidden)
         for name, part in parts.items()
     ]

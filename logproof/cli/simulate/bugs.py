@@ -68,12 +68,12 @@ def run(arguments: Namespace) -> int:
     known = list[Found]()
     missed = list[str]()
     print_text(arguments, *lines_for())
-    for bug, found in zip(bugs, share_out(look, bugs, arguments), strict=True):
-        if found is None:
+    for bug, outcome in zip(bugs, share_out(look, bugs, arguments), strict=True):
+        if outcome is None:
             missed.append(bug)
         else:
-            known.append(found)
-            print_text(arguments, *lines_for(*found))
+            known.append(outcome)
+            print_text(arguments, *lines_for(*outcome))
     note = f"nothing is wrong in {quantity(arguments.seeds, 'run')} with {', '.join(missed)}"
     report = Report(
         verdict="violated" if missed else "holds",
@@ -116,8 +116,10 @@ def compare_checkers(arguments: Namespace, seeds: Sequence[int]) -> int:
 
 def check_bug(bug: str, seeds: Sequence[int]) -> tuple[str, str, str]:
     """A bug, and what each checker finds of it."""
-    found = compare_spec_and_clients(Switches(**{bug: True}), seeds)
-    spec, clients = (f"{said} (seed {seed})" if said else NOTHING for seed, said in (found.spec, found.clients))
+    findings = compare_spec_and_clients(Switches(**{bug: True}), seeds)
+    spec, clients = (
+        f"{problem} (seed {seed})" if problem else NOTHING for seed, problem in (findings.spec, findings.clients)
+    )
     if clients == NOTHING:
         problems = [row.problem for row in check_counterexamples(bug) if row.problem]
         clients = f"{', '.join(problems[0].anomalies)} (counterexample)" if problems else NOTHING

@@ -60,7 +60,7 @@ def print_totals(totals: Totals, arguments: Namespace) -> int:
 
     def lines() -> Iterator[str]:
         for guarantee in GUARANTEES:
-            if cases := [each.cases for each in outcome.examined if each.guarantee == guarantee]:
+            if cases := [examination.cases for examination in outcome.examined if examination.guarantee == guarantee]:
                 properties = quantity(len(cases), "property", "properties")
                 yield f"{guarantee:<9}{quantity(sum(cases), 'case')} of {properties}"
         yield from totals.scope.lines()

@@ -17,7 +17,7 @@ from logproof.reports.counterexample import Look
 
 NOBODY = "·"
 LETTERS = 26
-"""A drawing has a letter for each of so many consumers at most."""
+"""A drawing has a letter for each of this many consumers at most."""
 LABEL = "  {:>9}  "
 FIGURES = "  {:>8}  {:>10}"
 COLUMNS_MAX = 100

@@ -104,22 +104,24 @@ def compare_protocols(arguments: Namespace) -> int:
     """Print what each recipe costs groups of several sizes. Returns 0."""
     if arguments.html is not None:
         raise UserError("--html: the recipe `protocols` has no page; choose another recipe")
-    sizes = [()] if any(text.startswith("members=") for text in arguments.set) else [(f"members={n}",) for n in SIZES]
+    sizes = (
+        [()] if any(text.startswith("members=") for text in arguments.set) else [(f"members={size}",) for size in SIZES]
+    )
     groups = [settings_of((*arguments.set, *size)) for size in sizes]
-    found = dict[tuple[str, int], list[Cost]]()
+    by_recipe = dict[tuple[str, int], list[Cost]]()
     with status_line() as show:
         for recipe, scenario in SCENARIOS.items():
             for settings in groups:
                 show(f"{recipe} with {settings[0].members} consumers")
-                found[recipe, settings[0].members] = [cost_of(play(scenario, one)) for one in settings]
+                by_recipe[recipe, settings[0].members] = [cost_of(play(scenario, setting)) for setting in settings]
     protocols = [PROTOCOLS[settings.protocol] for settings in groups[0]]
     entries = [
         {"recipe": recipe, "members": members, "protocol": protocol, **asdict(cost)}
-        for (recipe, members), costs in found.items()
+        for (recipe, members), costs in by_recipe.items()
         for protocol, cost in zip(protocols, costs, strict=True)
     ]
     order = f"Each cell has the costs with {', '.join(protocols)}, in this order. Times are in seconds."
-    rows = [("recipe", "consumers", *HEADINGS), *map(row_of, found, found.values())]
+    rows = [("recipe", "consumers", *HEADINGS), *map(row_of, by_recipe, by_recipe.values())]
     report = Report(lines=lambda: [*QUESTIONS[COMPARISON], order, TIMES, "", *table(rows, 200)], json=lambda: entries)
     return emit(report, arguments)
 

@@ -62,6 +62,6 @@ def lines(instance: Instance, result: WalkResult) -> Iterator[str]:
     if isinstance(result.verdict, Unknown):
         yield f"unknown: {result.verdict.reason}"
     else:
-        found = result.found.depth if result.found is not None else result.verdict.trace.depth
-        walk = f"a walk of {quantity(found, 'step')}, shortened to {result.verdict.trace.depth}"
+        depth = result.found.depth if result.found is not None else result.verdict.trace.depth
+        walk = f"a walk of {quantity(depth, 'step')}, shortened to {result.verdict.trace.depth}"
         yield f"violated: {result.verdict.broken}; {walk}"

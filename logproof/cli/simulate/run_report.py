@@ -23,11 +23,11 @@ from logproof.reports.progress import text_progress
 from logproof.reports.run_story import describe_violation, lay_out_story, story_lines
 
 SHOWN_MAX = 200
-"""Of a longer run, only so many of the last events are printed, unless all are asked for."""
+"""How many of the last events of a run are printed without --verbose."""
 
 
 def report_violation(plan: Plan, violation: Violation, arguments: Namespace, origin: Origin | None = None) -> Plan:
-    """Print a violation, shrink its run, and tell and save that. Returns the shrunk plan."""
+    """Print a violation, shrink its run, and describe and save that. Returns the shrunk plan."""
     print_text(arguments, *describe_violation(violation), f"  after {quantity(violation.event, 'event')}")
     with text_progress() as (report, _):
         small = shrink(
@@ -51,22 +51,22 @@ def report_violation(plan: Plan, violation: Violation, arguments: Namespace, ori
 def write_drawings(failure: Failure, story: Story, arguments: Namespace, command: str) -> None:
     """Write the files that the user asks for. With --verbose, print the trace of the spec that refuses a step."""
     checker = failure.simulation.spec_checker_of(failure.violation)
-    requested = vars(arguments)
-    if arguments.html or requested.get("svg"):
+    options = vars(arguments)
+    if arguments.html or options.get("svg"):
         from logproof.reports.pages.run_page import run_page, title_of  # noqa: PLC0415 - few need pages
         from logproof.reports.pages.space_time_svg import as_svg  # noqa: PLC0415
 
         if arguments.html:
             write_atomically(arguments.html, run_page(story, command).encode())
-        if requested.get("svg"):
+        if options.get("svg"):
             write_atomically(arguments.svg, as_svg(lay_out_story(story), title_of(story)).encode())
-    if requested.get("itf") and checker is None:
+    if options.get("itf") and checker is None:
         raise UserError(f"--itf {arguments.itf}: ITF has the states of a spec, and no spec has found this; use --html")
-    if checker is not None and (requested.get("itf") or arguments.verbose):
+    if checker is not None and (options.get("itf") or arguments.verbose):
         violated = Violated(story.violation.step or story.violation.property, checker.trace(), story.violation.found)
         if arguments.verbose:
             title = "What each step changes in the state of the spec, which counts its nodes from 0:"
             drawing = draw(checker.oracle.instance, violated, terminal_look(full=False))
             print_text(arguments, "", title, drawing.removesuffix("\n"))
-        if requested.get("itf"):
+        if options.get("itf"):
             write_atomically(arguments.itf, json.dumps(to_itf(checker.oracle.instance, violated), indent=1).encode())

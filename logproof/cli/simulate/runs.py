@@ -56,7 +56,8 @@ class Progress:
     def add(self, result: Result) -> None:
         self.total += result
         if (violation := result.violation) is not None:
-            self.counts[key := (violation.guarantee, violation.property, violation.check)] += 1
+            key = violation.guarantee, violation.property, violation.check
+            self.counts[key] += 1
             self.first_seeds.setdefault(key, self.seed)
 
     def so_far(self) -> str:
@@ -71,11 +72,11 @@ class Progress:
     def as_json(self) -> dict[str, object]:
         total = self.total
         violation = self.total.violation
-        found = {"judge": "check", "step": "step", "problem": "found", "event": "event"}
+        keys = {"judge": "check", "step": "step", "problem": "found", "event": "event"}
         return {
             "verdict": total.verdict, "runs": total.runs, "seeds": [self.arguments.seed, self.seed],
             "events": total.events, "steps": total.steps, "batches": total.batches, "mutant": self.arguments.bug,
-            **{key: violation and getattr(violation, name) for key, name in found.items()},
+            **{key: violation and getattr(violation, name) for key, name in keys.items()},
             "violation": violation and violation.as_json(), "shrunk": None, "followed_share": total.followed_share,
             "not_judged_to_the_end": total.stopped_runs, "not_converged": total.stalled_runs, **total.scope.as_json(),
         }  # fmt: skip
@@ -97,7 +98,7 @@ def run(arguments: Namespace) -> int:
         if result.violation and not arguments.keep_going:
             break
     total = progress.total
-    found = progress.as_json()
+    summary = progress.as_json()
     if not total.violation and total.idle_runs == total.runs:
         raise UserError(f"--events {arguments.events}: too few, since {IDLE}; try 1000")
     if arguments.keep_going and total.violation:
@@ -108,10 +109,10 @@ def run(arguments: Namespace) -> int:
             progress.seed, arguments.events, arguments.bug, arguments.recipe, arguments.subject, tuple(arguments.set)
         )
         small = report_violation(total.plan, total.violation, arguments, origin)
-        found["shrunk"] = list(map(step_as_json, small.steps))
+        summary["shrunk"] = list(map(step_as_json, small.steps))
     elif arguments.save or arguments.html:
         print("nothing saved: no violation", file=sys.stderr)
-    return emit(Report(verdict=total.verdict, json=lambda: found), arguments)
+    return emit(Report(verdict=total.verdict, json=lambda: summary), arguments)
 
 
 def options_of(arguments: Namespace) -> RunOptions:

@@ -82,8 +82,8 @@ def check_counterexamples(bug: str | None) -> Iterator[CheckedSchedule]:
 
 def is_as_expected(row: CheckedSchedule) -> bool:
     """Whether the spec finds the bug at the step that it refuses, and finds nothing without the bug."""
-    wrong = row.with_bug.violation
-    is_found = wrong is not None and wrong.event == row.with_bug.refused_step
+    violation = row.with_bug.violation
+    is_found = violation is not None and violation.event == row.with_bug.refused_step
     return is_found and row.without_bug.violation is None and problem_after(row.without_bug.plan) is None
 
 
@@ -99,23 +99,23 @@ def table(rows: list[CheckedSchedule]) -> Iterator[str]:
     seen = {row.bug for row in rows if row.problem}
     for bug in dict.fromkeys(row.bug for row in rows if row.bug not in seen):
         yield f"gap: clients see nothing of {bug}"
-    wrong = [row for row in rows if not is_as_expected(row)]
-    yield from (f"not as expected: {row.bug}, {row.breaks}" for row in wrong)
-    if not wrong:
+    unexpected = [row for row in rows if not is_as_expected(row)]
+    yield from (f"not as expected: {row.bug}, {row.breaks}" for row in unexpected)
+    if not unexpected:
         yield "A cluster without the bug leaves each counterexample at the first wrong step. No check fails."
 
 
 def cells_of(row: CheckedSchedule) -> tuple[str, ...]:
-    wrong = row.with_bug.violation
+    violation = row.with_bug.violation
     refused = row.with_bug.refused_step
     problem = row.problem
-    late = "not found" if wrong is None else str(wrong.event - refused)
+    late = "not found" if violation is None else str(violation.event - refused)
     seen = f"{', '.join(problem.anomalies)}, if broker {problem.elected} is elected" if problem else "nothing"
     return row.bug, row.breaks, str(row.steps), f"{refused}: {row.refused_action}", late, seen
 
 
 def as_json(row: CheckedSchedule) -> dict[str, object]:
-    wrong = row.with_bug.violation
+    violation = row.with_bug.violation
     unharmed = row.without_bug.violation
     problem = row.problem
     return {
@@ -123,8 +123,8 @@ def as_json(row: CheckedSchedule) -> dict[str, object]:
         "breaks": row.breaks,
         "steps": row.steps,
         "refused_step": row.with_bug.refused_step,
-        "found_at": wrong and wrong.event,
-        "found_step": wrong and wrong.step,
+        "found_at": violation and violation.event,
+        "found_step": violation and violation.step,
         "clients": list(problem.anomalies) if problem else None,
         "found_without_bug": unharmed and unharmed.step,
     }
@@ -135,21 +135,25 @@ def run_cover(arguments: Namespace, switches: Switches) -> int:
     started = now()
     cover = explore_and_cover(at(protocol.SPEC, **SMALL))
     result = cover.run(switches)
-    wrong = result.violation
+    violation = result.violation
     graph = f"{quantity(cover.graph.nodes, 'state')} and {quantity(cover.graph.edges, 'step')}"
     print_text(
         arguments,
         f"a state graph of {graph}, covered by {quantity(len(cover.schedules.ends), 'schedule')}",
         f"the cluster took {quantity(result.steps, 'step')} in {now() - started:.0f} s",
     )
-    if wrong is None:
+    if violation is None:
         refused = quantity(result.refused, "event")
         print_text(arguments, f"it did the same as the spec in each, and refused {refused} as the spec does")
     else:
         assert result.plan is not None
         print_text(arguments, f"violated by a schedule of {quantity(len(result.plan), 'event')}")
-        report_violation(result.plan, wrong, arguments)
-    verdict: VerdictName = "violated" if wrong else "holds"
+        report_violation(result.plan, violation, arguments)
+    verdict: VerdictName = "violated" if violation else "holds"
     figures = {"states": cover.graph.nodes, "edges": cover.graph.edges, "steps": result.steps}
-    found = {"step": wrong and wrong.step, "problem": wrong and wrong.found, "refused": result.refused}
-    return emit(Report(verdict=verdict, json=lambda: {"verdict": verdict, **figures, **found}), arguments)
+    summary = {
+        "step": violation and violation.step,
+        "problem": violation and violation.found,
+        "refused": result.refused,
+    }
+    return emit(Report(verdict=verdict, json=lambda: {"verdict": verdict, **figures, **summary}), arguments)

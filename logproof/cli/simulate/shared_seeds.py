@@ -13,7 +13,7 @@ from logproof.checkers.host.worker_processes import process_pool
 S = TypeVar("S")
 T = TypeVar("T")
 TASKS_AT_ONCE = 16
-"""A process gets so many tasks before the results of all are looked at."""
+"""A process gets this many tasks before the results of all are looked at."""
 
 
 def share_out(run_one: Callable[[S], T], tasks: Sequence[S], arguments: Namespace) -> Iterator[T]:

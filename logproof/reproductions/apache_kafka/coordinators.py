@@ -55,7 +55,7 @@ def move(cluster: KafkaCluster, topic: str, partition: int, to: int) -> None:
     Returns when the broker is about to load the partition.
     """
     broker = cluster.brokers[to]
-    others = [each.number for each in cluster.brokers if each.number != to]
+    others = [broker.number for broker in cluster.brokers if broker.number != to]
     begin = broker.log.end()
     cluster.move_leadership((topic, partition), (to, *others), cluster.brokers[HOME])
     broker.log.wait_for(rf"Scheduling loading of metadata from {topic}-{partition} ", begin)
@@ -72,7 +72,6 @@ def bring_home(cluster: KafkaCluster, topic: str) -> None:
 
 
 def wait_until_loaded(broker: Broker, topic: str, partition: int, since: int) -> None:
-    """Wait until a broker has loaded a partition."""
     broker.log.wait_for(rf"Finished loading of metadata from {topic}-{partition} ", since, 120.0)
 
 

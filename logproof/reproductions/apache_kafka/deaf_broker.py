@@ -19,7 +19,7 @@ from logproof.systems.kafka_client import requests
 
 OFFSETS = "__consumer_offsets"
 ORDINARY = 3
-"""So many deletions show what is ordinary."""
+"""How many deletions show what is ordinary."""
 PATIENCE = 3
 ORDINARY_SECONDS_MIN = 0.2
 """Shorter delays are regarded as this long, so that no short interruption of a process looks like a fault."""
@@ -27,32 +27,32 @@ ORDINARY_SECONDS_MIN = 0.2
 
 def play(stage: Stage) -> None:
     """Play one round. In the control, the last deleted topic has no committed offsets either."""
-    zero, one, two = stage.brokers
+    broker_0, broker_1, broker_2 = stage.brokers
     register = f"leader of {stage.key}"
     *ordinary_topics, last = prepare(stage)
     ordinary = max(ORDINARY_SECONDS_MIN, *(measure_delay(stage, name) for name in ordinary_topics))
     elect(stage, 0)
-    wait_for_leader(stage, 0, zero)
+    wait_for_leader(stage, 0, broker_0)
     stage.write("controller", register, 0)
     stage.report(f"after the deletion of a topic, broker 0 learns of an election within {ordinary:.2f} s")
 
-    one.kill()
-    stage.cluster.delete_topic(last, zero)
+    broker_1.kill()
+    stage.cluster.delete_topic(last, broker_0)
     has = "no" if stage.is_control else "a"
     stage.report(f"broker 1 crashes, and a topic is deleted for which a group has {has} committed offset")
     begin = now()
 
     def elect_and_wait() -> None:
         elect(stage, 2)
-        wait_for_leader(stage, 2, two)
-        wait_until(lambda: find_leader(stage, zero) == 2, PATIENCE * ordinary - (now() - begin))
+        wait_for_leader(stage, 2, broker_2)
+        wait_until(lambda: find_leader(stage, broker_0) == 2, PATIENCE * ordinary - (now() - begin))
 
     stage.write("controller", register, 2, elect_and_wait)
-    for broker in (two, zero):
+    for broker in (broker_2, broker_0):
         stage.read(f"broker {broker.number}", register, lambda broker=broker: find_leader(stage, broker))  # type: ignore[misc]
-    wait_for_leader(stage, 2, zero)
+    wait_for_leader(stage, 2, broker_0)
     delay = now() - begin
-    stage.read("broker 0", register, lambda: find_leader(stage, zero))
+    stage.read("broker 0", register, lambda: find_leader(stage, broker_0))
     stage.report(
         f"broker 2 is elected; broker 0 learns of it after {delay:.2f} s, {delay / ordinary:.1f} times as much"
     )
@@ -63,28 +63,28 @@ def prepare(stage: Stage) -> list[str]:
 
     Unless this is the control, a group has a committed offset for the last one.
     """
-    zero, _, two = stage.brokers
+    broker_0, _, broker_2 = stage.brokers
     group = f"group-of-{stage.topic}"
     names = [f"{stage.topic}-old-{number}" for number in range(ORDINARY + 1)]
     for name in (stage.topic, *names):
         stage.create_topic((0, 2), name=name)
-    coordinators.retry(lambda: requests.find_coordinator(two.port, group))
-    stage.cluster.wait_for_isr((OFFSETS, 0), 3, two)
-    stage.cluster.move_leadership((OFFSETS, 0), (0, 1, 2), two)
-    coordinators.retry(lambda: requests.commit_offsets(zero.port, group, stage.topic, [1]))
+    coordinators.retry(lambda: requests.find_coordinator(broker_2.port, group))
+    stage.cluster.wait_for_isr((OFFSETS, 0), 3, broker_2)
+    stage.cluster.move_leadership((OFFSETS, 0), (0, 1, 2), broker_2)
+    coordinators.retry(lambda: requests.commit_offsets(broker_0.port, group, stage.topic, [1]))
     if not stage.is_control:
-        requests.commit_offsets(zero.port, group, names[-1], [1])
+        requests.commit_offsets(broker_0.port, group, names[-1], [1])
     return names
 
 
 def measure_delay(stage: Stage, topic: str) -> float:
     """Delete a topic, elect another leader, and return the number of seconds until broker 0 has learned of it."""
-    zero = stage.brokers[0]
-    stage.cluster.delete_topic(topic, zero)
+    broker_0 = stage.brokers[0]
+    stage.cluster.delete_topic(topic, broker_0)
     begin = now()
-    leader = 2 - find_leader(stage, zero)
+    leader = 2 - find_leader(stage, broker_0)
     elect(stage, leader)
-    wait_for_leader(stage, leader, zero)
+    wait_for_leader(stage, leader, broker_0)
     return now() - begin
 
 
@@ -100,8 +100,8 @@ def find_leader(stage: Stage, broker: Broker) -> int:
 
 def wait_for_leader(stage: Stage, leader: int, broker: Broker) -> None:
     """Wait until a broker knows that another one leads."""
-    what = f"the election of broker {leader}"
-    stage.cluster.wait_for_metadata(stage.topic, lambda found: found[0].leader == leader, broker, what)
+    description = f"the election of broker {leader}"
+    stage.cluster.wait_for_metadata(stage.topic, lambda partitions: partitions[0].leader == leader, broker, description)
 
 
 REPRODUCTION = KafkaReproduction(play, settings={"offsets.topic.num.partitions": "1"})

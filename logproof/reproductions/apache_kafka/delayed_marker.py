@@ -55,12 +55,12 @@ class JavaTransactions:
 
 def play(stage: Stage) -> None:
     """One round. In the control, the delayed request never arrives. The remedy is a client of version 2."""
-    zero, one, two = stage.brokers
+    broker_0, broker_1, broker_2 = stage.brokers
     stage.create_topic((0, 1, 2))
     producer = JavaTransactions(stage) if stage.has_remedy else stage.client(replace(CLIENT, transactional=True))
-    stage.cluster.move_leadership((TRANSACTIONS, 0), (1, 0, 2), two)
-    one.log.wait_for(rf"Leader {TRANSACTIONS}-0 .*starts at leader epoch")
-    begin = zero.log.end()
+    stage.cluster.move_leadership((TRANSACTIONS, 0), (1, 0, 2), broker_2)
+    broker_1.log.wait_for(rf"Leader {TRANSACTIONS}-0 .*starts at leader epoch")
+    begin = broker_0.log.end()
 
     proxy = stage.cluster.proxies[0]
     proxy.hold_next(WRITE_TXN_MARKERS)
@@ -76,7 +76,7 @@ def play(stage: Stage) -> None:
         if stage.has_remedy:
             Flag().wait(MARKER_SECONDS)
         else:
-            zero.log.wait_for(rf"{stage.topic}-0 .*Recorded replica 1 log end offset \(LEO\) position 4\D", begin)
+            broker_0.log.wait_for(rf"{stage.topic}-0 .*Recorded replica 1 log end offset \(LEO\) position 4\D", begin)
         stage.report("the delayed marker arrives, too")
 
     if producer.transact(stage.key, [COMMITTED], deliver_marker).type != "ok":

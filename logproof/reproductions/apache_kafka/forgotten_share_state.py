@@ -73,12 +73,12 @@ def play(stage: Stage) -> None:
     coordinators.wait_until_loaded(away, STATE, FAST, begin)
     stage.report("the coordinator's partition has moved to another broker" + ("" if stage.is_control else ", twice"))
     second = stage.share_member(group)
-    found = second.drain(LEFT)
+    received = second.drain(LEFT)
     stage.enqueue(LATER)
-    found += second.drain(LATER)
-    stage.report(f"a new member was given, in the end, {sorted(found)}")
+    received += second.drain(LATER)
+    stage.report(f"a new member was given, in the end, {sorted(received)}")
     coordinators.bring_home(stage.cluster, STATE)
-    if stage.has_remedy and set(found) == {*LEFT, *LATER}:
+    if stage.has_remedy and set(received) == {*LEFT, *LATER}:
         raise NoVerdict("the coordinator has forgotten nothing, so the remedy had nothing to avert")
 
 

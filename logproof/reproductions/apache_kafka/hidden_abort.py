@@ -21,17 +21,17 @@ COMMITTED = 2
 
 def play(stage: Stage) -> None:
     """One round. In the control, the follower stays up. With the remedy, it rebuilds its indexes before it leads."""
-    zero, one, _ = stage.brokers
+    broker_0, broker_1, _ = stage.brokers
     stage.create_topic((0, 1, 2), {"index.interval.bytes": "1"})
-    first, second = (stage.client(replace(CLIENT, transactional=True), one) for _ in range(2))
+    first, second = (stage.client(replace(CLIENT, transactional=True), broker_1) for _ in range(2))
 
     def bring_back() -> None:
         stage.cluster.wait_until_up()
-        stage.cluster.wait_for_isr((stage.topic, 0), 3, zero)
+        stage.cluster.wait_for_isr((stage.topic, 0), 3, broker_0)
 
     if not stage.is_control:
-        one.stop(STOP_SECONDS)
-        stage.cluster.wait_for_isr((stage.topic, 0), 2, zero)
+        broker_1.stop(STOP_SECONDS)
+        stage.cluster.wait_for_isr((stage.topic, 0), 2, broker_0)
         stage.report("the follower on broker 1 shuts down")
     outcomes = [first.transact(stage.key, [value], abort=True) for value in (FIRST_ABORTED, HIDDEN)]
     outcomes.append(second.transact(stage.key, [COMMITTED]))
@@ -40,14 +40,16 @@ def play(stage: Stage) -> None:
     stage.report("a producer aborts two transactions, and then another producer commits one")
     bring_back()
     if stage.has_remedy:
-        one.stop(STOP_SECONDS)
-        for index in stage.cluster.folder.glob(f"data-{one.number}/{stage.topic}-0/*.index"):
+        broker_1.stop(STOP_SECONDS)
+        for index in stage.cluster.folder.glob(f"data-{broker_1.number}/{stage.topic}-0/*.index"):
             index.unlink()
         bring_back()
         stage.report("remedy: broker 1 is restarted without the offset index of the segment")
-    stage.cluster.move_leadership((stage.topic, 0), (1, 0, 2), zero)
+    stage.cluster.move_leadership((stage.topic, 0), (1, 0, 2), broker_0)
     for through in stage.brokers:
-        stage.cluster.wait_for_metadata(stage.topic, lambda found: found[0].leader == 1, through, "broker 1 as leader")
+        stage.cluster.wait_for_metadata(
+            stage.topic, lambda partitions: partitions[0].leader == 1, through, "broker 1 as leader"
+        )
     stage.report("broker 1 has all records, and becomes the leader")
     reader = stage.client(library_settings={"max.partition.fetch.bytes": "1"})
     if not wait_until(lambda: reader.read_all(stage.key, READ_SECONDS), READ_SECONDS):  # a new leader refuses at first

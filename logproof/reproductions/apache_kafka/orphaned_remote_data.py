@@ -25,7 +25,7 @@ PATIENCE_SECONDS_MIN = 10.0
 
 def play(stage: Stage) -> None:
     """Play one round. In the control, the leader is up when the topic is deleted."""
-    zero, one, two = stage.brokers
+    broker_0, broker_1, broker_2 = stage.brokers
     other = f"{stage.topic}-other"
     register = f"remote segments of {stage.topic}"
 
@@ -43,13 +43,13 @@ def play(stage: Stage) -> None:
 
     def delete() -> None:
         if stage.is_control:
-            stage.cluster.delete_topic(stage.topic, one, two)
+            stage.cluster.delete_topic(stage.topic, broker_1, broker_2)
             stage.report("the topic is deleted")
         else:
-            stage.crash_and_delete_topic(zero)
+            stage.crash_and_delete_topic(broker_0)
         stage.cluster.wait_until_up()
         begun = now()
-        stage.cluster.delete_topic(other, one)
+        stage.cluster.delete_topic(other, broker_1)
         if not wait_until(lambda: not segments(other), COPY_SECONDS):
             raise NoVerdict("the segments of another topic, whose leader was up, were not deleted either")
         taken = now() - begun

@@ -31,12 +31,12 @@ PARKED_SECONDS = 0.8
 
 def play(stage: Stage) -> None:
     """Play one round. In the control, the controller does not pause, and broker 0 learns of its successor in time."""
-    zero, _, two = stage.brokers
+    broker_0, _, broker_2 = stage.brokers
     stage.create_topic((0, 1, 2))
     producer = stage.client(PRODUCER)
-    requests.reassign(two.port, TRANSACTIONS, 0, (0, 1, 2))
-    stage.cluster.wait_for_isr((TRANSACTIONS, 0), 3, two)
-    requests.elect_preferred_leader(two.port, TRANSACTIONS, 0)
+    requests.reassign(broker_2.port, TRANSACTIONS, 0, (0, 1, 2))
+    stage.cluster.wait_for_isr((TRANSACTIONS, 0), 3, broker_2)
+    requests.elect_preferred_leader(broker_2.port, TRANSACTIONS, 0)
     if producer.transact(stage.key, [BEFORE]).type != "ok":
         raise NoVerdict("the first transaction was not committed")
 
@@ -44,12 +44,12 @@ def play(stage: Stage) -> None:
     aborting = stage.in_background(lambda: producer.transact(stage.key, [LATE], abort=True))
     stage.cluster.proxies[0].wait_until_held(HOLD_SECONDS)
     stage.report("the next transaction writes a record, which the network delays on its way to broker 0")
-    begin = zero.log.end()
+    begin = broker_0.log.end()
     replace_coordinator(stage)
     if not stage.is_control:
         stage.cluster.controller.pause()
         stage.report("the controller pauses")
-    zero.resume()
+    broker_0.resume()
     stage.cluster.proxies[0].accept()
     wait_for_end(stage, 3, begin)
     stage.report("broker 0 goes on, and writes the abort marker")
@@ -62,15 +62,15 @@ def play(stage: Stage) -> None:
 
 def replace_coordinator(stage: Stage) -> None:
     """Pause broker 0, make broker 1 the coordinator, and wait until the client aborts its transaction there."""
-    zero, one, two = stage.brokers
-    begin = one.log.end()
+    broker_0, broker_1, broker_2 = stage.brokers
+    begin = broker_1.log.end()
     # The client gives up the record, and only then aborts the transaction.
     stage.cluster.proxies[1].hold_next(END_TXN)
-    zero.pause()
+    broker_0.pause()
     stage.cluster.proxies[0].refuse()
     Event().wait(PARKED_SECONDS)
-    stage.cluster.move_leadership((TRANSACTIONS, 0), (1, 2), two)
-    one.log.wait_for(rf"Leader {TRANSACTIONS}-0 .*starts at leader epoch", begin)
+    stage.cluster.move_leadership((TRANSACTIONS, 0), (1, 2), broker_2)
+    broker_1.log.wait_for(rf"Leader {TRANSACTIONS}-0 .*starts at leader epoch", begin)
     stage.report("broker 0 pauses; broker 1 becomes the coordinator")
     stage.cluster.proxies[1].wait_until_held(HOLD_SECONDS)
     stage.cluster.proxies[1].deliver()
@@ -99,8 +99,10 @@ def wait_for_end(stage: Stage, offset: int, since: int) -> None:
 
 def wait_for_successor(stage: Stage) -> None:
     """Wait until broker 0 knows that broker 1 is the coordinator."""
-    zero = stage.brokers[0]
-    stage.cluster.wait_for_metadata(TRANSACTIONS, lambda found: found[0].leader == 1, zero, "the new coordinator")
+    broker_0 = stage.brokers[0]
+    stage.cluster.wait_for_metadata(
+        TRANSACTIONS, lambda partitions: partitions[0].leader == 1, broker_0, "the new coordinator"
+    )
 
 
 REPRODUCTION = KafkaReproduction(

@@ -26,42 +26,42 @@ def play(stage: Stage) -> None:
 
     The remedy brings about the same: whoever moves the leaders waits until all brokers name the last one.
     """
-    zero, one, two = stage.brokers
+    broker_0, broker_1, broker_2 = stage.brokers
     partition = f"{stage.topic}-0"
     begin = [broker.log.end() for broker in stage.brokers]
     stage.create_topic((0, 1, 2))
-    stage.reassign((1, 0, 2), two)
+    stage.reassign((1, 0, 2), broker_2)
     producer = stage.client()
     if producer.send(stage.key, [0]).type != "ok":
         raise NoVerdict("the first record was not acknowledged")
     Event().wait(PARKED_SECONDS)
 
-    one.pause()
+    broker_1.pause()
     Event().wait(PARKED_SECONDS)
     sending = stage.in_background(lambda: producer.send(stage.key, [1]))
-    zero.log.wait_for(rf"{partition} .*Recorded replica 2 log end offset \(LEO\) position 2", begin[0])
+    broker_0.log.wait_for(rf"{partition} .*Recorded replica 2 log end offset \(LEO\) position 2", begin[0])
     stage.report("broker 0 leads; it and broker 2 have record 1, broker 1 has not: it is not acknowledged")
 
-    zero.pause()
+    broker_0.pause()
     Event().wait(PARKED_SECONDS)
-    one.resume()
-    stage.elect_preferred_leader(two)
-    two.log.wait_for(rf"{partition}.*Producer state recovery.*from offset 1", begin[2])
+    broker_1.resume()
+    stage.elect_preferred_leader(broker_2)
+    broker_2.log.wait_for(rf"{partition}.*Producer state recovery.*from offset 1", begin[2])
     stage.report("broker 0 pauses; broker 1 is elected, and broker 2 truncates record 1")
     if stage.is_control or stage.has_remedy:
         learn_of_election(stage, begin[0])
-    stage.reassign((0, 2), two)
-    two.log.wait_for(rf"{partition} .*starts at leader epoch 2", begin[2])
-    zero.resume()
+    stage.reassign((0, 2), broker_2)
+    broker_2.log.wait_for(rf"{partition} .*starts at leader epoch 2", begin[2])
+    broker_0.resume()
     stage.report("broker 1 leaves the partition, broker 0 is elected again, and goes on")
 
-    zero.log.wait_for(rf"Leader {partition} .*starts at leader epoch 2", begin[0])
+    broker_0.log.wait_for(rf"Leader {partition} .*starts at leader epoch 2", begin[0])
     wait((sending,), RESPONSE_SECONDS)
-    zero.kill()
+    broker_0.kill()
     stage.report("broker 0 crashes")
-    two.log.wait_for(rf"Leader {partition} .*starts at leader epoch 3", begin[2])
+    broker_2.log.wait_for(rf"Leader {partition} .*starts at leader epoch 3", begin[2])
     stage.cluster.wait_until_up()
-    stage.cluster.wait_for_isr((stage.topic, 0), 2, two)
+    stage.cluster.wait_for_isr((stage.topic, 0), 2, broker_2)
     if stage.client().send(stage.key, [2]).type != "ok":
         raise NoVerdict("the last record was not acknowledged")
     stage.read_everything()
@@ -69,18 +69,20 @@ def play(stage: Stage) -> None:
 
 def learn_of_election(stage: Stage, since: int) -> None:
     """Let broker 0 go on until it knows that broker 1 leads, and pause it again."""
-    zero = stage.brokers[0]
+    broker_0 = stage.brokers[0]
     if stage.has_remedy:
-        Timer(PAUSE_SECONDS, zero.resume).start()
+        Timer(PAUSE_SECONDS, broker_0.resume).start()
         for broker in stage.brokers:
-            stage.cluster.wait_for_metadata(stage.topic, lambda found: found[0].leader == 1, broker, "the election")
+            stage.cluster.wait_for_metadata(
+                stage.topic, lambda partitions: partitions[0].leader == 1, broker, "the election"
+            )
         stage.report("remedy: the next election waits until all brokers name broker 1; then broker 0 pauses again")
     else:
-        zero.resume()
-        zero.log.wait_for(rf"Follower {stage.topic}-0 .*starts at leader epoch 1", since)
+        broker_0.resume()
+        broker_0.log.wait_for(rf"Follower {stage.topic}-0 .*starts at leader epoch 1", since)
         Event().wait(PARKED_SECONDS)
         stage.report("control: broker 0 learns of this election before the next one")
-    zero.pause()
+    broker_0.pause()
     Event().wait(PARKED_SECONDS)
 
 

@@ -21,44 +21,44 @@ WAIT_SECONDS = 60.0
 STATE = "__share_group_state"
 OFFSETS = "__consumer_offsets"
 PARKED_SECONDS = 0.8
-"""After so long, fetches that a broker holds back have ended, and its followers know the high watermark."""
+"""The time after which fetches that a broker holds back have ended, and its followers know the high watermark."""
 
 
 def play(stage: Stage) -> None:
     """Play one round. In the control, broker 0 resumes between the two elections, and reads them one by one."""
-    zero, one, _ = stage.brokers
+    broker_0, broker_1, _ = stage.brokers
     partition = f"{stage.topic}-0"
     group = f"group-of-{stage.topic}"
     stage.create_topic((0, 1, 2))
-    first = stage.begin_share_group(group, zero)
+    first = stage.begin_share_group(group, broker_0)
     for topic in (STATE, OFFSETS):
-        stage.cluster.move_leadership((topic, 0), (1, 2), one)
+        stage.cluster.move_leadership((topic, 0), (1, 2), broker_1)
     stage.enqueue(FIRST)
     if not first.accept(FIRST, WAIT_SECONDS):
         raise NoVerdict("the first records were not accepted")
     stage.enqueue(RECORDS)
     stage.report("broker 0 leads; the share group has accepted records 0 to 9, and 10 to 19 have come")
 
-    begin = one.log.end(), zero.log.end()
+    begin = broker_1.log.end(), broker_0.log.end()
     Event().wait(PARKED_SECONDS)
-    zero.pause()
+    broker_0.pause()
     Event().wait(PARKED_SECONDS)
-    stage.cluster.move_leadership((stage.topic, 0), (1, 0, 2), one)
-    one.log.wait_for(rf"Leader {partition} .*starts at leader epoch", begin[0])
+    stage.cluster.move_leadership((stage.topic, 0), (1, 0, 2), broker_1)
+    broker_1.log.wait_for(rf"Leader {partition} .*starts at leader epoch", begin[0])
     if stage.is_control:
-        zero.resume()
-        zero.log.wait_for(rf"Follower {partition} .*starts at leader epoch", begin[1])
-    if not stage.share_member(group, zero).accept(RECORDS, WAIT_SECONDS):
+        broker_0.resume()
+        broker_0.log.wait_for(rf"Follower {partition} .*starts at leader epoch", begin[1])
+    if not stage.share_member(group, broker_0).accept(RECORDS, WAIT_SECONDS):
         raise NoVerdict("the records were not accepted while broker 1 led")
     stage.report("broker 0 pauses; broker 1 is elected, and confirms that records 10 to 19 are accepted")
 
-    stage.cluster.move_leadership((stage.topic, 0), (0, 1, 2), one)
-    zero.resume()
-    zero.log.wait_for(rf"Leader {partition} .*starts at leader epoch", begin[1])
+    stage.cluster.move_leadership((stage.topic, 0), (0, 1, 2), broker_1)
+    broker_0.resume()
+    broker_0.log.wait_for(rf"Leader {partition} .*starts at leader epoch", begin[1])
     stage.report("broker 0 is elected again, and goes on")
     stage.enqueue(LATER)
-    found = stage.share_member(group).drain(LATER)
-    stage.report(f"a new member is given {sorted(found)}")
+    received = stage.share_member(group).drain(LATER)
+    stage.report(f"a new member is given {sorted(received)}")
 
 
 REPRODUCTION = KafkaReproduction(

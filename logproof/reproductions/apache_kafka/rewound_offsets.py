@@ -25,7 +25,7 @@ COMMITTED = 10
 RECORDS = 200
 WAIT_SECONDS = 60.0
 CONTROL_SECONDS = 10.0
-"""So long the second member waits in vain for a partition that the first one has not given up."""
+"""How long the second member waits in vain for a partition that the first one has not given up."""
 
 
 class Member:
@@ -90,8 +90,8 @@ class Member:
         outcome: Completion = "ok"
         error: str | None = None
         try:
-            requested = [kafka.TopicPartition(self._stage.topic, partition, offset)]
-            self._consumer.commit(offsets=requested, asynchronous=False)
+            offsets = [kafka.TopicPartition(self._stage.topic, partition, offset)]
+            self._consumer.commit(offsets=offsets, asynchronous=False)
         except kafka.KafkaException as problem:
             outcome, error = "info", problem.args[0].name()
         self._stage.recorder.record(Event(outcome, self._name, "commit", dict(value), error, fields=dict(fields)))
@@ -99,16 +99,16 @@ class Member:
 
 def play(stage: Stage) -> None:
     """Play one round. In the control, the coordinator does not move."""
-    _, one, two = stage.brokers
+    _, broker_1, broker_2 = stage.brokers
     group = f"group-of-{stage.topic}"
-    requests.create_topic(two.port, stage.topic, [(0, 1, 2), (0, 1, 2)])
-    stage.cluster.wait_for_isr((stage.topic, 1), 3, two)
-    coordinators.retry(lambda: requests.find_coordinator(one.port, group))
-    stage.cluster.move_leadership((OFFSETS, 0), (1, 0, 2), two)
+    requests.create_topic(broker_2.port, stage.topic, [(0, 1, 2), (0, 1, 2)])
+    stage.cluster.wait_for_isr((stage.topic, 1), 3, broker_2)
+    coordinators.retry(lambda: requests.find_coordinator(broker_1.port, group))
+    stage.cluster.move_leadership((OFFSETS, 0), (1, 0, 2), broker_2)
     for partition in (0, 1):
         stage.fill(stage.topic, RECORDS, partition=partition)
-    coordinators.retry(lambda: requests.commit_offsets(one.port, group, stage.topic, [COMMITTED]))
-    coordinators.retry(lambda: requests.commit_offsets(one.port, group, stage.topic, [COMMITTED], partition=1))
+    coordinators.retry(lambda: requests.commit_offsets(broker_1.port, group, stage.topic, [COMMITTED]))
+    coordinators.retry(lambda: requests.commit_offsets(broker_1.port, group, stage.topic, [COMMITTED], partition=1))
 
     first = Member("first", group, stage, is_slow=True)
     second: Member | None = None
@@ -116,13 +116,13 @@ def play(stage: Stage) -> None:
         if not first.has_begun.wait(WAIT_SECONDS):
             raise NoVerdict("the first member was given nothing")
         stage.report("the first member is given both partitions, and is slow to prepare for them")
-        begin = one.log.end()
+        begin = broker_1.log.end()
         second = Member("second", group, stage, is_slow=False)
         if stage.is_control:
             second.is_done.wait(CONTROL_SECONDS)
         else:
-            one.log.wait_for(rf"{group}.* joins the consumer group", begin)
-            stage.cluster.move_leadership((OFFSETS, 0), (0, 1, 2), two)
+            broker_1.log.wait_for(rf"{group}.* joins the consumer group", begin)
+            stage.cluster.move_leadership((OFFSETS, 0), (0, 1, 2), broker_2)
             stage.report("a second member joins, and the coordinator moves")
             if not second.is_done.wait(WAIT_SECONDS):
                 raise NoVerdict("the second member was given nothing")

@@ -22,12 +22,12 @@ def play(stage: Stage) -> None:
     The remedy is share.auto.offset.reset=earliest.
     """
     group = f"group-of-{stage.topic}"
-    zero, _, two = stage.brokers
-    begin = two.log.end()
+    broker_0, _, broker_2 = stage.brokers
+    begin = broker_2.log.end()
     stage.create_topic((0, 1, 2))
     if stage.has_remedy:
         stage.begin_at_earliest(group)
-    member = stage.begin_share_group(group, zero)
+    member = stage.begin_share_group(group, broker_0)
     if stage.is_control:
         stage.enqueue(FIRST)
         if not member.accept(FIRST, ACCEPT_SECONDS):
@@ -35,14 +35,14 @@ def play(stage: Stage) -> None:
     stage.enqueue(RECORDS)
     stage.report(f"a share group has begun; then {len(RECORDS)} records came")
 
-    stage.reassign((2, 0, 1), two)
-    stage.elect_preferred_leader(two)
-    two.log.wait_for(rf"Leader {stage.topic}-0 .*starts at leader epoch", begin)
+    stage.reassign((2, 0, 1), broker_2)
+    stage.elect_preferred_leader(broker_2)
+    broker_2.log.wait_for(rf"Leader {stage.topic}-0 .*starts at leader epoch", begin)
     stage.report("broker 2 is elected in place of broker 0")
-    found = member.drain(RECORDS)
+    received = member.drain(RECORDS)
     stage.enqueue(LATER)
-    found += member.drain(LATER)
-    stage.report(f"the group was given {len(set(found) & set(RECORDS))} of these records, and then new ones")
+    received += member.drain(LATER)
+    stage.report(f"the group was given {len(set(received) & set(RECORDS))} of these records, and then new ones")
 
 
 REPRODUCTION = KafkaReproduction(play, model=MODEL, remedy_leaves=())

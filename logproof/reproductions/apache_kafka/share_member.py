@@ -56,7 +56,8 @@ class ShareMember:
             confirmed = self._acknowledge(messages, missing)
             for value in taken:
                 self._record("ok" if confirmed else "info", f"accepts {value}", "dequeue", value if confirmed else None)
-            missing -= set(taken) if confirmed else set()
+            if confirmed:
+                missing -= set(taken)
         return not missing
 
     def drain(self, expected: Collection[int]) -> list[int]:
@@ -64,18 +65,18 @@ class ShareMember:
 
         Returns the values that this member got to process, each once, even if its acceptance was refused afterwards.
         """
-        found: dict[int, None] = {}
+        received: dict[int, None] = {}
         self._record("invoke", "drains", "drain")
         idle_since = now()
-        while not set(expected) <= set(found) and now() - idle_since < IDLE_SECONDS:
+        while not set(expected) <= set(received) and now() - idle_since < IDLE_SECONDS:
             messages = self._poll()
             values = [int(message.value()) for message in messages]
             if values:
                 self._acknowledge(messages, values)
-                found |= dict.fromkeys(values)
+                received |= dict.fromkeys(values)
                 idle_since = now()
-        self._record("ok", "drains", "drain", list(found))
-        return list(found)
+        self._record("ok", "drains", "drain", list(received))
+        return list(received)
 
     def close(self) -> None:
         """Leave the group. Further calls do nothing."""

@@ -26,7 +26,10 @@ def play(stage: Stage) -> None:
     def wait_for_leader(*, is_zero: bool) -> None:
         for through in others:
             stage.cluster.wait_for_metadata(
-                stage.topic, lambda found: (found[0].leader == 0) == is_zero, through, "another leader, or none"
+                stage.topic,
+                lambda partitions: (partitions[0].leader == 0) == is_zero,
+                through,
+                "another leader, or none",
             )
 
     def bring_back() -> None:

@@ -100,7 +100,10 @@ class Stage:
         broker.kill()
         self.report(f"broker {broker.number} crashes")
         self.cluster.delete_topic(self.topic, *others)
-        if any(other.log.lines("Leader .*starts at leader epoch", at) for other, at in zip(others, begin, strict=True)):
+        if any(
+            other.log.lines("Leader .*starts at leader epoch", position)
+            for other, position in zip(others, begin, strict=True)
+        ):
             raise NoVerdict("the topic was deleted only after an election")
         self.report("the topic is deleted")
 
@@ -114,7 +117,9 @@ class Stage:
         number = len(self._clients)
         named = replace(settings, name=f"client-{number}")
         endpoint = replace(self.cluster.endpoint_without(*avoided), settings=library_settings or {})
-        client = RecordedClient(number, named, lambda own: connect(endpoint, own), self.recorder)
+        client = RecordedClient(
+            number, named, lambda client_settings: connect(endpoint, client_settings), self.recorder
+        )
         self._clients.append(client)
         return client
 

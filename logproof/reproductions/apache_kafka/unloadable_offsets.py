@@ -26,7 +26,7 @@ BEFORE = range(10)
 AFTER = range(10, 20)
 WAIT_SECONDS = 90.0
 RESPONSE_SECONDS = 30.0
-"""So long the consumer waits for its group's offset. In the control it has it within a second or two."""
+"""How long the consumer waits for its group's offset. In the control it has it within a second or two."""
 FILLER = "filler"
 SEGMENT_BYTES = 1 << 20
 COMMITS_AT_ONCE = 1_000
@@ -38,9 +38,9 @@ class Member:
     def __init__(
         self, stage: Stage, group: str, topic: str, instance: str | None = None, protocol: GroupProtocol = "consumer"
     ) -> None:
-        own = {} if instance is None else {"group.instance.id": instance}
+        static = {} if instance is None else {"group.instance.id": instance}
         settings = {"group.id": group, "group.protocol": protocol, "enable.auto.commit": False}
-        self._consumer = library().Consumer(stage.cluster.endpoint.config() | settings | own)
+        self._consumer = library().Consumer(stage.cluster.endpoint.config() | settings | static)
         self._consumer.subscribe([topic])
         self._count = 0
         self._is_stopped = Event()
@@ -78,12 +78,12 @@ def play_absence(stage: Stage, protocol: GroupProtocol, meanwhile: Change) -> No
 
     A consumer with the given protocol is the group's only member at first. `meanwhile` gets the members.
     """
-    zero, _, two = stage.brokers
+    broker_0, _, broker_2 = stage.brokers
     group = f"group-of-{stage.topic}"
     work = f"{stage.topic}-work"
-    requests.create_topic(two.port, work, [(1, 2), (1, 2)])
+    requests.create_topic(broker_2.port, work, [(1, 2), (1, 2)])
     stage.create_topic((1, 2))
-    coordinators.retry(lambda: requests.find_coordinator(two.port, group))
+    coordinators.retry(lambda: requests.find_coordinator(broker_2.port, group))
     copy_anew(stage)
 
     producer = stage.client()
@@ -92,12 +92,13 @@ def play_absence(stage: Stage, protocol: GroupProtocol, meanwhile: Change) -> No
     bystander.assign(stage.key, 0)
     if not bystander.poll_until(stage.key, BEFORE.stop, WAIT_SECONDS) or bystander.commit().type != "ok":
         raise NoVerdict("the other group could not commit")
-    members = [first := Member(stage, group, work, protocol=protocol)]
+    first = Member(stage, group, work, protocol=protocol)
+    members = [first]
     try:
         first.wait_for_partitions(2)
         stage.report("a member has both partitions of a topic; broker 1 is the coordinator, and broker 0 follows it")
-        zero.kill()
-        stage.cluster.wait_for_isr((OFFSETS, 0), 2, two)
+        broker_0.kill()
+        stage.cluster.wait_for_isr((OFFSETS, 0), 2, broker_2)
         stage.report("broker 0 crashes")
         meanwhile(stage, members, group, work)
         compact(stage)
@@ -105,10 +106,12 @@ def play_absence(stage: Stage, protocol: GroupProtocol, meanwhile: Change) -> No
         for member in members:
             member.close()
     stage.cluster.wait_until_up()
-    stage.cluster.wait_for_isr((OFFSETS, 0), 3, two)
-    begin = zero.log.end()
-    stage.cluster.move_leadership((OFFSETS, 0), (0, 1, 2), two)
-    line = zero.log.wait_for(rf"(Finished loading of|Failed to load) metadata from {OFFSETS}-0 ", begin, WAIT_SECONDS)
+    stage.cluster.wait_for_isr((OFFSETS, 0), 3, broker_2)
+    begin = broker_0.log.end()
+    stage.cluster.move_leadership((OFFSETS, 0), (0, 1, 2), broker_2)
+    line = broker_0.log.wait_for(
+        rf"(Finished loading of|Failed to load) metadata from {OFFSETS}-0 ", begin, WAIT_SECONDS
+    )
     is_loaded = "Finished" in line
     stage.report(f"broker 0 is back, and is elected; it {'loads' if is_loaded else 'fails to load'} the offsets")
 
@@ -123,16 +126,16 @@ def play_absence(stage: Stage, protocol: GroupProtocol, meanwhile: Change) -> No
 
 def copy_anew(stage: Stage) -> None:
     """Give broker 0 a new copy of the offsets, since it may still have the log of the last round. Broker 1 leads."""
-    two = stage.brokers[2]
-    requests.reassign(two.port, OFFSETS, 0, (1, 2))
-    stage.cluster.wait_for_isr((OFFSETS, 0), 2, two)
-    stage.cluster.move_leadership((OFFSETS, 0), (1, 2, 0), two)
-    stage.cluster.wait_for_isr((OFFSETS, 0), 3, two)
+    broker_2 = stage.brokers[2]
+    requests.reassign(broker_2.port, OFFSETS, 0, (1, 2))
+    stage.cluster.wait_for_isr((OFFSETS, 0), 2, broker_2)
+    stage.cluster.move_leadership((OFFSETS, 0), (1, 2, 0), broker_2)
+    stage.cluster.wait_for_isr((OFFSETS, 0), 3, broker_2)
 
 
 def change_members(stage: Stage, members: list[Member], group: str, topic: str) -> None:
     """Let a second member join and stop, and a third one join, so that the first one gives a partition up for good."""
-    one = stage.brokers[1]
+    broker_1 = stage.brokers[1]
     second = Member(stage, group, topic, None if stage.is_control else "instance")
     members.append(second)
     second.wait_for_partitions(1)
@@ -140,9 +143,9 @@ def change_members(stage: Stage, members: list[Member], group: str, topic: str) 
     stage.report(f"a {'dynamic' if stage.is_control else 'static'} member joins, has one of the partitions, and stops")
     second.close()
     members.remove(second)
-    begin = one.log.end()
+    begin = broker_1.log.end()
     members.append(Member(stage, group, topic))
-    one.log.wait_for(rf"{group}\] Member .* new assignment state: .* previousEpoch=[1-9]", begin)
+    broker_1.log.wait_for(rf"{group}\] Member .* new assignment state: .* previousEpoch=[1-9]", begin)
 
 
 def compact(stage: Stage) -> None:

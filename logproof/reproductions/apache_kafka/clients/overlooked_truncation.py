@@ -27,23 +27,23 @@ def play(stage: Stage) -> None:
 
     The remedy starts the consumer again after the second election, from before the first one.
     """
-    zero, one, two = stage.brokers
+    broker_0, broker_1, broker_2 = stage.brokers
     stage.create_topic((0, 1), SETTINGS)
     stage.enqueue(BOTH)
-    one.stop(STOP_SECONDS)
-    stage.cluster.wait_for_isr((stage.topic, 0), 1, two)
+    broker_1.stop(STOP_SECONDS)
+    stage.cluster.wait_for_isr((stage.topic, 0), 1, broker_2)
     if not stage.is_control:
         stage.enqueue(ONLY_ZERO)
         stage.report(f"broker 1 is down; broker 0 acknowledges the records {ONLY_ZERO.start} to {ONLY_ZERO.stop - 1}")
 
-    replace_leader(stage, zero, one)
+    replace_leader(stage, broker_0, broker_1)
     stage.enqueue(ONLY_ONE)
     consumer = stage.java_consumer()
     first = consumer.read_until(ONLY_ONE[-1])
     record_reads(stage, first)
     stage.report(f"broker 0 is down; broker 1 is elected, and a consumer reads {first}")
 
-    replace_leader(stage, one, zero)
+    replace_leader(stage, broker_1, broker_0)
     stage.enqueue(LATER)
     stage.report("broker 1 is down; broker 0 is elected")
     if stage.has_remedy:
@@ -62,7 +62,10 @@ def replace_leader(stage: Stage, old: Broker, new: Broker) -> None:
     old.stop(STOP_SECONDS)
     new.start()
     stage.cluster.wait_for_metadata(
-        stage.topic, lambda found: found[0].leader == new.number, stage.brokers[2], f"the election of {new.number}"
+        stage.topic,
+        lambda partitions: partitions[0].leader == new.number,
+        stage.brokers[2],
+        f"the election of {new.number}",
     )
 
 

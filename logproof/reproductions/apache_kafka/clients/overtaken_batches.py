@@ -40,9 +40,9 @@ def play(stage: Stage) -> None:
 
     The remedy is one batch in flight.
     """
-    _, one, two = stage.brokers
+    _, broker_1, broker_2 = stage.brokers
     stage.create_topic((0, 1, 2))
-    stage.reassign((1, 0, 2), two)
+    stage.reassign((1, 0, 2), broker_2)
     in_flight = REMEDY_IN_FLIGHT if stage.has_remedy else len(OLDEST) + len(IN_FLIGHT)
     producer = stage.java_producer({**SETTINGS, "max.in.flight.requests.per.connection": str(in_flight)})
     if stage.send(producer, FIRST).type != "ok":
@@ -51,9 +51,9 @@ def play(stage: Stage) -> None:
     oldest, others = send_without_responses(stage, producer, in_flight)
     stage.report(f"the records up to {in_flight} are written and replicated, but the responses of broker 0 are lost")
 
-    begin = one.log.end()
-    stage.elect_preferred_leader(two)
-    one.log.wait_for(rf"Leader {stage.topic}-0 .*starts at leader epoch 1", begin)
+    begin = broker_1.log.end()
+    stage.elect_preferred_leader(broker_2)
+    broker_1.log.wait_for(rf"Leader {stage.topic}-0 .*starts at leader epoch 1", begin)
     if not stage.is_control:
         if stage.send(producer, LATER).type != "ok":
             raise NoVerdict("the later records were not acknowledged")

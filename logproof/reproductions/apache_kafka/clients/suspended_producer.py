@@ -24,7 +24,7 @@ def play(stage: Stage) -> None:
 
     The remedy is one batch in flight.
     """
-    zero, one, two = stage.brokers
+    broker_0, broker_1, broker_2 = stage.brokers
     partition = f"{stage.topic}-0"
     stage.create_topic((0, 1, 2))
     in_flight = 1 if stage.has_remedy else len(IN_FLIGHT)
@@ -32,28 +32,28 @@ def play(stage: Stage) -> None:
     if stage.send(producer, FIRST).type != "ok":
         raise NoVerdict("the first record was not acknowledged")
 
-    zero.pause()
-    begin = zero.log.end()
+    broker_0.pause()
+    begin = broker_0.log.end()
     sent = producer.log.end()
     sending = stage.in_background(lambda: stage.send(producer, IN_FLIGHT))
     producer.log.wait_for(f"^in flight {in_flight}$", sent)
     producer.pause()
     suspended = now()
-    zero.resume()
-    zero.log.wait_for(rf"{partition} .*High watermark updated .* to \(offset={IN_FLIGHT.start + in_flight},", begin)
+    broker_0.resume()
+    broker_0.log.wait_for(rf"{partition} .*High watermark updated .* to \(offset={IN_FLIGHT.start + in_flight},", begin)
     stage.report(
         "all batches in flight are written and replicated; the producer is suspended before it reads the responses"
     )
 
     if not stage.is_control:
-        one.restart()
+        broker_1.restart()
         stage.cluster.wait_until_up()
-        stage.cluster.wait_for_isr((stage.topic, 0), 3, two)
+        stage.cluster.wait_for_isr((stage.topic, 0), 3, broker_2)
         stage.report("broker 1 restarts cleanly and is back in sync")
-    begin = one.log.end()
-    stage.reassign((1, 0, 2), two)
-    stage.elect_preferred_leader(two)
-    one.log.wait_for(rf"Leader {partition} .*starts at leader epoch", begin)
+    begin = broker_1.log.end()
+    stage.reassign((1, 0, 2), broker_2)
+    stage.elect_preferred_leader(broker_2)
+    broker_1.log.wait_for(rf"Leader {partition} .*starts at leader epoch", begin)
     Event().wait(max(0.0, SUSPENDED_SECONDS - (now() - suspended)))
     producer.resume()
     stage.report(f"broker 1 is elected; the producer goes on after {now() - suspended:.0f} s")

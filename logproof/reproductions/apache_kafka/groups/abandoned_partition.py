@@ -26,7 +26,7 @@ NEW = range(OLD, 2 * OLD)
 """The records that come after the restart. Their values are their offsets."""
 WAIT_SECONDS = 120.0
 WATCH_SECONDS = 60.0
-"""So long somebody may read the new records. It is more than the session timeout of a member, which is 45 s."""
+"""How long somebody may read the new records. It is more than the session timeout of a member, which is 45 s."""
 
 
 def play(stage: Stage) -> None:
@@ -60,12 +60,12 @@ def play(stage: Stage) -> None:
             stage.report("the first member crashes meanwhile, restarts, and gets its other partitions again")
         stage.enqueue(NEW, partition=partition)
         last = rf" reads {partition} {NEW[-1]}$"
-        is_read = wait_until(lambda: any(each.log.lines(last) for each in (first, second)), WATCH_SECONDS)
+        is_read = wait_until(lambda: any(member.log.lines(last) for member in (first, second)), WATCH_SECONDS)
         stage.report(
             f"ten records come to partition {partition}; "
             + ("a member reads them" if is_read else f"nobody reads them for {WATCH_SECONDS:.0f} s")
         )
-        lines = [line for each in (first, second) for line in each.log.lines(rf" reads {partition} \d+$")]
+        lines = [line for member in (first, second) for line in member.log.lines(rf" reads {partition} \d+$")]
     record_reads(stage.recorder, format_key(stage.topic, partition), lines)
 
 

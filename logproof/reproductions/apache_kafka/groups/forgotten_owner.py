@@ -22,7 +22,7 @@ PARTITIONS = 3
 RECORDS = 10
 WAIT_SECONDS = 120.0
 OVERLAP_SECONDS = 30.0
-"""So long the others may get the partition that the first member has not given up yet. The control waits in vain."""
+"""How long the others may get the partition that the first member has not given up yet. The control waits in vain."""
 
 
 def play(stage: Stage) -> None:

@@ -37,7 +37,7 @@ GROUPS = tuple(f"monitored-{number}" for number in range(10_000))
 HOLD_SECONDS = 60.0
 QUIET_SECONDS = 5.0
 RESPONSE_SECONDS = 20.0
-"""So long a consumer may wait for a response. The coordinator gives up after 5 s."""
+"""How long a consumer may wait for a response. The coordinator gives up after 5 s."""
 
 
 def prepare(cluster: KafkaCluster) -> None:
@@ -56,26 +56,26 @@ def play(stage: Stage) -> None:
 
     The remedy is a commit of another group, once a consumer has been refused.
     """
-    zero, one, _ = stage.brokers
-    proxy = stage.cluster.proxies[one.number]
+    broker_0, broker_1, _ = stage.brokers
+    proxy = stage.cluster.proxies[broker_1.number]
     consumer = last_commit.prepare_group(stage)
-    begin = one.log.end()
-    begin_old = zero.log.end()
+    begin = broker_1.log.end()
+    begin_old = broker_0.log.end()
     last_commit.commit(stage, consumer)
-    end = zero.log.lines(rf"Updated last written offset of {OFFSETS}-0 to", begin_old)[-1].split()[-1]
+    end = broker_0.log.lines(rf"Updated last written offset of {OFFSETS}-0 to", begin_old)[-1].split()[-1]
     proxy.hold_next(FETCH)
-    requests.elect_preferred_leader(zero.port, OFFSETS, 0)
-    one.log.wait_for(f"Scheduling loading of metadata from {OFFSETS}-0 ", begin)
-    with monitors(one):
+    requests.elect_preferred_leader(broker_0.port, OFFSETS, 0)
+    broker_1.log.wait_for(f"Scheduling loading of metadata from {OFFSETS}-0 ", begin)
+    with monitors(broker_1):
         proxy.wait_until_held(HOLD_SECONDS)
-        one.log.wait_for(rf"Updated last written offset of {OFFSETS}-0 to {end}", begin)
+        broker_1.log.wait_for(rf"Updated last written offset of {OFFSETS}-0 to {end}", begin)
         if stage.is_control:
-            coordinators.wait_until_loaded(one, OFFSETS, 0, begin)
-        elif one.log.lines(f"Finished loading of metadata from {OFFSETS}-0 ", begin):
+            coordinators.wait_until_loaded(broker_1, OFFSETS, 0, begin)
+        elif broker_1.log.lines(f"Finished loading of metadata from {OFFSETS}-0 ", begin):
             raise NoVerdict("the coordinator was active too early")
         proxy.deliver()
-        one.log.wait_for(f"Partition {OFFSETS}-0 .*High watermark updated", begin)
-    coordinators.wait_until_loaded(one, OFFSETS, 0, begin)
+        broker_1.log.wait_for(f"Partition {OFFSETS}-0 .*High watermark updated", begin)
+    coordinators.wait_until_loaded(broker_1, OFFSETS, 0, begin)
     stage.report(
         "another broker is elected, and loads the group's offsets; the high watermark moves "
         + ("afterwards" if stage.is_control else "just before the new coordinator is active")
@@ -88,7 +88,7 @@ def play(stage: Stage) -> None:
     if stage.has_remedy:
         if outcome.type == "ok":
             raise NoVerdict("the coordinator has missed nothing, so the remedy had nothing to avert")
-        requests.commit_offsets(one.port, FILLER, FILLER, [0])
+        requests.commit_offsets(broker_1.port, FILLER, FILLER, [0])
         stage.report("remedy: another group of the same partition commits")
     last_commit.restart(stage, consumer)
     last_commit.read_more(stage, consumer)

@@ -75,10 +75,10 @@ def open_at(stage: Stage, broker: int) -> set[int]:
 
 def play(stage: Stage) -> None:
     """Play one round. In the control, the transaction ends before the broker crashes."""
-    zero, _, two = stage.brokers
+    broker_0, _, broker_2 = stage.brokers
     group = f"group-of-{stage.topic}"
     stage.create_topic((1, 2))
-    coordinators.retry(lambda: requests.find_coordinator(two.port, group))
+    coordinators.retry(lambda: requests.find_coordinator(broker_2.port, group))
     copy_anew(stage)
     producer = stage.client()
     bystander = stage.client(replace(CLIENT, group=f"bystander-of-{stage.topic}"))
@@ -93,8 +93,8 @@ def play(stage: Stage) -> None:
         first.commit()
         if not wait_until(lambda: not open_at(stage, 0), WAIT_SECONDS):
             raise NoVerdict("broker 0 did not get the end of the transaction")
-    zero.kill()
-    stage.cluster.wait_for_isr((OFFSETS, 0), 2, two)
+    broker_0.kill()
+    stage.cluster.wait_for_isr((OFFSETS, 0), 2, broker_2)
     if not stage.is_control:
         first.commit()
     stage.report(f"broker 0 crashes, {'after' if stage.is_control else 'and then'} the transaction is committed")
@@ -103,10 +103,10 @@ def play(stage: Stage) -> None:
     remove_marker(stage)
 
     stage.cluster.wait_until_up()
-    stage.cluster.wait_for_isr((OFFSETS, 0), 3, two)
-    begin = zero.log.end()
-    stage.cluster.move_leadership((OFFSETS, 0), (0, 1, 2), two)
-    if not zero.log.wait_for(rf"Finished loading of metadata from {OFFSETS}-0 ", begin, WAIT_SECONDS):
+    stage.cluster.wait_for_isr((OFFSETS, 0), 3, broker_2)
+    begin = broker_0.log.end()
+    stage.cluster.move_leadership((OFFSETS, 0), (0, 1, 2), broker_2)
+    if not broker_0.log.wait_for(rf"Finished loading of metadata from {OFFSETS}-0 ", begin, WAIT_SECONDS):
         raise NoVerdict("broker 0 did not load the offsets")
     producer.send(stage.key, AFTER)
     reader = stage.client(replace(CLIENT, group=group))

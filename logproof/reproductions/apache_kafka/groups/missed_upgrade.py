@@ -23,7 +23,8 @@ def restart_consumer(stage: Stage, members: list[Member], group: str, topic: str
     """Stop the consumer, and start it again with the new protocol. Then let the tombstones be removed."""
     members.pop().close()
     protocol: GroupProtocol = "classic" if stage.is_control else "consumer"
-    members.append(again := Member(stage, group, topic, protocol=protocol))
+    again = Member(stage, group, topic, protocol=protocol)
+    members.append(again)
     again.wait_for_partitions(2)
     stage.report(f"the consumer of a group is restarted with group.protocol={protocol}")
     compact(stage)

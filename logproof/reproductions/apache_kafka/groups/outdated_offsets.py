@@ -26,26 +26,26 @@ def play(stage: Stage) -> None:
 
     The remedy is a consumer that asks for stable offsets. The old one only asks, which shows the wrong response.
     """
-    zero, one, two = stage.brokers
-    consumer = last_commit.prepare_group(stage, two)
-    begin = one.log.end()
+    broker_0, broker_1, broker_2 = stage.brokers
+    consumer = last_commit.prepare_group(stage, broker_2)
+    begin = broker_1.log.end()
     last_commit.commit(stage, consumer)
     if not stage.is_control:
-        two.pause()
-    requests.elect_preferred_leader(zero.port, OFFSETS, 0)
-    coordinators.wait_until_loaded(one, OFFSETS, 0, begin)
+        broker_2.pause()
+    requests.elect_preferred_leader(broker_0.port, OFFSETS, 0)
+    coordinators.wait_until_loaded(broker_1, OFFSETS, 0, begin)
     if stage.is_control:
-        one.log.wait_for(rf"Partition {OFFSETS}-0 .*High watermark updated", begin, MOVE_SECONDS)
+        broker_1.log.wait_for(rf"Partition {OFFSETS}-0 .*High watermark updated", begin, MOVE_SECONDS)
         stage.report("another broker is the coordinator now, and both followers have copied its log")
     else:
         stage.report("a follower pauses; another broker is elected, and is the coordinator now")
     if stage.has_remedy:
         consumer.reopen()
         stage.report(f"a client that doesn't ask for stable offsets is told {consumer.fetch(stage.key)}")
-        Timer(PAUSE_SECONDS, two.resume).start()
+        Timer(PAUSE_SECONDS, broker_2.resume).start()
         stage.report("remedy: the consumer has isolation.level=read_committed")
     last_commit.restart(stage, consumer, "read_committed" if stage.has_remedy else None)
-    two.resume()
+    broker_2.resume()
     last_commit.read_more(stage, consumer)
 
 

@@ -26,7 +26,7 @@ from logproof.systems.kafka_client.group_members import GroupMembers
 from logproof.systems.system import GroupProtocol, format_key
 
 SECONDS_BEFORE_STOP = 30.0
-"""So long the first member goes on after the second one has crashed. The session of a member lasts for 45 s."""
+"""How long the first member goes on after the second one has crashed. The session of a member lasts for 45 s."""
 WATCH_SECONDS = 60.0
 
 

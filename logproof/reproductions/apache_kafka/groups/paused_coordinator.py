@@ -27,7 +27,7 @@ from logproof.systems.workload.recorded_client import RecordedClient
 from logproof.systems.workload.schedule import Operation
 
 SEND_SECONDS = 1.0
-"""After so long, requests to the paused broker have left the clients."""
+"""The time after which requests to the paused broker have left the clients."""
 
 
 def play(stage: Stage) -> None:
@@ -35,14 +35,14 @@ def play(stage: Stage) -> None:
 
     The remedy is that the one that reads subscribes. The other one only asks, which shows the wrong response.
     """
-    zero, one, two = stage.brokers
+    broker_0, broker_1, broker_2 = stage.brokers
     group = f"group-of-{stage.topic}"
     stage.create_topic((1, 2, 0))
-    coordinators.retry(lambda: requests.find_coordinator(one.port, group))
-    stage.cluster.move_leadership((OFFSETS, 0), (0, 1, 2), one)
-    coordinators.retry(lambda: requests.commit_offsets(zero.port, "another-group", stage.topic, [0]))
+    coordinators.retry(lambda: requests.find_coordinator(broker_1.port, group))
+    stage.cluster.move_leadership((OFFSETS, 0), (0, 1, 2), broker_1)
+    coordinators.retry(lambda: requests.commit_offsets(broker_0.port, "another-group", stage.topic, [0]))
     settings = replace(CLIENT, group=group, offset_reset="latest")
-    producer = stage.client(CLIENT, zero)
+    producer = stage.client(CLIENT, broker_0)
     asking = stage.client(settings)
     starting = stage.client(settings)
     producer.send(stage.key, range(COMMITTED))
@@ -50,17 +50,17 @@ def play(stage: Stage) -> None:
     for client in (asking, starting):
         client.fetch(stage.key)
 
-    begin = one.log.end()
-    zero.pause()
-    coordinators.wait_until_loaded(one, OFFSETS, 0, begin)
+    begin = broker_1.log.end()
+    broker_0.pause()
+    coordinators.wait_until_loaded(broker_1, OFFSETS, 0, begin)
     stage.report("the group's coordinator pauses; its session ends, and another broker takes its place")
-    working = stage.client(settings, zero, two)
+    working = stage.client(settings, broker_0, broker_2)
     read_first(stage, working)
     producer.send(stage.key, range(COMMITTED, END))
     commit(stage, working)
     if stage.is_control:
-        asking = stage.client(settings, zero)
-        starting = stage.client(settings, zero)
+        asking = stage.client(settings, broker_0)
+        starting = stage.client(settings, broker_0)
     response = stage.in_background(lambda: asking.run(Operation("fetch", keys=(stage.key,))))
     if stage.has_remedy:
         starting.subscribe(stage.key)
@@ -68,7 +68,7 @@ def play(stage: Stage) -> None:
     else:
         starting.assign(stage.key)
     Flag().wait(SEND_SECONDS)
-    zero.resume()
+    broker_0.resume()
     stage.report(f"the old coordinator goes on; a consumer that has asked meanwhile is told {response.result().value}")
     if not starting.poll_until(stage.key, END, READ_SECONDS):
         raise NoVerdict("the other consumer has not come to the end of the log")
