@@ -165,6 +165,7 @@ KINDS = {
     "clone without links": lambda sources: [sources / "clone"],
     "editable clone without links": lambda sources: ["-e", sources / "clone"],
 }
+BUILD_THE_WHEEL = "sdist", "git URL", "clone without links"
 TESTS_OF_LIBRARIES = (
     "tests/checkers/explore/test_covers.py", "tests/checkers/explore/test_export.py", "tests/model/log/records",
     "tests/model/theory", "tests/reports/test_progress.py",
@@ -195,7 +196,19 @@ def test_the_lowest_allowed_dependencies_work(sources: Path, project: Path) -> N
 
 
 @pytest.mark.release
-@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("kind", BUILD_THE_WHEEL)
+def test_an_install_has_the_bytes_of_the_wheel(sources: Path, python: Path, project: Path, kind: str) -> None:
+    run(project, python, "-m", "pip", "uninstall", "--yes", "logproof")
+    run(project, python, *INSTALL, *KINDS[kind](sources))
+    (packages,) = python.parents[1].glob("lib/python*/site-packages")
+    with zipfile.ZipFile(*KINDS["wheel"](sources)) as wheel:
+        names = [name for name in wheel.namelist() if not name.endswith("/RECORD")]  # pip adds to that
+        assert [name for name in names if (packages / name).read_bytes() != wheel.read(name)] == []
+    assert "holds: within_limit" in run(project, python.with_name("logproof"), "explore", "specs/counter.py:SPEC")
+
+
+@pytest.mark.release
+@pytest.mark.parametrize("kind", [kind for kind in KINDS if kind not in BUILD_THE_WHEEL])
 def test_an_install_works_in_another_folder(sources: Path, python: Path, project: Path, kind: str) -> None:
     run(project, python, "-m", "pip", "uninstall", "--yes", "logproof")
     run(project, python, *INSTALL, *KINDS[kind](sources))
@@ -203,8 +216,7 @@ def test_an_install_works_in_another_folder(sources: Path, python: Path, project
     command = python.with_name("logproof")
     run(project, command, "explore", "replication")
     run(project, command, "replay", "replication-kip_279-strong_isr", "--html", "lost.html", code=1)
-    if kind in ("wheel", "editable clone without links"):  # pip builds the same wheel from the others
-        run(project, command, "verify", "--quick", "--fresh", "--jobs", 2, "QUO-4")
+    run(project, command, "verify", "--quick", "--fresh", "--jobs", 2, "QUO-4")
     run(project, command, "findings", "returning-leader", "--html", "finding.html")
     run(project, command, "init")
     assert run(project.parent, python, "-c", OLD_PROGRAM).startswith("logproof.model.log.")
