@@ -19,7 +19,8 @@ import pytest
 
 from tests.tree import files_of_the_tree
 
-LONG = "deep or real or browser"
+LONG = "(deep and not in_verify) or real or browser"
+"""The checks of `logproof verify --deep` run once, as a command that the manual shows."""
 READS_THE_MANUAL = re.compile(r"\.md\b|\bdocs\b")
 
 

@@ -16,7 +16,7 @@ HEAD = "import os, time, pytest\npytestmark = pytest.mark.deep\n"
 def project(tmp_path):
     (tmp_path / "tests").mkdir()
     (tmp_path / ".gitignore").write_text(".pytest_cache/\n__pycache__/\n")
-    (tmp_path / "pytest.ini").write_text("[pytest]\nmarkers = deep\n")
+    (tmp_path / "pytest.ini").write_text("[pytest]\nmarkers = deep\n  in_verify\n")
     (tmp_path / "tests/test_a.py").write_text(f"{HEAD}def test_one(): pass\n")
     (tmp_path / "tests/test_c.py").write_text(f"{HEAD}def test_two(): pass\n")
     return tmp_path
@@ -47,6 +47,11 @@ def test_shards_add_up_and_a_change_voids_what_depends_on_it(project):
     (project / "source.py").write_text("")
     assert "0 of 2 long tests" in run(project, "--long", "--co")
     assert "--shard 3/2: must be K/N" in run(project, "--long", "--shard", "3/2")
+
+
+def test_a_check_of_verify_is_not_repeated(project):
+    (project / "tests/test_z.py").write_text(f"{HEAD}@pytest.mark.in_verify\ndef test_check(): pass\n")
+    assert "2 of 2 long tests" in run(project, "--long")
 
 
 def test_only_a_costly_default_test_is_listed(project):

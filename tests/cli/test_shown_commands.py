@@ -35,6 +35,8 @@ from tests.tree import ROOT
 OFFSETS_LOG = ROOT / "tests" / "model" / "group" / "coordinator" / "__consumer_offsets-0"
 PLACEHOLDERS = {
     r"findings NAME": "findings returning-leader",
+    r"^prove --deep$": "prove index_search --deep",  # `verify --deep` has all deep proofs
+    r"^verify --deep --executor": "verify CAP-1 --deep --fresh --executor",
     r"verify ID": "verify PART-2",
     r"failure NAME": "failure leader-cut-off",
     r"--bug NAME(.*) \S+NAME.json": r"--bug stale_fetch_response\1 saved.json",
@@ -81,6 +83,7 @@ RUN_ELSEWHERE = {
     *(f"record cluster --recipe {name}" for name in RECIPES),  # tests/systems/workload/test_recipes.py
     "simulate rebalance --recipe protocols --set members=3",  # tests/cli/test_group_recipes.py
     "simulate bugs groups --seeds 1000",  # tests/cli/test_group_bugs.py, as a deep test
+    "simulate cover",  # tests/checkers/simulator/scenarios/schedules/test_state_cover.py, as a deep test
     *(it.values[0] for it in test_models_page.COMMANDS if not it.marks),
     *re.findall(r"^logproof (verify) --jobs", (ROOT / ".ci" / "run").read_text(), re.MULTILINE),
 }

@@ -51,7 +51,7 @@ def is_in_gate(check):
 def case_of(check):
     marks = [pytest.mark.guarantees(*guarantees_of(check))]
     if not is_in_gate(check):
-        marks.append(pytest.mark.deep)
+        marks += pytest.mark.deep, pytest.mark.in_verify
     elif not is_quick(check):
         marks.append(pytest.mark.gate)
     return pytest.param(check, id=check.name, marks=marks)

@@ -56,6 +56,7 @@ def pytest_configure(config):
     """A long session has a fresh seed, unless it is given one. Hypothesis and all workers get it."""
     config.addinivalue_line("markers", "guarantees(ID, ...): -k selects the test for these, and its failure fails them")
     config.addinivalue_line("markers", "gate: plain `pytest` leaves it to `pytest tests/guarantees` and to `verify`")
+    config.addinivalue_line("markers", "in_verify: `pytest --long` leaves this deep test to `verify --deep`")
     if is_long(config) and config.option.hypothesis_seed is None:
         config.option.hypothesis_seed = str(secrets.randbits(40))
 

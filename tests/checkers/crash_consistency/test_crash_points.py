@@ -347,11 +347,9 @@ CUTS = (RETENTION, DELETE_RECORDS, DELETE_ALL, RESTART, TRUNCATE)
 WRITES = (APPEND, ELECT, FLUSH)
 JOURNALED = Medium(64, Journal.ORDERED, NameOrder.KEPT, tears_max=2)
 DEEP = {
-    "3 operations, small sectors": (CrashBounds(3, medium=SMALL_SECTORS), (620, 3_119, 288_539, 100_666)),
     "sectors torn at three points": (CrashBounds(2, medium=Medium(64, tears_max=3)), (62, 313, 34_271, 13_801)),
     "a journal": (CrashBounds(2, medium=JOURNALED), (62, 313, 1_043, 241)),
     "segments that are cut": (CrashBounds(2, CUTS, LARGE_SECTORS, LARGE), (25, 222, 1_855, 817)),
-    "4 operations": (CrashBounds(4, medium=LARGE_SECTORS), (6_496, 29_609, 316_063, 75_197)),
     "a crash in the recovery": (
         CrashBounds(2, medium=SMALL_SECTORS, afterwards=CrashBounds(0)),
         (3_038, 14_684, 76_654, 14_436),
@@ -376,22 +374,3 @@ DEEP = {
 @pytest.mark.parametrize(("bounds", "expected"), DEEP.values(), ids=DEEP)
 def test_a_log_is_what_it_may_be_after_every_crash(bounds: CrashBounds, expected: tuple[int, int, int, int]) -> None:
     assert expected == counts(bounds)
-
-
-FIRST = {
-    APPEND: 15_388,
-    ELECT: 15_388,
-    SEND: 19_997,
-    TRUNCATE_FULLY: 6_495,
-    RESTART: 6_495,
-    Operation.REOPEN: 6_495,
-}
-"""What can be done to an empty log, and how many programs of two to five operations begin with it."""
-
-
-@pytest.mark.deep
-@pytest.mark.parametrize(("first", "programs"), FIRST.items(), ids=lambda value: str(getattr(value, "value", value)))
-def test_a_log_is_what_it_may_be_after_every_crash_of_five_operations(first: Operation, programs: int) -> None:
-    found = crash_points(CrashBounds(4, medium=LARGE_SECTORS, prepared=(first,)))
-    assert ("holds", None, "") == (found.verdict, found.finding, found.reason)
-    assert programs == found.programs

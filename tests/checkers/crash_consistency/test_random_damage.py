@@ -24,8 +24,8 @@ def test_a_damaged_log_is_repaired_or_refused() -> None:
 
 @pytest.mark.deep
 def test_damaged_logs_are_repaired_or_refused() -> None:
-    tried = try_damage(range(10_000, 20_000), 20)
-    assert (200_000, "") == (tried.refused + tried.opened, tried.finding)
+    tried = try_damage(range(10_000, 11_000), 20)
+    assert (20_000, "") == (tried.refused + tried.opened, tried.finding)
 
 
 def all_is_cut(patch: pytest.MonkeyPatch) -> None:

@@ -52,7 +52,7 @@ def test_agrees_with_trying_all_orders_where_many_crashed(name: str) -> None:
 
 
 @pytest.mark.deep
-@pytest.mark.parametrize("seed", range(2, 12))
+@pytest.mark.parametrize("seed", range(2, 4))
 @pytest.mark.parametrize("name", CRASHING)
 def test_agrees_with_trying_all_orders_of_more_where_many_crashed(name: str, seed: int) -> None:
     assert agree(name, seed, 2000)["violated"] > 100

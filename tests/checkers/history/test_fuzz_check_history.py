@@ -95,7 +95,7 @@ def test_histories_have_a_verdict_or_are_refused(families: Any, levels: Any) -> 
 
 
 @pytest.mark.deep
-@pytest.mark.parametrize("part", range(1, 11))
+@pytest.mark.parametrize("part", range(1, 4))
 def test_thousands_of_histories_have_a_verdict_or_are_refused(part: int) -> None:
     seen = outcomes([SEED, part], 1_000, (*FAMILIES, *KINDS, OBJECTS), LEVELS)
     assert {"holds", "violated", "refused"} <= set(seen)

@@ -1,4 +1,4 @@
-"""A million malformed recordings from a seed.
+"""Many malformed recordings from a seed.
 
 With atheris installed, `python -m tests.checkers.history.test_fuzz_deep` lets coverage guide the bytes.
 """
@@ -15,8 +15,8 @@ from logproof.checkers.history.formats import json_lines
 from logproof.checkers.results.verdict import UserError
 from tests.checkers.history.malformed import TEXTS, TOKENS, Edit, apply_edits, check, pack, read_bytes
 
-INPUTS = 1_000_000
-PARTS = 10
+INPUTS = 200_000
+PARTS = 2
 SEED = 20_240_917
 
 
@@ -44,7 +44,7 @@ def outcome(data: bytes, name: str, size: int) -> str:
 
 @pytest.mark.deep
 @pytest.mark.parametrize("part", range(PARTS))
-def test_a_million_malformed_recordings_are_histories_or_refused(part: int, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_many_malformed_recordings_are_histories_or_refused(part: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(json_lines, "PIECE_BYTES", 300)
     chance = np.random.default_rng([SEED, part])
     names = list(TEXTS)

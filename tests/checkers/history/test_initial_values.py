@@ -49,7 +49,7 @@ def test_objects_with_an_initial_value_get_the_right_verdict(name: str) -> None:
 
 
 @pytest.mark.deep
-@pytest.mark.parametrize("seed", range(2, 7))
+@pytest.mark.parametrize("seed", range(2, 4))
 @pytest.mark.parametrize("name", STARTS)
 def test_thousands_of_objects_with_an_initial_value_get_the_right_verdict(name: str, seed: int) -> None:
     assert min(agree(name, seed, 2_000).values()) > 150

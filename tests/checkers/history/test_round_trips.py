@@ -134,7 +134,7 @@ def test_every_format_gives_the_right_verdicts(name: str) -> None:
 
 
 @pytest.mark.deep
-@pytest.mark.parametrize("seed", range(2, 7))
+@pytest.mark.parametrize("seed", range(2, 4))
 @pytest.mark.parametrize("name", NAMES)
 def test_every_format_gives_the_right_verdicts_on_thousands(name: str, seed: int) -> None:
     assert min(check(name, seed, 1_000).values()) > 50

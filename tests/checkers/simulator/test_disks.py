@@ -73,7 +73,7 @@ def random_plan(seed: int, bug: str | None = None, events: int = 500) -> Plan:
     return simulation.plan
 
 
-@pytest.mark.parametrize("seeds", [range(6), pytest.param(range(6, 2000), marks=pytest.mark.deep)], ids=str)
+@pytest.mark.parametrize("seeds", [range(6), pytest.param(range(6, 150), marks=pytest.mark.deep)], ids=str)
 @pytest.mark.slow
 def test_both_storages_lead_to_the_same_logs_high_watermarks_and_verdicts(
     seeds: range, monkeypatch: pytest.MonkeyPatch

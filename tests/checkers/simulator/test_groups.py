@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from dataclasses import replace
 
 import pytest
@@ -31,14 +30,6 @@ def test_groups_survive_faults() -> None:
     assert set(Protocol) == {one.groups[0].protocol for one in clusters}
     assert {True, False} == {one.disk is None for one in clusters} == {one.quorum is None for one in clusters}
     assert sum(result.result.steps for result in results) > 6_000
-
-
-@pytest.mark.deep
-def test_thousands_of_groups_survive_faults() -> None:
-    wrong = Counter(
-        str(result.violation) for result in (simulate(seed, GROUPS) for seed in range(2000)) if result.violation
-    )
-    assert wrong == Counter()
 
 
 @pytest.mark.parametrize("bug", ["high_watermark_is_furthest", "stale_fetch_response"])

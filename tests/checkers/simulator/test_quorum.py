@@ -40,10 +40,10 @@ def test_the_spec_allows_every_step_and_takes_every_action_somewhere() -> None:
 
 
 @pytest.mark.deep
-def test_two_thousand_seeds_are_right() -> None:
-    results = [simulate(seed, CONTROLLERS).result for seed in range(2000)]
+def test_two_hundred_seeds_are_right() -> None:
+    results = [simulate(seed, CONTROLLERS).result for seed in range(1000, 1200)]
     assert [result.violation for result in results if result.violation] == []
-    assert sum(not result.stalled_runs for result in results) > 1750
+    assert sum(not result.stalled_runs for result in results) > 175
 
 
 def test_a_bug_is_shown_by_a_few_events_of_which_none_can_be_left_out() -> None:

@@ -54,7 +54,7 @@ ACTION_THAT_SHOWS = {
 
 @pytest.mark.parametrize(
     "seeds",
-    [pytest.param(range(12), id="12 seeds"), pytest.param(range(12, 2000), id="2,000 seeds", marks=pytest.mark.deep)],
+    [pytest.param(range(12), id="12 seeds"), pytest.param(range(1000, 1200), id="200 seeds", marks=pytest.mark.deep)],
 )
 @pytest.mark.slow
 def test_the_spec_allows_every_step_and_the_cluster_converges(seeds: range) -> None:

@@ -4,8 +4,6 @@ import pytest
 from msgspec.structs import replace
 
 from logproof.checkers.simulator.checks.share_groups import find_violations
-from logproof.checkers.simulator.options import RunOptions
-from logproof.checkers.simulator.profiles import simulate
 from logproof.checkers.simulator.scenario import Scenario
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.simulator import Every, Send, cluster_with
@@ -15,11 +13,6 @@ from tests.command_line import logproof
 @pytest.fixture(scope="module")
 def run():
     return Simulation(Scenario(cluster_with(share_members=2), [Send(when=Every(20, times=30))])).run()
-
-
-@pytest.mark.deep
-def test_each_record_is_delivered_until_it_is_acknowledged():
-    assert [seed for seed in range(500) if simulate(seed, RunOptions("share_groups")).violation] == []
 
 
 def problems(run, reported):

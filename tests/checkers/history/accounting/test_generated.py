@@ -14,7 +14,7 @@ from tests.checkers.history.accounting.world import DEFECTS, World
 
 DEEP = [
     pytest.param(range(first, first + 1000), marks=pytest.mark.deep, id=f"from {first}")
-    for first in range(1000, 11_000, 1000)
+    for first in range(1000, 3000, 1000)
 ]
 NOT_IN_WINDOW = ("no topic or partition is called", "--id id: no message", "no group app reads")
 

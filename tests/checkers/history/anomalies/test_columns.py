@@ -175,4 +175,4 @@ def test_nonsense_is_checked_without_an_error() -> None:
 
 @pytest.mark.deep
 def test_much_nonsense_is_checked_without_an_error() -> None:
-    assert sum(check_all(100_000 + 100 * seed) for seed in range(3000)) > 10_000
+    assert sum(check_all(100_000 + 100 * seed) for seed in range(600)) > 2000

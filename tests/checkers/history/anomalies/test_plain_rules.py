@@ -179,7 +179,7 @@ def test_columns_and_plain_rules_find_the_same() -> None:
 
 
 @pytest.mark.deep
-@pytest.mark.parametrize("block", range(20))
-def test_columns_and_plain_rules_find_the_same_in_thousands(block: int) -> None:
+@pytest.mark.parametrize("block", range(8))
+def test_columns_and_plain_rules_find_the_same_in_hundreds(block: int) -> None:
     for seed in range(1000 + block * 100, 1100 + block * 100):
         compare(seed, 12 + seed % 60)

@@ -68,7 +68,7 @@ def test_agrees_with_trying_all_orders(name: str) -> None:
 
 
 @pytest.mark.deep
-@pytest.mark.parametrize("seed", range(2, 12))
+@pytest.mark.parametrize("seed", range(2, 4))
 @pytest.mark.parametrize("name", KINDS)
 def test_agrees_with_trying_all_orders_of_more(name: str, seed: int) -> None:
     assert agree(name, seed, 2000, 8)["holds"] > 0

@@ -80,6 +80,7 @@ def test_range_of_three_members_takes_a_path_for_each_subscription_order_and_rem
 @pytest.mark.deep
 @pytest.mark.parametrize("deep", [False, True])
 @pytest.mark.parametrize("proof", PROOFS, ids=lambda proof: proof.name)
+@pytest.mark.in_verify
 def test_every_proof_stands_with_its_negative_controls(proof: Proof, *, deep: bool) -> None:
     found = proof.run(deep=deep)
     assert found.is_sound, found

@@ -133,6 +133,7 @@ def test_there_is_a_path_for_each_group_that_an_assignor_tells_apart(
 
 @pytest.mark.deep
 @pytest.mark.parametrize("proof", PROOFS, ids=lambda proof: proof.name)
+@pytest.mark.in_verify
 def test_every_proof_stands_at_larger_sizes(proof: Proof) -> None:
     found = proof.run(deep=True)
     assert found.is_sound, found

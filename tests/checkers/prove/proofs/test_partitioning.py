@@ -44,6 +44,7 @@ def test_the_evidence_has_every_proof_so_each_is_carried_out_once() -> None:
 
 @pytest.mark.deep
 @pytest.mark.parametrize("proof", PROOFS, ids=named)
+@pytest.mark.in_verify
 def test_proof_stands_at_larger_sizes(proof: Proof) -> None:
     result = proof.run(deep=True)
     assert (result.verdict, result.detail) == ("holds", "")

@@ -63,6 +63,7 @@ def test_the_guard_of_isr_shrinking_is_not_needed_for_safety() -> None:
 
 @pytest.mark.deep
 @pytest.mark.parametrize("proof", PROOFS, ids=lambda proof: proof.name)
+@pytest.mark.in_verify
 def test_the_proofs_of_replication_stand(proof: Proof) -> None:
     proved = proof.run(deep=True)
     assert ("holds", "") == (proved.verdict, proved.detail)

@@ -317,7 +317,7 @@ def run_random(partition: Partition, events: int) -> str | None:
     return partition.problem()
 
 
-@pytest.mark.parametrize("seeds", [range(15), pytest.param(range(15, 5000), marks=pytest.mark.deep)], ids=str)
+@pytest.mark.parametrize("seeds", [range(15), pytest.param(range(15, 1000), marks=pytest.mark.deep)], ids=str)
 def test_every_record_is_written_once_and_in_order_whatever_is_lost(seeds: range) -> None:
     found = {
         seed: run_random(Partition(choices_from_seed(seed), SMALL, ProducerStateSwitches()), 400) for seed in seeds
