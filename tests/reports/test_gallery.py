@@ -16,6 +16,7 @@ EXPECTED = [expected for spec in all_specs() for expected in expected_violations
 
 
 @pytest.mark.parametrize("expected", EXPECTED, ids=lambda expected: expected.name)
+@pytest.mark.slow
 def test_committed_counterexample_replays_at_the_shortest_depth(expected: ExpectedViolation) -> None:
     # That no shorter one exists is what tests/guarantees explores; both hold the same depth.
     counterexample = load(path_of(expected))

@@ -155,6 +155,7 @@ def size_of(path: Path) -> int:
     return path.stat().st_size if path.exists() else 0
 
 
+@pytest.mark.slow
 def test_a_long_program_fails_by_a_simple_crash(disk: CrashingDisk) -> None:
     with pytest.raises(AssertionError) as failed:
         disk.assert_survives(
@@ -166,6 +167,7 @@ def test_a_long_program_fails_by_a_simple_crash(disk: CrashingDisk) -> None:
     assert lines[-2].endswith("given after the changes 301 to 303")
 
 
+@pytest.mark.slow
 def test_a_long_program_fails_by_a_random_crash_or_has_no_verdict(
     disk: CrashingDisk, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -192,6 +194,7 @@ def test_a_checker_that_never_looks_at_the_folder_is_no_pass(disk: CrashingDisk,
             disk.assert_survives(writer(disk, flush=False), check)
 
 
+@pytest.mark.slow
 def test_a_checker_may_look_through_c_code(disk: CrashingDisk) -> None:
     def check(_: object) -> None:
         io.FileIO(disk.folder / "log").close()  # without reading, so its access time stays

@@ -108,6 +108,7 @@ def test_a_wrong_class_is_found(adapter: Callable[[], object], error: type[Excep
         logproof.assert_in_step(SPEC, adapter, length=2)
 
 
+@pytest.mark.slow
 def test_hypothesis_finds_a_wrong_class(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(OwnTeam, "state", lambda team: {"order": team.order[:1]})
     machine = logproof.state_machine(SPEC, OwnTeam)

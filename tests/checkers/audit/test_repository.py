@@ -86,6 +86,7 @@ def audit(tmp_path, monkeypatch):
         ({"main.tf": 'resource "confluent_kafka_topic" "a" {\n topic_name = "bills"\n}'}, 0, "bills"),
     ],
 )
+@pytest.mark.slow
 def test_the_verdict_names_its_place(audit, files, code, text):
     found, output = audit(files)
     assert (found, text in output) == (code, True), output

@@ -107,6 +107,7 @@ def test_compiled_code_does_what_injected_specs_say(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", ["post", "council"])
+@pytest.mark.slow
 def test_compiled_code_does_what_injected_specs_say_under_symmetry(name: str) -> None:
     instance = injected(name)
     assert list(disagreements(instance, Options(symmetry_of(instance.struct)), 2 * STEPS)) == []

@@ -109,6 +109,7 @@ def test_thin_levels_in_machine_code_find_the_same(monkeypatch, seeds):
 
 
 @pytest.mark.parametrize("seeds", [range(8), pytest.param(range(8, 300), marks=pytest.mark.deep)], ids=len)
+@pytest.mark.slow
 def test_a_search_on_disk_finds_the_same(monkeypatch, tmp_path, seeds):
     right = Store.make_room
 

@@ -104,6 +104,7 @@ def test_without_acks_all_an_acknowledged_record_may_be_lost() -> None:
     assert ["unseen" in names for names in found] == [True, False]
 
 
+@pytest.mark.slow
 def test_the_recorder_builds_the_history_that_its_file_has() -> None:
     recorder = simulate(1, RunOptions(events=600, size=Size(transactions=2))).recorder
     built, read = recorder.build(), read_json_lines([recorder.as_lines()], "a file")

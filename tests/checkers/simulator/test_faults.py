@@ -102,6 +102,7 @@ def test_what_a_broker_has_when_it_comes_back(fault, is_empty, is_complete):
     assert (partition.replicas[1].log.end_offset == 0, 1 in partition.state.elr) == (is_empty, is_complete)
 
 
+@pytest.mark.slow
 def test_a_broker_that_is_stopped_again_before_it_has_registered_counts_as_killed():
     simulation = begin(brokers=1, controllers=3)
     simulation.apply(s.Stop(0, 1))

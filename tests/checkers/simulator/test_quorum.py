@@ -46,6 +46,7 @@ def test_two_hundred_seeds_are_right() -> None:
     assert sum(not result.stalled_runs for result in results) > 175
 
 
+@pytest.mark.slow
 def test_a_bug_is_shown_by_a_few_events_of_which_none_can_be_left_out() -> None:
     small = shrunk(first_failure(RunOptions("controllers", bugs_of("fetch_before_flush")), range(100)))
     assert "flushed_offset" in small.explain().found

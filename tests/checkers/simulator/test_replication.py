@@ -64,6 +64,7 @@ def test_the_spec_allows_every_step_and_the_cluster_converges(seeds: range) -> N
     assert sum(not result.stalled_runs for result in results) >= 0.9 * len(seeds)
 
 
+@pytest.mark.slow
 def test_logs_grow_long() -> None:
     simulation = simulate(5, RunOptions("replication", recipe="none"))
     assert min(it.log.end_offset for it in simulation.cluster.partitions[0].replicas.values()) > 100
@@ -135,6 +136,7 @@ def test_a_returning_leader_acknowledges_what_only_it_has() -> None:
     assert (found.step, found.event) == ("broker_read_metadata(replica=0, partition_epoch=3)", len(events))
 
 
+@pytest.mark.slow
 def test_every_damaged_write_is_found_at_its_step() -> None:
     one = simulate(2, RunOptions("replication", events=600)).spec_checkers[0]
     journal, choices = one.states.journal, choices_from_seed(2)

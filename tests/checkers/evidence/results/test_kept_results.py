@@ -95,6 +95,7 @@ def test_a_file_that_changes_while_the_checks_run_spoils_their_results(tmp_path:
         assert kept.find("lease", RUN) is None
 
 
+@pytest.mark.slow
 def test_only_complete_results_that_are_as_expected_are_kept(tmp_path: Path) -> None:
     kept = KeptResults(tmp_path)
     kept.keep("lease", RUN, fail("wrong"), code_in_use())

@@ -235,6 +235,7 @@ def test_a_part_of_a_checkpoint_is_refused(tmp_path: Path, saved: bytes, share: 
     assert "not a checkpoint, or damaged (" in refused(path)
 
 
+@pytest.mark.slow
 def test_a_damaged_checkpoint_is_refused_or_makes_no_difference(tmp_path: Path, saved: bytes) -> None:
     path = tmp_path / "saved"
     engine = search(replication(), max_states=1)[0]
