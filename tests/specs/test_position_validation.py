@@ -41,4 +41,4 @@ def test_two_elections_are_needed_for_a_consumer_to_skip_a_record() -> None:
     ]
     verdict = explore(at(SPEC, "only_end_offset_compared", max_leader_epoch=1)).verdict
     assert isinstance(verdict, Unknown)
-    assert verdict.reason.endswith("never met: answer_names_another_epoch")
+    assert "never met: answer_names_another_epoch;" in verdict.reason

@@ -96,7 +96,8 @@ def test_a_promise_for_each_process_says_for_whom_it_is_broken() -> None:
     assert found().verdicts["someone_enters"] == Holds()
     verdict = found().verdicts["everyone_enters"]
     assert isinstance(verdict, Violated)
-    assert (verdict.trace.depth, verdict.detail.rpartition(" in which ")[2]) == (14, "is_in(p=0) never holds")
+    assert verdict.trace.depth == 14
+    assert verdict.detail.startswith("is_in(p=0) is false in the last state. The system may stay there forever")
     assert isinstance(replay_violation(at(SPEC), verdict), Replayed)
 
 
