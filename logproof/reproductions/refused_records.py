@@ -8,7 +8,7 @@ Source: _KafkaSinkPartition.write_batch of Bytewax; Topic._on_published of faust
 from __future__ import annotations
 
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack, closing
 from functools import partial
 from importlib import import_module
@@ -16,6 +16,7 @@ from pathlib import Path
 from threading import Event
 
 from logproof.checkers.host.clock import now
+from logproof.checkers.results.verdict import UserError
 from logproof.reproductions.rounds import NoVerdict
 from logproof.reproductions.story import Story, Trial, installed_package
 from logproof.systems.applications.process import last_lines
@@ -106,12 +107,19 @@ def play(framework: str, trial: Trial) -> None:
         trial.report(f"after the limit is raised and the process restarted, the output has {copied}")
 
 
-def story_of(framework: str, package: str, version: str) -> Story:
+def installed_faust() -> str:
+    """Faust with its version. Raises UserError if it is not installed, or can't be imported."""
+    faust = installed_package("faust-streaming", "0.15.3")
+    if faust.endswith(" 0.15.3") and not hasattr(import_module("aiokafka.util"), "parse_kafka_version"):
+        raise UserError(f"{faust} needs an older aiokafka: pip install 'aiokafka<0.15'")
+    return faust
+
+
+def story_of(framework: str, installed: Callable[[], str]) -> Story:
     """The story for one framework."""
-    installed = partial(installed_package, package, version)
     settings = {"offsets.topic.num.partitions": "1"}
     return Story(partial(play, framework), "at-least-once-queue", installed, settings)
 
 
-BYTEWAX = story_of("bytewax", "bytewax", "0.21.1")
-FAUST = story_of("faust", "faust-streaming", "0.15.3")
+BYTEWAX = story_of("bytewax", partial(installed_package, "bytewax", "0.21.1"))
+FAUST = story_of("faust", installed_faust)
