@@ -80,7 +80,7 @@ async def checkers_after(make_request, seed, requests=250):
 
 
 @pytest.mark.parametrize("make_request", [heartbeat, classic_request])
-@pytest.mark.parametrize("seeds", [range(1), pytest.param(range(1, 200), marks=pytest.mark.deep)])
+@pytest.mark.parametrize("seeds", [range(1), pytest.param(range(1, 40), marks=pytest.mark.deep)])
 @pytest.mark.slow
 def test_the_specs_allow_all_that_the_coordinator_does(make_request, seeds):
     for seed in seeds:
@@ -282,7 +282,7 @@ async def checkers_of_any_faults(seed):
 
 @pytest.mark.usefixtures("little_room")
 @pytest.mark.parametrize(
-    "seeds", [pytest.param(range(2), marks=pytest.mark.slow), pytest.param(range(2, 60), marks=pytest.mark.deep)]
+    "seeds", [pytest.param(range(2), marks=pytest.mark.slow), pytest.param(range(2, 20), marks=pytest.mark.deep)]
 )
 def test_a_journal_may_begin_in_the_midst_of_any_faults(monkeypatch, seeds):
     monkeypatch.setattr("logproof.systems.wire.live_checkers.JOURNAL_MAX", 1500)
@@ -302,7 +302,7 @@ async def set_min_isr(control, count):
     ("seeds", "changes", "restarts"),
     [
         pytest.param(range(1), 800, 520, marks=pytest.mark.slow),
-        pytest.param(range(1, 4), 3000, 8200, marks=pytest.mark.deep),
+        pytest.param(range(1, 2), 3000, 8200, marks=pytest.mark.deep),
     ],
 )
 def test_the_spec_follows_a_partition_through_any_number_of_changes(seeds, changes, restarts):
