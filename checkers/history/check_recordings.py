@@ -267,11 +267,7 @@ def _check_ledger(order: Order, parts: Sequence[CheckResult]) -> CheckResult:
     account = account_for(order.fates)
     allowed = allowed_in(order)
     of_order = {name: evidence for name, find in OF_ORDER.items() if len(evidence := find(order))}
-    not_linear = [
-        part
-        for part in parts
-        if any(linearizability.verdict == "violated" for linearizability in part.linearizabilities)
-    ]
+    not_linear = [part for part in parts if any(checked.verdict == "violated" for checked in part.linearizabilities)]
     names = [part.analysis.history.source for part in not_linear if part.analysis]
     notes = (f"{name} is not linearizable by itself. Check it alone to see why." for name in names)
     result = CheckResult(
@@ -282,10 +278,7 @@ def _check_ledger(order: Order, parts: Sequence[CheckResult]) -> CheckResult:
         allowed=allowed,
         linearizability=Linearizability("unknown", LOG, 0, ()),
         others=tuple(
-            linearizability
-            for part in not_linear
-            for linearizability in part.linearizabilities
-            if linearizability.verdict == "violated"
+            checked for part in not_linear for checked in part.linearizabilities if checked.verdict == "violated"
         ),
         only_ends_are_stale=bool(not_linear) and all(part.only_ends_are_stale for part in not_linear),
         shortened_logs=sum(part.shortened_logs for part in parts),

@@ -196,12 +196,7 @@ class LedgerBuilder:
             replace(source, contents=self._contents(number, sends, deliveries))
             for number, source in enumerate(self.sources)
         ]
-        readers = [self.clients[client].group for client in np.flatnonzero(np.bincount(deliveries.client))]
-        for group, count in Counter(readers).items():
-            if count > 1 and self.groups[group].is_assumed:
-                self.notes.append(
-                    f"The {count} consumers are taken for one group. If they are not, use --group FILE=NAME."
-                )
+        self._note_assumed_groups(deliveries)
         commits, fetches, assignments, removals, blind_spots, ends, failed, resets = (
             Marks.join(self.marks[name]) for name in MARKS
         )
@@ -230,6 +225,14 @@ class LedgerBuilder:
             batches=np.frombuffer(self.batches, np.int64).reshape(-1, BATCH_COLUMNS),
             has_polls=self._has_polls or bool(len(deliveries) > len(failed)),
         )
+
+    def _note_assumed_groups(self, deliveries: Records) -> None:
+        readers = [self.clients[client].group for client in np.flatnonzero(np.bincount(deliveries.client))]
+        for group, count in Counter(readers).items():
+            if count > 1 and self.groups[group].is_assumed:
+                self.notes.append(
+                    f"The {count} consumers are taken for one group. If they are not, use --group FILE=NAME."
+                )
 
     def _describe_gap(self, log: int, removable: Callable[[Log], bool]) -> NotExamined:
         place, first, last = self.gaps[log]

@@ -49,14 +49,10 @@ def balances_of(fates: Fates) -> tuple[Balance, ...]:
     everything = _whole_topics(fates, readers)
     begun = everything - fates.below(fates.starts) if fates.settings.partial else everything
     passed = fates.missed | fates.skipped_by_groups
-    open_ranges = everything - given
-    rest = open_ranges - passed
+    rest = everything - given - passed
     reached = fates.below(given.high) | fates.below_commits
     is_left = messages.is_acknowledged & ~fates.is_gone
-    acknowledged = Counter[str]()
-    counts = np.bincount(ledger.sends.log[ledger.sends.status == Status.CERTAIN], minlength=len(ledger.logs))
-    for log in np.flatnonzero(counts).tolist():
-        acknowledged[ledger.logs[log].topic] += int(counts[log])
+    acknowledged = _acknowledged_by_topic(fates)
     delivered = _count(fates, given, None)
     again = _count(fates, _given_again(fates), None)
     confirmed = _count(fates, given, messages.is_acknowledged)
@@ -89,6 +85,15 @@ def balances_of(fates: Fates) -> tuple[Balance, ...]:
         if topic not in read
     ]
     return tuple(sorted(rows, key=lambda row: (row.topic, row.group or "")))
+
+
+def _acknowledged_by_topic(fates: Fates) -> Counter[str]:
+    ledger = fates.ledger
+    acknowledged = Counter[str]()
+    counts = np.bincount(ledger.sends.log[ledger.sends.status == Status.CERTAIN], minlength=len(ledger.logs))
+    for log in np.flatnonzero(counts).tolist():
+        acknowledged[ledger.logs[log].topic] += int(counts[log])
+    return acknowledged
 
 
 def _readers(fates: Fates) -> list[tuple[int, str]]:
