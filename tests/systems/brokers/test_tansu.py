@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 
 from logproof.checkers.history.detect import read_history
+from logproof.checkers.host.clock import now
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.brokers import tansu
 from logproof.systems.brokers.existing_cluster import Cluster
@@ -134,8 +135,11 @@ def skipped_in_a_round(at: dict[str, Any], topic: str) -> int:
     done.set()
     for thread in threads:
         thread.join()
-    late, last = Reader(at, topic, f"{topic}-late"), max(acknowledged)
-    late.read(lambda: last in late.offsets)
+    # Only what is stored matters here, so this reader does not wait for the last stable offset.
+    late = Reader(at | {"isolation.level": "read_uncommitted"}, topic, f"{topic}-late")
+    last = max(acknowledged)
+    deadline = now() + 120
+    late.read(lambda: last in late.offsets or now() > deadline)
     assert acknowledged <= late.offsets
     return sum(
         len({offset for offset in acknowledged if offset <= max(reader.offsets)} - reader.offsets) for reader in readers
