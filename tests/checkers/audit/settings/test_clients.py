@@ -168,7 +168,7 @@ def test_librdkafka_repeats_by_default_and_reorders_even_with_one_request_in_fli
 
 
 @pytest.mark.real
-@pytest.mark.parametrize(("library", "version"), [("java", VERSION), ("java-3", "3.9.0")])
+@pytest.mark.parametrize(("library", "version"), [("java", VERSION), ("java-3", "3.9.1")])
 def test_java_agrees(tmp_path, library, version):
     (tmp_path / "Configure.java").write_text(CONFIGURE)
     command = [java(), "-cp", f"{installed_jars(version)}/*", "Configure.java", *map(text_of, COMBINATIONS)]
