@@ -229,9 +229,11 @@ class CopyAudit:
             return
         if offset is not None and offset > self.end:
             text = f"the log ends at offset {self.end}, below its {name} {offset}"
+            # A running broker may have rolled the last segment that was listed, and compacted its end away.
+            kind = "not decided" if not is_clean and copy.has_changed else "records are missing"
             if not is_clean:
                 text += " (if the broker ran while this was copied, copy its checkpoints first)"
-            self.findings.add(DiskFinding("records are missing", path, text, None, self.end))
+            self.findings.add(DiskFinding(kind, path, text, None, self.end))
         elif snapshot > self.end:
             text = f"the log ends at offset {self.end}, below its snapshot of producers at {snapshot}"
             self.findings.add(

@@ -305,3 +305,15 @@ def test_a_segment_that_is_compacted_away_during_the_audit_is_no_damage(tmp_path
     assert (
         audit_disks(brokers.paths, AuditOptions(progress=lambda *_: gone.unlink(missing_ok=True))).verdict == "unknown"
     )
+
+
+def test_a_last_segment_that_is_rolled_and_compacted_during_the_audit_is_no_damage(tmp_path):
+    brokers = Brokers(tmp_path)
+    brokers.note_compaction()
+    brokers.kill()
+    for file in brokers.folder().glob(f"{LAST:020}.*"):
+        if file.suffix != ".snapshot":
+            file.write_bytes(b"")
+    assert audit_disks(brokers.paths, AuditOptions()).verdict == "violated"
+    rolled = brokers.file(base=100)
+    assert audit_disks(brokers.paths, AuditOptions(progress=lambda *_: rolled.touch())).verdict == "unknown"
