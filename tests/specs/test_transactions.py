@@ -30,7 +30,7 @@ SIZES = {
     "three transactions": Size(
         {"max_transactions": 3, "max_producer_epoch": 5, "log_size": 6, "max_expirations": 0}, states=341_816, depth=27
     ),
-    "two partitions": Size({"partitions": 2, "log_size": 3, "max_expirations": 0}, states=1_722_530, depth=29),
+    "two partitions": Size({"partitions": 2, "log_size": 3, "max_expirations": 0}, states=870_977, depth=29),
 }
 
 
