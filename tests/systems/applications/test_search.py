@@ -58,7 +58,7 @@ SAME_WHEN_FIXED = {
 }
 """Corrected, they write, wait and commit, as do `commits_at_shutdown` and `commits_in_finally`."""
 TWINS = [name for name in MISTAKES if name not in SAME_WHEN_FIXED and not name.startswith("aiokafka")]
-"""Those that get a whole search in real time. `simulated/` has one in virtual time for those on aiokafka."""
+"""Those that get a whole search in real time. `simulated/` runs those on aiokafka in virtual time."""
 
 
 def command_of(name, *more):

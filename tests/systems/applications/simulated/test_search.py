@@ -3,6 +3,7 @@
 import json
 import shlex
 import sys
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -79,7 +80,8 @@ def simulate_writer(tmp_path, line, fault):
 @pytest.mark.parametrize(
     ("name", "search"),
     [
-        *((name, simulate_application) for name in WRONG | RIGHT),
+        *((name, simulate_application) for name in WRONG),
+        *(pytest.param(name, partial(simulate_application, seeds=50), id=f"{name}-50 seeds") for name in RIGHT),
         # The tests of the search in real time have the other programs.
         *((name, search_application) for name in WRONG | RIGHT if name.startswith(("with_faststream", "slow_copier"))),
     ],
