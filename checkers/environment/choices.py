@@ -11,7 +11,7 @@ Left out: floating-point numbers; independent streams from one seed.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Generic, NamedTuple, TypeVar
 
@@ -91,6 +91,10 @@ class Choices:
     def pick(self, items: Sequence[T], what: str) -> T:
         """Choose one of the items."""
         return items[self.choose(len(items), what)]
+
+    def pick_by_weight(self, weights: Mapping[T, int], what: str) -> T:
+        """Choose one of the keys. A seed takes each as often as its weight says."""
+        return list(weights)[self.choose(len(weights), what, list(weights.values()))]
 
     def one_of(self, *items: T) -> T:
         """Choose one of the arguments, for a detail that needs no name."""

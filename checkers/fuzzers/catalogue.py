@@ -29,6 +29,10 @@ from logproof.checkers.fuzzers.components.producer import ProducerDriver
 from logproof.checkers.fuzzers.components.quorum import QuorumDriver
 from logproof.checkers.fuzzers.components.replicas import ReplicasDriver
 from logproof.checkers.fuzzers.components.transactional_producer import TransactionalProducerDriver
+from logproof.checkers.fuzzers.coordinators.classic_group import ClassicGroupDriver
+from logproof.checkers.fuzzers.coordinators.consumer_group import ConsumerGroupDriver
+from logproof.checkers.fuzzers.coordinators.group_offsets import GroupOffsetsDriver
+from logproof.checkers.fuzzers.coordinators.transaction_coordinator import TransactionCoordinatorDriver
 from logproof.checkers.fuzzers.fuzzer import Fuzzer, Outcome
 from logproof.checkers.fuzzers.saved import SavedChoices
 from logproof.checkers.fuzzers.storage.batches import BatchesDriver
@@ -103,9 +107,16 @@ def of_profile(profile: Profile, summary: str, seeds: Seeds) -> ReferenceFuzzer:
     return of_cluster(profile.replace("_", "-"), summary, seeds, partial(run_profile, profile))
 
 
+def modules_of(driver: Callable[[Harness], Driver]) -> tuple[str, ...]:
+    """The module of a driver, and those of its package from which it imports something."""
+    package = driver.__module__.rpartition(".")[0]
+    origins = {getattr(value, "__module__", "") for value in vars(sys.modules[driver.__module__]).values()}
+    return tuple(name for name in origins if name.startswith(package))
+
+
 def of_component(name: str, summary: str, seeds: Seeds, driver: Callable[[Harness], Driver]) -> ReferenceFuzzer:
     """A fuzzer with the name of a spec lets that follow its runs."""
-    guarantees = guarantees_in((driver.__module__,), specs=(name,))
+    guarantees = guarantees_in(modules_of(driver), specs=(name,))
     return ReferenceFuzzer(name, summary, seeds, partial(run_driver, driver), guarantees, PARTS)
 
 
@@ -143,6 +154,14 @@ TABLE: Final = (
                  DeposedControllersDriver),
     without_bugs("elections", "who may lead a partition that is moved and configured", Seeds(20, 100, 200, 2000),
                  ElectionsDriver),
+    of_component("classic-group", "the responses and timers of a classic group", Seeds(20, 100, 300, 3000),
+                 ClassicGroupDriver),
+    of_component("consumer-group", "the responses and timers of a group of KIP-848", Seeds(10, 50, 150, 1500),
+                 ConsumerGroupDriver),
+    of_component("group-offsets", "offsets that are staged, deleted and expired", Seeds(10, 50, 150, 1500),
+                 GroupOffsetsDriver),
+    of_component("transaction-coordinator", "one transactional id with its timers", Seeds(10, 40, 100, 1000),
+                 TransactionCoordinatorDriver),
     of_component("producer", "a producer that gets any response", Seeds(10, 50, 100, 1000), ProducerDriver),
     of_component("consumer", "a consumer that gets any response", Seeds(10, 100, 100, 1000), ConsumerDriver),
     of_component("group-member", "a member that gets any response", Seeds(10, 60, 200, 2000), MemberDriver),

@@ -132,11 +132,10 @@ class ConsumerGroup:
 
     def subscriptions(self) -> Topics:
         """The topics that members read."""
-        usual = self.settings.topics
-        names = (
-            name for member in self.members.values() for name in (usual if member.topics is None else member.topics)
-        )
-        return subscribed(self.topics, names)
+        return subscribed(self.topics, (name for member in self.members.values() for name in self.topics_of(member)))
+
+    def topics_of(self, member: Member) -> tuple[str, ...]:
+        return self.settings.topics if member.topics is None else member.topics
 
     def epoch_error(self, request: ConsumerGroupHeartbeatRequest) -> Error | None:
         """Why a heartbeat is refused. One of the previous epoch is not, since the last response may have been lost."""
@@ -189,7 +188,9 @@ class ConsumerGroup:
     def run_assignor(self) -> None:
         """Assign all partitions to the members."""
         claims = [
-            ClaimingMember(number, member.instance, NO_GENERATION, self.target.get(number, 0), topics=member.topics)
+            ClaimingMember(
+                number, member.instance, NO_GENERATION, self.target.get(number, 0), topics=self.topics_of(member)
+            )
             for number, member in sorted(self.members.items())
         ]
         target = assign(self.settings.assignor, claims, self.subscriptions())

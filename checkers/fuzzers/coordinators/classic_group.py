@@ -1,0 +1,172 @@
+"""A classic group gets fresh and stale requests, time passes, and its coordinator changes. Each step is compared."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from itertools import count
+from typing import Final
+
+from logproof.checkers.fuzzers.components.harness import Harness
+from logproof.checkers.fuzzers.coordinators.expected_classic_group import ExpectedClassicGroup
+from logproof.checkers.fuzzers.coordinators.stored_records import read_while_compacted
+from logproof.checkers.results.violation import Property
+from logproof.checkers.simulator.bugs import bugs_of
+from logproof.model import protocol
+from logproof.model.group.coordinator.classic_group import ClassicGroup
+from logproof.model.group.coordinator.generations import ClassicGroupObserver, State
+from logproof.model.group.coordinator.outbox import Outbox
+from logproof.model.group.coordinator.records import Record
+from logproof.model.group.settings import Protocol, Settings
+from logproof.model.protocol import NO_GENERATION, NO_MEMBER, Error, GroupRequest, JoinGroupRequest, RequestId
+
+RESPONSES = Property("GRP-1", "classic_responses_are_due", "each request gets its one response, as soon as it can")
+MEMBERS = Property("GRP-3", "classic_members_stay_or_go", "a member goes just if it leaves, is replaced or times out")
+LOADED = Property("GRP-4", "classic_groups_are_loaded", "a new coordinator has the group that was last stored")
+TIMERS = Property("GRP-5", "classic_timers_are_exact", "sessions and rebalances end at their timeouts")
+COMMITS = Property("OFF-1", "classic_commits_are_fenced", "just the members of the present generation commit")
+EMPTY = Property("OFF-3", "classic_groups_know_when_emptied", "retention counts from when the last member has gone")
+STEPS: Final = 120
+
+
+class ClassicGroupDriver:
+    """The log never refuses or loses a record. `group_offsets` has that."""
+
+    def __init__(self, harness: Harness) -> None:
+        self.choices = harness.choices
+        self.announce = harness.announce
+        self.settings = Settings(
+            self.choices.pick((Protocol.EAGER, Protocol.COOPERATIVE), "protocol"),
+            group_max_size=self.choices.pick((9, 3, 2), "group.max.size"),
+            session_timeout_ms=20,
+            max_poll_interval_ms=12,
+            group_initial_rebalance_delay_ms=self.choices.pick((0, 4), "initial delay"),
+            switches=bugs_of(harness.bug).group,
+        )
+        self.expected = ExpectedClassicGroup(self.settings)
+        self.group = ClassicGroup(self.settings, Outbox(), ClassicGroupObserver())
+        self.records: list[Record] = []
+        self.replicating: list[tuple[int, Callable[[int], None]]] = []
+        """The generations whose assignments are written, and what the group does once they are committed."""
+        self.past: list[GroupRequest] = []
+        self.numbers = count()
+
+    def run(self) -> None:
+        weights = {self.continue_member: 14, self.start_member: 3, self.repeat: 3, self.wait: 5, self.replicate: 3}
+        weights[self.fail_over] = 1
+        for _ in range(STEPS):
+            self.choices.pick_by_weight(weights, "step")()
+            self.compare(MEMBERS)
+
+    def compare(self, of_members: Property) -> None:
+        group = self.group
+        expected = self.expected
+        outbox = group.outbox
+        responses = sorted(outbox.answers, key=lambda pair: pair[0])
+        RESPONSES.require_equal("the responses", responses, sorted(expected.responses.items()))
+        of_members.require_equal("the members", sorted(group.members), sorted(expected.members))
+        of_members.require_equal("the state", (group.state, group.generation), (expected.state, expected.generation))
+        TIMERS.require_equal("the time of the next timeout", group.next_deadline(), expected.next_deadline_ms())
+        if expected.state is State.EMPTY:
+            EMPTY.require_equal("since when the group is empty", group.empty_ms, expected.empty_since_ms)
+            LOADED.require_equal("whether the group is unknown", group.is_unknown, not expected.generations_begun)
+        self.records += outbox.records
+        if outbox.continuation is not None:
+            self.replicating.append((group.generation, outbox.continuation))
+        group.outbox = Outbox()
+        expected.responses.clear()
+
+    def send(self, request: GroupRequest) -> None:
+        self.announce(request)
+        self.past.append(request)
+        expected = self.expected
+        request_id = RequestId(0, len(self.past))
+        if isinstance(request, protocol.OffsetCommitRequest):
+            error = self.group.commit_error(request, expected.now) or Error.NONE
+            COMMITS.require_equal("the error of the commit", error.name, expected.commit_error(request).name)
+            return
+        self.group.handle(request_id, request, expected.now)
+        if isinstance(request, JoinGroupRequest):
+            expected.join(request_id, request, is_cooperative=self.settings.protocol is Protocol.COOPERATIVE)
+        elif isinstance(request, protocol.SyncGroupRequest):
+            expected.sync(request_id, request)
+        elif isinstance(request, protocol.HeartbeatRequest):
+            error = expected.hear(request, State.PREPARING_REBALANCE)
+            expected.responses[request_id] = protocol.HeartbeatResponse(error)
+        elif isinstance(request, protocol.LeaveGroupRequest):
+            expected.remove(request.member_id)
+            expected.responses[request_id] = protocol.LeaveGroupResponse(Error.NONE)
+
+    def join_request(self, number: int, instance: int | None, generation: int) -> JoinGroupRequest:
+        one_of = self.choices.one_of
+        return JoinGroupRequest(
+            number,
+            next(self.numbers) if number == NO_MEMBER else number,
+            instance,
+            generation,
+            owned=one_of(0, 0, 1),
+            user_data=protocol.UserData(generation, one_of(0, 1)),
+            timeouts_ms=one_of(None, None, (30, 6), (8, 16)),
+            topics=one_of(None, ("u",)),
+            changes_protocol=self.choices.happens("another assignor", once_in=4),
+        )
+
+    # -- steps
+
+    def start_member(self) -> None:
+        self.send(self.join_request(NO_MEMBER, self.choices.pick((None, None, 0, 1), "instance id"), NO_GENERATION))
+
+    def continue_member(self) -> None:
+        """Most members send what the state of the group asks for."""
+        expected = self.expected
+        numbers = [*expected.members, *expected.promised_ids]
+        if not numbers:
+            self.start_member()
+            return
+        number = self.choices.pick(numbers, "member")
+        member = expected.members.get(number)
+        identity = number, None if member is None else member.claim.instance, expected.generation
+        kind = "join" if member is None or expected.state is State.PREPARING_REBALANCE else "sync"
+        if expected.state is State.STABLE or self.choices.happens("a request out of turn", once_in=4):
+            kind = self.choices.pick(("heartbeat", "heartbeat", "commit", "sync", "sync", "join", "leave"), "request")
+        if kind == "join":
+            self.send(self.join_request(*identity))
+        elif kind == "sync":
+            assignments = {other: self.choices.one_of(1, 2, 4) for other in expected.members}
+            self.send(protocol.SyncGroupRequest(*identity, self.choices.one_of(assignments, assignments, {}, None)))
+        elif kind == "commit":
+            self.send(
+                protocol.OffsetCommitRequest(*self.choices.one_of(identity, (NO_MEMBER, None, NO_GENERATION)), ())
+            )
+        else:
+            self.send(protocol.LeaveGroupRequest(number) if kind == "leave" else protocol.HeartbeatRequest(*identity))
+
+    def repeat(self) -> None:
+        if self.past:
+            self.send(self.choices.pick(self.past[-12:], "earlier request"))
+
+    def wait(self) -> None:
+        """Time stops at the next timeout, where a timer that is off by one shows."""
+        expected = self.expected
+        end_ms = min(expected.now + self.choices.pick((1, 3, 30), "time in ms"), expected.next_deadline_ms())
+        expected.now = max(expected.now, end_ms)
+        self.announce(f"the time is {expected.now} ms")
+        self.group.check_time(expected.now)
+        expected.expire()
+
+    def replicate(self) -> None:
+        if self.replicating:
+            generation, continuation = self.replicating.pop(0)
+            self.announce(f"the assignments of generation {generation} are committed")
+            continuation(self.expected.now)
+            if self.expected.is_assigned and generation == self.expected.generation:
+                self.expected.send_assignments()
+
+    def fail_over(self) -> None:
+        self.announce("another coordinator loads the group")
+        self.group = ClassicGroup(self.settings, Outbox(), ClassicGroupObserver())
+        for record in read_while_compacted(self.records, self.choices):
+            self.group.replay(record)
+        self.group.start(self.expected.now)
+        self.replicating.clear()
+        self.expected = self.expected.after_failover()
+        self.compare(LOADED)

@@ -1,0 +1,287 @@
+"""A group of KIP-848 gets fresh and stale heartbeats, its topics change, time passes, and its coordinator changes.
+
+The driver knows each member from the requests and responses. It takes only the target assignment from the group.
+
+Source: KIP-848, KIP-1251.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from itertools import count
+from typing import Final
+
+from logproof.checkers.fuzzers.components.harness import Harness
+from logproof.checkers.fuzzers.coordinators.stored_records import read_while_compacted
+from logproof.checkers.refinement.services.groups import is_in_log
+from logproof.checkers.results.violation import Property
+from logproof.checkers.simulator.bugs import bugs_of
+from logproof.model import protocol
+from logproof.model.events import NEVER
+from logproof.model.group.coordinator.consumer_group import ConsumerGroup, ConsumerGroupObserver
+from logproof.model.group.coordinator.outbox import Outbox
+from logproof.model.group.coordinator.records import Key, Record
+from logproof.model.group.partitions import partitions_of, set_of
+from logproof.model.group.settings import Protocol, Settings
+from logproof.model.protocol import JOINS, LEAVES, LEAVES_FOR_A_WHILE, NO_GENERATION, NO_MEMBER, Error, RequestId
+from logproof.model.protocol import ConsumerGroupHeartbeatRequest as Heartbeat
+from logproof.model.protocol import ConsumerGroupHeartbeatResponse as HeartbeatResponse
+
+RESPONSES = Property("GRP-1", "heartbeats_get_what_is_free", "a member gets all of its target that nobody else has")
+EPOCHS = Property("GRP-2", "epochs_follow_changes", "a group gets a new epoch just if its members or topics change")
+MEMBERS = Property("GRP-3", "consumers_stay_or_go", "a member goes just if it leaves, is replaced or times out")
+LOADED = Property("GRP-4", "consumer_groups_are_loaded", "the log has the group, whatever compaction has removed")
+TIMERS = Property("GRP-5", "consumer_timers_are_exact", "sessions and revocations end at their timeouts")
+TARGET = Property("GRP-5", "targets_are_complete", "each partition that a member reads is in one target")
+COMMITS = Property("OFF-1", "member_epochs_fence_offsets", "a member commits just what it has had since its epoch")
+EMPTY = Property("OFF-3", "consumer_groups_know_when_emptied", "retention counts from when the last member has gone")
+STEPS: Final = 100
+SESSION_MS: Final = 20
+REBALANCE_MS: Final = 12
+REQUEST_ID: Final = RequestId(0, 0)
+
+
+@dataclass(slots=True)
+class ExpectedMember:
+    """What follows from the heartbeats of a member, and from their responses."""
+
+    instance: int | None
+    topics: tuple[str, ...] | None
+    epoch: int = 0
+    previous_epoch: int = 0
+    assigned: int = 0
+    revoking: int = 0
+    assigned_in: dict[int, int] = field(default_factory=dict)
+    """The epoch in which it got each partition."""
+    rebalance_timeout_ms: int = REBALANCE_MS
+    heard_ms: int = 0
+    revocation_end_ms: int = NEVER
+
+    @property
+    def deadline_ms(self) -> int:
+        return min(self.heard_ms + SESSION_MS, self.revocation_end_ms if self.revoking else NEVER)
+
+    def may_commit(self, partition: int, epoch: int) -> bool:
+        holds = partition in partitions_of(self.assigned | self.revoking)
+        return epoch == self.epoch or (holds and self.assigned_in[partition] <= epoch < self.epoch)
+
+
+class ConsumerGroupDriver:
+    """The log never refuses or loses a record. `group_offsets` has that."""
+
+    def __init__(self, harness: Harness) -> None:
+        self.choices = harness.choices
+        self.announce = harness.announce
+        self.settings = Settings(
+            Protocol.CONSUMER,
+            self.choices.pick(("server-uniform", "server-range"), "assignor"),
+            group_max_size=self.choices.pick((4, 2), "group.max.size"),
+            session_timeout_ms=SESSION_MS,
+            max_poll_interval_ms=REBALANCE_MS,
+            switches=bugs_of(harness.bug).group,
+        )
+        self.topics: dict[str, tuple[int, ...]] = {"t": (0, 1, 2)}
+        self.group = ConsumerGroup(self.settings, Outbox(), ConsumerGroupObserver(), self.topics)
+        self.members: dict[int, ExpectedMember] = {}
+        self.has_changed = False
+        """Whether the present step must begin an epoch."""
+        self.now = 0
+        self.empty_since_ms = 0
+        self.records: list[Record] = []
+        self.latest: dict[Key, object] = {}
+        self.past: list[Heartbeat] = []
+        self.numbers = count()
+
+    def run(self) -> None:
+        weights = {self.continue_member: 12, self.start_member: 3, self.repeat: 2, self.use_offsets: 4, self.wait: 4}
+        weights |= {self.change_topics: 1, self.fail_over: 1}
+        for _ in range(STEPS):
+            epoch = self.group.epoch
+            self.has_changed = False
+            self.choices.pick_by_weight(weights, "step")()
+            self.compare()
+            EPOCHS.require_equal("whether an epoch has begun", self.group.epoch > epoch, self.has_changed)
+
+    def next_deadline_ms(self) -> int:
+        return min((member.deadline_ms for member in self.members.values()), default=NEVER)
+
+    def compare(self) -> None:
+        group = self.group
+        self.records += group.outbox.records
+        self.latest.update(group.outbox.records)
+        group.outbox = Outbox()
+        stored = {key: value for key, value in self.latest.items() if value is not None}
+        LOADED.require(is_in_log(group, stored), "the group in memory is not that of its records")
+        LOADED.require_equal("whether the group is unknown", group.is_unknown, not stored)
+        MEMBERS.require_equal("the members", sorted(group.members), sorted(self.members))
+        TIMERS.require_equal("the time of the next timeout", group.next_deadline(), self.next_deadline_ms())
+        if not self.members:
+            EMPTY.require_equal("since when the group is empty", group.empty_ms, self.empty_since_ms)
+
+    # -- what a heartbeat must do
+
+    def send(self, request: Heartbeat) -> None:
+        self.announce(request)
+        self.past.append(request)
+        old_target = sum(self.group.target.values()) if self.group.target_epoch == self.group.epoch else None
+        self.group.handle(REQUEST_ID, request, self.now)
+        error = self.join_error(request) if request.member_epoch == JOINS else self.member_error(request)
+        right = HeartbeatResponse(error, request.member_epoch)
+        if not error and request.member_epoch < JOINS:
+            self.leave(request)
+        elif not error:
+            member = self.admit(request)
+            self.reconcile(member, self.group.target.get(request.member_id, 0), request.owned)
+            right = HeartbeatResponse(error, member.epoch, member.assigned)
+        RESPONSES.require_equal("the responses", self.group.outbox.answers, [(REQUEST_ID, right)])
+        if not error and request.member_epoch >= JOINS:
+            self.check_target(old_target)
+
+    def holder_of(self, instance: int | None) -> int | None:
+        holders = {member.instance: number for number, member in self.members.items()}
+        return None if instance is None else holders.get(instance)
+
+    def join_error(self, request: Heartbeat) -> Error:
+        if request.member_id in self.members:
+            return Error.NONE
+        if (holder := self.holder_of(request.instance_id)) is not None:
+            return Error.NONE if self.members[holder].epoch == LEAVES_FOR_A_WHILE else Error.UNRELEASED_INSTANCE_ID
+        return Error.NONE if len(self.members) < self.settings.group_max_size else Error.GROUP_MAX_SIZE_REACHED
+
+    def member_error(self, request: Heartbeat) -> Error:
+        member = self.members.get(request.member_id)
+        if member is None:
+            return Error.UNKNOWN_MEMBER_ID if self.holder_of(request.instance_id) is None else Error.FENCED_INSTANCE_ID
+        if request.member_epoch in (member.epoch, LEAVES, LEAVES_FOR_A_WHILE):
+            return Error.NONE
+        has_missed_response = request.member_epoch == member.previous_epoch and member.epoch != LEAVES_FOR_A_WHILE
+        owns_too_much = request.owned & ~member.assigned
+        return Error.NONE if has_missed_response and not owns_too_much else Error.FENCED_MEMBER_EPOCH
+
+    def admit(self, request: Heartbeat) -> ExpectedMember:
+        holder = self.holder_of(request.instance_id)
+        if request.member_id in self.members:
+            member = self.members[request.member_id]
+        elif holder is not None:
+            member = self.members.pop(holder)
+            member.epoch = 0
+        else:
+            member = ExpectedMember(request.instance_id, request.topics)
+            self.has_changed = True
+        self.members[request.member_id] = member
+        self.has_changed |= member.topics != request.topics
+        member.topics = request.topics
+        member.rebalance_timeout_ms = request.rebalance_timeout_ms or member.rebalance_timeout_ms
+        member.heard_ms = self.now
+        return member
+
+    def reconcile(self, member: ExpectedMember, target: int, owned: int) -> None:
+        """A member first gives up what it must. Only then it gets the next epoch, and what is free."""
+        is_settled = (member.epoch, member.assigned, member.revoking) == (self.group.epoch, target, 0)
+        if is_settled or member.revoking & owned:
+            return
+        member.previous_epoch = member.epoch
+        member.revoking = member.assigned & owned & ~target
+        member.assigned &= target
+        member.revocation_end_ms = self.now + member.rebalance_timeout_ms
+        if not member.revoking:
+            free = target & ~sum(other.assigned | other.revoking for other in self.members.values())
+            member.epoch = self.group.epoch
+            member.assigned |= free
+            member.assigned_in |= dict.fromkeys(partitions_of(free), member.epoch)
+
+    def check_target(self, old_target: int | None) -> None:
+        """`old_target` has the partitions of all members before the heartbeat, unless the assignor had yet to run."""
+        subscribed = 0
+        for number, member in self.members.items():
+            own = set_of(partition for name in member.topics or ("t",) for partition in self.topics.get(name, ()))
+            TARGET.require(not self.group.target[number] & ~own, f"member {number} is to get a topic that it lacks")
+            subscribed |= own
+        TARGET.require_equal("the partitions of all targets", sum(self.group.target.values()), subscribed)
+        self.has_changed |= old_target not in (None, subscribed)
+
+    def leave(self, request: Heartbeat) -> None:
+        if request.member_epoch == LEAVES:
+            self.remove(request.member_id)
+            return
+        member = self.members[request.member_id]
+        member.epoch = LEAVES_FOR_A_WHILE
+        member.revoking = 0
+        member.assigned_in = dict.fromkeys(member.assigned_in, 0)
+
+    def remove(self, number: int) -> None:
+        del self.members[number]
+        self.has_changed = True
+        self.empty_since_ms = self.now
+
+    # -- steps
+
+    def choose_topics(self) -> tuple[str, ...] | None:
+        return self.choices.pick((None, None, None, ("t", "u"), ("u",)), "subscription")
+
+    def start_member(self) -> None:
+        instance = self.choices.pick((None, 0, 1), "instance id")
+        self.send(Heartbeat(next(self.numbers), instance, JOINS, 0, self.choose_topics(), self.choices.one_of(None, 5)))
+
+    def continue_member(self) -> None:
+        if not self.members:
+            self.start_member()
+            return
+        one_of = self.choices.one_of
+        number, member = self.choices.pick(list(self.members.items()), "member")
+        epoch = member.epoch
+        if self.choices.happens("another epoch", once_in=4):
+            leaves = LEAVES if member.instance is None else LEAVES_FOR_A_WHILE
+            epoch = one_of(member.previous_epoch, member.previous_epoch, leaves, leaves, JOINS, epoch + 1)
+        owned = one_of(member.assigned, member.assigned, member.assigned | member.revoking, 0, 0b111)
+        topics = self.choose_topics() if self.choices.happens("another subscription", once_in=12) else member.topics
+        self.send(Heartbeat(number, member.instance, epoch, owned, topics, one_of(None, None, None, 7)))
+
+    def repeat(self) -> None:
+        if self.past:
+            self.send(self.choices.pick(self.past[-12:], "earlier request"))
+
+    def use_offsets(self) -> None:
+        number = self.choices.pick([*self.members, NO_MEMBER], "member")
+        member = self.members.get(number)
+        epoch = self.choices.one_of(NO_GENERATION, 0)
+        if member is not None:
+            epoch = self.choices.one_of(member.epoch, member.epoch - 1, member.previous_epoch, member.epoch + 1, epoch)
+        partitions = self.choices.one_of((0,), (1,), (2,), (0, 1))
+        instance = None if member is None or self.choices.happens("no instance id", once_in=8) else member.instance
+        offsets = tuple(protocol.PartitionOffset(partition, 0) for partition in partitions)
+        commit = protocol.OffsetCommitRequest(number, instance, epoch, offsets)
+        self.announce(commit)
+        if member is None:
+            may_commit = epoch < 0 and not self.members
+            may_fetch = epoch < 0
+        else:
+            may_commit = instance == member.instance and all(member.may_commit(own, epoch) for own in partitions)
+            may_fetch = epoch == member.epoch
+        COMMITS.require_equal("whether it may commit", self.group.commit_error(commit, self.now) is None, may_commit)
+        fetch = protocol.OffsetFetchRequest(number, epoch, 1)
+        COMMITS.require_equal("whether it may fetch offsets", self.group.fetch_error(fetch) is None, may_fetch)
+
+    def wait(self) -> None:
+        """Time stops at the next timeout, where a timer that is off by one shows."""
+        self.now = min(self.now + self.choices.pick((1, 3, 30), "time in ms"), self.next_deadline_ms())
+        self.announce(f"the time is {self.now} ms")
+        self.group.check_time(self.now)
+        for number in [number for number, member in self.members.items() if member.deadline_ms <= self.now]:
+            self.remove(number)
+
+    def change_topics(self) -> None:
+        self.topics["u"] = self.choices.one_of((3,), (3, 4), (5,))
+        self.announce(f"topic u has the partitions {self.topics['u']}")
+
+    def fail_over(self) -> None:
+        self.announce("another coordinator loads the group")
+        self.group = ConsumerGroup(self.settings, Outbox(), ConsumerGroupObserver(), self.topics)
+        for record in read_while_compacted(self.records, self.choices):
+            self.group.replay(record)
+        LOADED.require(not self.group.is_unloadable, "the coordinator can't read the log")
+        self.group.start(self.now)
+        self.empty_since_ms = self.now
+        for member in self.members.values():
+            member.heard_ms = self.now
+            member.revocation_end_ms = self.now + member.rebalance_timeout_ms

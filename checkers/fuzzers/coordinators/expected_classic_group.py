@@ -1,0 +1,298 @@
+"""What a classic group must respond, and when it must give up on a member. The spec of the group has no clock.
+
+Source: KIP-62 (the two timeouts), KIP-134 (the initial delay), KIP-345 (static members), KIP-389 (the size), KIP-394.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, replace
+
+from logproof.model import protocol
+from logproof.model.events import NEVER
+from logproof.model.group.coordinator.generations import State
+from logproof.model.group.settings import Settings
+from logproof.model.protocol import (
+    NO_GENERATION,
+    NO_MEMBER,
+    NO_USER_DATA,
+    ClaimingMember,
+    Error,
+    JoinGroupRequest,
+    JoinGroupResponse,
+    RequestId,
+    Response,
+    SyncGroupResponse,
+)
+
+MemberRequest = protocol.SyncGroupRequest | protocol.HeartbeatRequest | protocol.OffsetCommitRequest
+
+
+@dataclass(slots=True)
+class ExpectedMember:
+    """`claim` is what the leader must be told of it."""
+
+    claim: ClaimingMember
+    session_timeout_ms: int = 0
+    rebalance_timeout_ms: int = 0
+    heard_ms: int = 0
+    assignment: int = 0
+    parked: RequestId | None = None
+    """Its JoinGroup while the group prepares a rebalance, or its SyncGroup while it completes one."""
+    owes_sync: bool = False
+
+    @property
+    def session_end_ms(self) -> int:
+        """A member can't send heartbeats while it waits for a response."""
+        return self.heard_ms + self.session_timeout_ms if self.parked is None else NEVER
+
+
+@dataclass(slots=True)
+class ExpectedClassicGroup:
+    """The driver sets `now`, and takes the responses."""
+
+    settings: Settings
+    now: int = 0
+    state: State = State.EMPTY
+    generation: int = 0
+    generations_begun: int = 0
+    leader: int | None = None
+    members: dict[int, ExpectedMember] = field(default_factory=dict)
+    promised_ids: dict[int, int] = field(default_factory=dict)
+    """Until when each member id is valid that was given out, and has not joined."""
+    is_assigned: bool = False
+    empty_since_ms: int = 0
+    phase_end_ms: int = NEVER
+    initial_delay_end_ms: int | None = None
+    stored: ExpectedClassicGroup | None = None
+    """What another coordinator must load."""
+    responses: dict[RequestId, Response] = field(default_factory=dict)
+
+    def holder_of(self, instance: int | None) -> int | None:
+        holders = {member.claim.instance: number for number, member in self.members.items()}
+        return None if instance is None else holders.get(instance)
+
+    def joined(self) -> list[int]:
+        return [number for number, member in self.members.items() if member.parked is not None]
+
+    def rebalance_end_ms(self) -> int:
+        timeouts = (member.rebalance_timeout_ms for member in self.members.values())
+        return self.now + max(timeouts, default=self.settings.max_poll_interval_ms)
+
+    def refuse_parked(self, member: ExpectedMember, error: Error) -> None:
+        if member.parked is not None:
+            kind = JoinGroupResponse if self.state is State.PREPARING_REBALANCE else SyncGroupResponse
+            self.responses[member.parked] = kind(error)
+        member.parked = None
+
+    def identity_error(self, number: int, instance: int | None) -> Error:
+        holder = self.holder_of(instance)
+        if holder is not None and holder > number:
+            return Error.FENCED_INSTANCE_ID
+        return Error.NONE if number in self.members and holder in (None, number) else Error.UNKNOWN_MEMBER_ID
+
+    # -- JoinGroup
+
+    def join(self, request_id: RequestId, request: JoinGroupRequest, *, is_cooperative: bool) -> None:
+        if error := self.join_error(request):
+            self.refuse_join(request_id, request, error)
+            return
+        number = request.spare if request.member_id == NO_MEMBER else request.member_id
+        owned = request.generation, request.owned
+        claim = ClaimingMember(number, request.instance_id, *owned, request.user_data, request.topics)
+        holder = self.holder_of(request.instance_id)
+        is_replacement = holder not in (None, number)
+        if number in self.members:
+            known = self.members[number].claim
+            has_news = is_cooperative and (known.generation, known.owned) != owned
+            rebalances = has_news or (self.is_assigned and number == self.leader)
+        elif holder is not None:
+            self.replace_member(holder, claim)
+            rebalances = request.changes_protocol or not self.is_assigned
+        else:
+            self.add_member(claim)
+            rebalances = True
+        member = self.members[number]
+        member.session_timeout_ms, member.rebalance_timeout_ms = request.timeouts_ms or self.settings.timeouts_ms
+        member.heard_ms = self.now
+        if rebalances or self.state is State.PREPARING_REBALANCE:
+            self.prepare_rebalance()
+            member.claim = claim
+            member.parked = request_id
+            self.end_join_if_complete()
+            return
+        if is_replacement:
+            self.store()
+        self.confirm_join(request_id, number)
+
+    def join_error(self, request: JoinGroupRequest) -> Error:
+        holder = self.holder_of(request.instance_id)
+        counted = self.joined() if self.state is State.PREPARING_REBALANCE else list(self.members)
+        has_place = (holder if request.member_id == NO_MEMBER else request.member_id) in counted
+        if not has_place and len(counted) >= self.settings.group_max_size:
+            return Error.GROUP_MAX_SIZE_REACHED
+        if request.member_id in self.promised_ids:
+            return Error.NONE
+        if request.member_id != NO_MEMBER:
+            return self.identity_error(request.member_id, request.instance_id)
+        if request.instance_id is None:
+            return Error.UNKNOWN_MEMBER_ID if request.spare in self.members else Error.MEMBER_ID_REQUIRED
+        return Error.FENCED_INSTANCE_ID if holder is not None and holder > request.spare else Error.NONE
+
+    def refuse_join(self, request_id: RequestId, request: JoinGroupRequest, error: Error) -> None:
+        self.responses[request_id] = JoinGroupResponse(error)
+        if error is Error.GROUP_MAX_SIZE_REACHED:
+            self.remove(request.member_id)
+        elif error is Error.MEMBER_ID_REQUIRED:
+            session_timeout_ms, _ = request.timeouts_ms or self.settings.timeouts_ms
+            self.promised_ids[request.spare] = self.now + session_timeout_ms
+            self.responses[request_id] = JoinGroupResponse(error, request.spare)
+
+    def confirm_join(self, request_id: RequestId, number: int) -> None:
+        claims = tuple(self.members[other].claim for other in sorted(self.members)) if number == self.leader else None
+        self.responses[request_id] = JoinGroupResponse(Error.NONE, number, self.generation, claims)
+
+    def add_member(self, claim: ClaimingMember) -> None:
+        self.promised_ids.pop(claim.member, None)
+        self.members[claim.member] = ExpectedMember(claim)
+        if self.initial_delay_end_ms is not None:
+            delay_ms = self.settings.group_initial_rebalance_delay_ms
+            self.phase_end_ms = min(self.now + delay_ms, self.initial_delay_end_ms)
+
+    def replace_member(self, old: int, claim: ClaimingMember) -> None:
+        member = self.members.pop(old)
+        self.refuse_parked(member, Error.FENCED_INSTANCE_ID)
+        self.members[claim.member] = ExpectedMember(claim, assignment=member.assignment)
+        if self.leader == old:
+            self.leader = claim.member
+
+    # -- the other requests
+
+    def hear(self, request: MemberRequest, refused_in: State) -> Error:
+        """The error for a request of a member. One of the present generation renews the session."""
+        if error := self.identity_error(request.member_id, request.instance_id):
+            return error
+        if request.generation != self.generation:
+            return Error.ILLEGAL_GENERATION
+        self.members[request.member_id].heard_ms = self.now
+        return Error.REBALANCE_IN_PROGRESS if self.state is refused_in else Error.NONE
+
+    def commit_error(self, request: protocol.OffsetCommitRequest) -> Error:
+        if request.generation == NO_GENERATION and self.state is State.EMPTY:
+            return Error.NONE
+        return self.hear(request, State.COMPLETING_REBALANCE)
+
+    def sync(self, request_id: RequestId, request: protocol.SyncGroupRequest) -> None:
+        if error := self.hear(request, State.PREPARING_REBALANCE):
+            self.responses[request_id] = SyncGroupResponse(error)
+            return
+        member = self.members[request.member_id]
+        member.owes_sync = False
+        member.parked = request_id
+        if self.state is State.STABLE:
+            self.send_assignments()
+        elif request.member_id == self.leader and request.assignments is not None and not self.is_assigned:
+            for number, other in self.members.items():
+                other.assignment = request.assignments.get(number, 0)
+            self.is_assigned = True
+            self.store()
+
+    def send_assignments(self) -> None:
+        self.state = State.STABLE
+        for member in self.members.values():
+            if member.parked is not None:
+                self.responses[member.parked] = SyncGroupResponse(Error.NONE, member.assignment)
+                member.parked = None
+                member.heard_ms = self.now
+
+    def remove(self, number: int) -> None:
+        self.promised_ids.pop(number, None)
+        if number in self.members:
+            self.refuse_parked(self.members.pop(number), Error.UNKNOWN_MEMBER_ID)
+            self.prepare_rebalance()
+            self.end_join_if_complete()
+
+    # -- rebalances
+
+    def prepare_rebalance(self) -> None:
+        if self.state is State.PREPARING_REBALANCE:
+            return
+        for member in self.members.values():
+            self.refuse_parked(member, Error.REBALANCE_IN_PROGRESS)
+            member.owes_sync = False
+        self.phase_end_ms = self.rebalance_end_ms()
+        if self.state is State.EMPTY:
+            self.initial_delay_end_ms = self.phase_end_ms
+            self.phase_end_ms = self.now + self.settings.group_initial_rebalance_delay_ms
+        self.state = State.PREPARING_REBALANCE
+        self.is_assigned = False
+
+    def end_join_if_complete(self) -> None:
+        awaits_more = self.promised_ids or self.initial_delay_end_ms is not None
+        if self.state is State.PREPARING_REBALANCE and len(self.joined()) == len(self.members) and not awaits_more:
+            self.end_join()
+
+    def end_join(self) -> None:
+        """Static members stay without joining, but somebody must have joined to be the leader."""
+        joined = self.joined()
+        for number, member in tuple(self.members.items()):
+            if number not in joined and member.claim.instance is None:
+                del self.members[number]
+        self.phase_end_ms = self.rebalance_end_ms()
+        if self.members and not joined:
+            return
+        self.generations_begun += 1
+        self.generation = self.generations_begun
+        self.initial_delay_end_ms = None
+        self.state = State.COMPLETING_REBALANCE if joined else State.EMPTY
+        if self.leader not in joined:
+            self.leader = next(iter(joined), None)
+        for number, member in self.members.items():
+            if member.parked is not None:
+                self.confirm_join(member.parked, number)
+                self.members[number] = replace(member, parked=None, owes_sync=True, heard_ms=self.now)
+        if not joined:
+            self.phase_end_ms = NEVER
+            self.empty_since_ms = self.now
+            self.store()
+
+    # -- time, and the log
+
+    def next_deadline_ms(self) -> int:
+        sessions = [member.session_end_ms for member in self.members.values()]
+        return min([self.phase_end_ms, *sessions, *self.promised_ids.values()])
+
+    def expire(self) -> None:
+        if any(end_ms <= self.now for end_ms in self.promised_ids.values()):
+            self.promised_ids = {number: end_ms for number, end_ms in self.promised_ids.items() if end_ms > self.now}
+            self.end_join_if_complete()
+        for number in tuple(self.members):
+            if self.members[number].session_end_ms <= self.now:
+                self.remove(number)
+        if self.phase_end_ms > self.now:
+            return
+        self.phase_end_ms = NEVER
+        if self.state is State.PREPARING_REBALANCE:
+            self.end_join()
+            return
+        for number in [number for number, member in self.members.items() if member.owes_sync]:
+            self.remove(number)
+
+    def store(self) -> None:
+        members = {number: replace(member) for number, member in self.members.items()}
+        self.stored = replace(self, members=members, stored=None)
+
+    def after_failover(self) -> ExpectedClassicGroup:
+        """The group that was last stored, with new sessions. No generation is used again."""
+        loaded = ExpectedClassicGroup(self.settings, self.now, generations_begun=self.generations_begun)
+        if self.stored is None:
+            return loaded
+        loaded.stored = self.stored
+        loaded.generation = self.stored.generation
+        loaded.leader = self.stored.leader
+        loaded.empty_since_ms = self.stored.empty_since_ms
+        for number, member in sorted(self.stored.members.items()):
+            claim = member.claim._replace(user_data=NO_USER_DATA)
+            loaded.members[number] = replace(member, claim=claim, heard_ms=self.now, parked=None, owes_sync=False)
+            loaded.state = State.STABLE
+            loaded.is_assigned = True
+        return loaded

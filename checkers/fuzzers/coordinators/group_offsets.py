@@ -1,0 +1,315 @@
+"""A group coordinator commits, stages, deletes and expires offsets, while its log lags, refuses writes or is cut.
+
+Its groups have one member at most, and change their protocols. `classic_group` and `consumer_group` have the members.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from itertools import count
+from typing import Final, NamedTuple
+
+from msgspec import structs
+
+from logproof.checkers.fuzzers.components.harness import Harness
+from logproof.checkers.fuzzers.coordinators.group_log import GroupLog
+from logproof.checkers.fuzzers.coordinators.leader_log import LeaderLog
+from logproof.checkers.fuzzers.coordinators.offset_rules import Effect, check_fetch, effect_of, no_effect
+from logproof.checkers.refinement.services.groups import GROUP_IN_LOG, OFFSETS_IN_LOG, REFUSALS, is_in_log
+from logproof.checkers.results.violation import Property
+from logproof.checkers.simulator.bugs import bugs_of
+from logproof.model import protocol
+from logproof.model.controller.metadata import Metadata, PartitionRecord, PartitionState, RemoveTopic
+from logproof.model.group.coordinator.consumer_group import ConsumerGroup
+from logproof.model.group.coordinator.coordinator import RETRY_MS, Coordinator, Group, GroupCoordinatorObserver
+from logproof.model.group.coordinator.records import OF_CONSUMER_GROUPS, Kind
+from logproof.model.group.coordinator.staged_offsets import StagingSwitches
+from logproof.model.group.settings import Protocol, Settings
+from logproof.model.log.records.batch import Batch, Producer, encode
+from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
+from logproof.model.log.records.record import Record
+from logproof.model.protocol import NO_GENERATION, NO_MEMBER, Error, GroupRequest, RequestId
+
+TIMELY = Property("GRP-4", "responses_leave_at_their_commits", "a response leaves just when all before it is committed")
+EXPIRED = Property("OFF-3", "just_old_offsets_expire", "offsets and unused groups go at the first check that they may")
+DELETED = Property("OFF-5", "deletions_are_checked_at_once", "the offsets of a deleted topic go without delay")
+CONFIGURED: Final = "g"
+STEPS: Final = 100
+CHECK_INTERVAL_MS: Final = 400
+RETENTION_MS: Final = 800
+
+
+class Awaited(NamedTuple):
+    """A request, the high watermark at which its response is due, and whether that is to accept it."""
+
+    request: GroupRequest
+    due_offset: int
+    is_accepted: bool | None
+
+
+class GroupOffsetsDriver:
+    """A run has one group, which is configured or not."""
+
+    def __init__(self, harness: Harness) -> None:
+        self.choices = harness.choices
+        self.announce = harness.announce
+        self.bugs = bugs_of(harness.bug)
+        self.name = self.choices.pick((CONFIGURED, "other", "other"), "group")
+        self.defaults = Settings(
+            session_timeout_ms=1000,
+            max_poll_interval_ms=1000,
+            group_initial_rebalance_delay_ms=0,
+            offsets_retention_ms=RETENTION_MS,
+            offsets_retention_check_interval_ms=CHECK_INTERVAL_MS,
+            switches=self.bugs.group,
+        )
+        self.settings = replace(self.defaults, is_removed_when_empty=self.choices.flag("it is removed when empty"))
+        if self.choices.flag("the protocol of KIP-848"):
+            self.settings = replace(self.settings, protocol=Protocol.CONSUMER, assignor="server-uniform")
+        self.metadata = Metadata([0])
+        self.create_topic("t")
+        self.create_topic("unread")
+        self.log = LeaderLog()
+        self.awaited: dict[RequestId, Awaited] = {}
+        self.numbers = count()
+        self.now = 0
+
+    def create_topic(self, name: str) -> None:
+        state = PartitionState(protocol.Topic(name), 0, (0,), frozenset({0}))
+        self.metadata.replay([PartitionRecord(self.metadata.next_partition, state)])
+
+    @property
+    def group(self) -> Group | None:
+        hosted = self.coordinator.groups.get(self.name)
+        return None if hosted is None else hosted.group
+
+    def run(self) -> None:
+        self.load()
+        weights = {self.commit: 5, self.end_transaction: 3, self.fetch: 5, self.delete: 3, self.change_member: 5}
+        weights |= {self.replicate: 7, self.wait: 7, self.change_isr: 1, self.recreate_topic: 1, self.fail_over: 2}
+        for _ in range(STEPS):
+            self.choices.pick_by_weight(weights, "step")()
+            self.check_responses()
+            self.compare_memory()
+
+    def check_responses(self) -> None:
+        for request_id, response in self.coordinator.take_answers():
+            TIMELY.require(request_id in self.awaited, "a request gets a second response")
+            request, due_offset, is_accepted = self.awaited.pop(request_id)
+            TIMELY.require(due_offset <= self.log.high_watermark, f"it leaves before offset {due_offset} is committed")
+            if is_accepted is not None:
+                REFUSALS.require(is_accepted != bool(response.error), f"{request} gets {response.error.name}")
+            elif isinstance(request, protocol.OffsetFetchRequest):
+                check_fetch(request, response, self.group, self.stored)
+        for request, due_offset, _ in self.awaited.values():
+            waits_for_members = isinstance(request, protocol.JoinGroupRequest | protocol.SyncGroupRequest)
+            TIMELY.require(waits_for_members or due_offset > self.log.high_watermark, f"{request} has no response")
+
+    def compare_memory(self) -> None:
+        hosted = self.coordinator.groups.get(self.name)
+        values = self.stored.values(self.name)
+        if hosted is None:
+            GROUP_IN_LOG.require(not values and self.name != CONFIGURED, "the coordinator has forgotten the group")
+            return
+        OFFSETS_IN_LOG.require_equal("the offsets in memory", hosted.offsets.latest, self.stored.offsets(self.name))
+        is_consumer_group = isinstance(hosted.group, ConsumerGroup)
+        protocols = {key.kind in OF_CONSUMER_GROUPS for key in values if key.kind is not Kind.OFFSET}
+        GROUP_IN_LOG.require(protocols <= {is_consumer_group}, "the log has records of the other protocol")
+        GROUP_IN_LOG.require(is_in_log(hosted.group, values), "the group in memory is not that of the log")
+        if self.name == CONFIGURED:
+            GROUP_IN_LOG.require_equal("the settings of the group", hosted.settings, self.settings)
+        EXPIRED.require(hosted.expiry_check_ms <= self.now + CHECK_INTERVAL_MS, "the next check for expiry is late")
+
+    def send(self, request: GroupRequest, *, is_accepted: bool | None = None) -> None:
+        request = structs.replace(request, group_id=self.name)
+        self.announce(request)
+        request_id = RequestId(0, next(self.numbers))
+        unchanged = no_effect(self.stored, self.name)
+        effect = effect_of(request, self.group, self.stored, self.metadata, self.now)
+        is_accepted = effect.is_accepted if is_accepted is None else is_accepted
+        end_before = self.log.end_offset
+        self.coordinator.handle(request_id, request, self.now)
+        self.note_writes(end_before)
+        errors = [response.error for _, response in self.coordinator.sent]
+        if not self.log.is_writable and Error.COORDINATOR_NOT_AVAILABLE in errors:
+            self.awaited[request_id] = Awaited(request, 0, is_accepted=False)
+            unchanged.compare(self.stored, self.name)
+            return
+        is_refused_at_once = isinstance(request, protocol.TxnOffsetCommitRequest) and not is_accepted
+        is_immediate = is_refused_at_once or isinstance(request, protocol.OffsetFetchRequest)
+        self.awaited[request_id] = Awaited(request, 0 if is_immediate else self.written_offset, is_accepted)
+        effect.compare(self.stored, self.name)
+
+    def note_writes(self, end_before: int) -> None:
+        """Responses wait for what the coordinator has written, and not for markers."""
+        if self.log.end_offset > end_before:
+            self.written_offset = self.log.end_offset
+
+    # -- requests
+
+    def choose_member(self) -> tuple[int, int]:
+        """A member id and its generation or epoch. Either may be missing."""
+        group = self.group
+        number = 0
+        generation = 0
+        if group is not None and group.members:
+            number = min(group.members)
+            generation = group.members[number].epoch if isinstance(group, ConsumerGroup) else group.generation
+        elif not self.choices.happens("an unknown member", once_in=6):
+            return NO_MEMBER, NO_GENERATION
+        one_of = self.choices.one_of
+        return one_of(number, number, NO_MEMBER), one_of(generation, generation, NO_GENERATION)
+
+    def choose_partitions(self) -> tuple[int, ...]:
+        read, unread = self.metadata.partitions
+        return self.choices.one_of((read,), (unread,), (read, unread))
+
+    def commit(self) -> None:
+        number, generation = self.choose_member()
+        offsets = tuple(protocol.PartitionOffset(own, next(self.numbers), 7) for own in self.choose_partitions())
+        texts = tuple(self.choices.one_of("", "text") for _ in offsets)
+        if self.choices.happens("a transaction", once_in=3):
+            producer = self.choices.one_of(0, 1), 0
+            self.send(protocol.TxnOffsetCommitRequest(number, 0, generation, offsets, "app", producer, metadata=texts))
+        else:
+            self.send(protocol.OffsetCommitRequest(number, 0, generation, offsets, metadata=texts))
+
+    def fetch(self) -> None:
+        partitions = sum(1 << own for own in self.choose_partitions())
+        self.send(protocol.OffsetFetchRequest(*self.choose_member(), partitions, self.choices.flag("only stable ones")))
+
+    def delete(self) -> None:
+        partitions = sum(1 << own for own in self.choose_partitions())
+        request = self.choices.one_of(protocol.DeleteGroupRequest(), protocol.OffsetDeleteRequest(partitions))
+        self.send(request)
+        if isinstance(request, protocol.DeleteGroupRequest) and self.awaited[max(self.awaited)].is_accepted:
+            GROUP_IN_LOG.require_equal("what is left of the group", self.stored.values(self.name), {})
+
+    def change_member(self) -> None:
+        """A group without members takes either protocol, unless it is configured."""
+        group = self.group
+        number = next(self.numbers)
+        topics = self.choices.one_of(None, None, ("unread",))
+        if group is None or group.is_empty:
+            is_new_protocol = self.choices.flag("a member of KIP-848")
+            fits = self.name != CONFIGURED or is_new_protocol == isinstance(group, ConsumerGroup)
+        elif self.choices.happens("a member of the other protocol", once_in=6) or not group.members:
+            is_new_protocol = not isinstance(group, ConsumerGroup)
+            fits = False
+        else:
+            self.continue_member(group, min(group.members))
+            return
+        if is_new_protocol:
+            self.send(protocol.ConsumerGroupHeartbeatRequest(number, 0, protocol.JOINS, 0, topics), is_accepted=fits)
+        else:
+            join = protocol.JoinGroupRequest(NO_MEMBER, number, 0, NO_GENERATION, 0, topics=topics)
+            self.send(join, is_accepted=None if fits else False)
+            self.check_time()
+
+    def continue_member(self, group: Group, number: int) -> None:
+        if isinstance(group, ConsumerGroup):
+            self.send(protocol.ConsumerGroupHeartbeatRequest(number, 0, protocol.LEAVES, 0), is_accepted=True)
+        elif group.members[number].must_sync:
+            self.send(protocol.SyncGroupRequest(number, 0, group.generation, {number: 1}))
+        else:
+            self.send(protocol.LeaveGroupRequest(number), is_accepted=True)
+
+    # -- time
+
+    def wait(self) -> None:
+        end_ms = self.now + self.choices.pick((1, 200, 400, 400), "time in ms")
+        self.now = max(self.now, min(end_ms, self.coordinator.next_deadline()))
+        self.check_time()
+
+    def check_time(self) -> None:
+        self.announce(f"the time is {self.now} ms")
+        hosted = self.coordinator.groups.get(self.name)
+        effect = no_effect(self.stored, self.name)
+        had_records = bool(self.stored.values(self.name))
+        is_due = hosted is not None and max(hosted.expiry_check_ms, hosted.retry_ms) <= self.now
+        is_settled = hosted is not None and not effect.offsets and not hosted.offsets.is_replicating
+        end_before = self.log.end_offset
+        self.coordinator.check_time(self.now)
+        self.note_writes(end_before)
+        if hosted is not None and is_due and self.log.is_writable:
+            self.expire(effect, hosted.group)
+            if had_records and not hosted.group.is_unknown:
+                must_go = is_settled and self.is_unused(hosted.group)
+                EXPIRED.require_equal("whether the group is removed", not self.stored.values(self.name), must_go)
+        effect.compare(self.stored, self.name, EXPIRED)
+        wait_ms = self.coordinator.next_deadline() - self.now
+        EXPIRED.require(0 < wait_ms <= RETRY_MS, f"the coordinator looks at the time again after {wait_ms} ms")
+
+    def expire(self, effect: Effect, group: Group) -> None:
+        staged = self.stored.staged_since(self.name, self.log.end_offset)
+        for partition, offset in tuple(effect.offsets.items()):
+            is_old = group.is_empty and self.now - max(group.empty_ms, offset.committed_ms) > RETENTION_MS
+            if partition not in self.metadata.partitions or (is_old and partition not in staged):
+                effect.delete(1 << partition)
+
+    def is_unused(self, group: Group) -> bool:
+        is_kept = self.name == CONFIGURED and not self.settings.is_removed_when_empty
+        has_staged = self.stored.staged_since(self.name, self.log.end_offset)
+        return group.is_empty and self.now - group.empty_ms >= CHECK_INTERVAL_MS and not is_kept and not has_staged
+
+    def recreate_topic(self) -> None:
+        self.announce("a topic is deleted, and created again")
+        self.metadata.replay([RemoveTopic("unread", self.metadata.topics["unread"])])
+        self.create_topic("unread")
+        self.coordinator.check_offsets_soon()
+        for hosted in self.coordinator.groups.values():
+            DELETED.require(hosted.expiry_check_ms <= self.now, f"the offsets stay until {hosted.expiry_check_ms} ms")
+
+    # -- the log
+
+    def end_transaction(self) -> None:
+        producer = Producer(self.choices.one_of(0, 1), 0, -1)
+        outcome = self.choices.one_of(ControlType.COMMIT, ControlType.ABORT)
+        self.announce(f"the log gets a marker for producer {producer.id}: {outcome.name}")
+        record = Record(0, self.now, *encode_control(EndTransaction(outcome, 0)))
+        marker = encode(Batch(0, [record], producer=producer, is_transactional=True, is_control=True))
+        end_offset = self.log.append(marker, acks=1)
+        self.coordinator.end_transaction(producer.id, end_offset, commits=outcome is ControlType.COMMIT)
+
+    def replicate(self) -> None:
+        self.log.high_watermark = self.log.choose_replicated_end(self.choices)
+        self.log.is_writable = True
+        self.announce(f"the high watermark is {self.log.high_watermark}, and enough replicas are in sync")
+        self.coordinator.commit(self.now)
+
+    def change_isr(self) -> None:
+        self.announce("too few replicas are in sync")
+        self.log.is_writable = False
+
+    def fail_over(self) -> None:
+        self.log.truncate(self.log.choose_replicated_end(self.choices))
+        self.announce(f"another coordinator loads the log up to offset {self.log.end_offset}")
+        errors = {request_id: response.error for request_id, response in self.coordinator.refuse_unanswered()}
+        TIMELY.require_equal("the last responses", errors, dict.fromkeys(self.awaited, Error.NOT_COORDINATOR))
+        self.awaited.clear()
+        self.load()
+
+    def load(self) -> None:
+        """A coordinator refuses all requests until it has read its log, and all of that is committed."""
+        self.stored = GroupLog(self.log)
+        self.written_offset = self.log.end_offset
+        self.coordinator = Coordinator(
+            0, self.log, self.metadata, [self.settings], lambda _: GroupCoordinatorObserver()
+        )
+        self.coordinator.defaults = self.defaults
+        bugs = self.bugs.transactions
+        self.coordinator.switches = StagingSwitches(bugs.unstable_offset_fetched, bugs.generation_not_checked)
+        if self.log.batches:
+            self.coordinator.load(len(self.log.batches) - 1, self.now)
+            self.expect_loading()
+        self.coordinator.load(1, self.now)
+        while self.log.high_watermark < self.log.end_offset:
+            self.expect_loading()
+            self.replicate()
+        TIMELY.require(self.coordinator.is_active, "the coordinator is not active, although its log is committed")
+
+    def expect_loading(self) -> None:
+        request = protocol.OffsetFetchRequest(NO_MEMBER, NO_GENERATION, 1, group_id=self.name)
+        self.coordinator.handle(RequestId(1, 0), request, self.now)
+        errors = [response.error for _, response in self.coordinator.take_answers()]
+        TIMELY.require_equal("the errors while it loads", errors, [Error.COORDINATOR_LOAD_IN_PROGRESS])

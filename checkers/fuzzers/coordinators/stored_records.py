@@ -1,0 +1,19 @@
+"""What a new coordinator reads of the records that one group has written."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from logproof.checkers.environment.choices import Choices
+from logproof.model.group.coordinator.log import decode_batch, encode_batch
+from logproof.model.group.coordinator.records import Record
+
+
+def read_while_compacted(records: Sequence[Record], choices: Choices) -> Sequence[Record]:
+    """The records after they were encoded. From some place on, compaction has removed those that are replaced."""
+    if not records:
+        return ()
+    last_places = {record.key: place for place, record in enumerate(records)}
+    intact = choices.between(0, len(records), "records that are read before the compaction")
+    left = tuple(record for place, record in enumerate(records) if place < intact or last_places[record.key] == place)
+    return decode_batch(encode_batch("g", left, 0)).records

@@ -1,0 +1,241 @@
+"""The coordinator of one transactional id gets requests of any epoch, while its log lags, refuses writes or is cut.
+
+The spec checks each decision. The driver checks that it takes effect when it is committed, and all that needs a clock.
+
+Source: KIP-98, KIP-890.
+"""
+
+from __future__ import annotations
+
+from itertools import count
+from typing import Final, NamedTuple
+
+from logproof.checkers.fuzzers.components.harness import Harness
+from logproof.checkers.fuzzers.coordinators.leader_log import MIN_ISR, LeaderLog
+from logproof.checkers.refinement.transaction_coordinator import objection_to
+from logproof.checkers.results.violation import Property
+from logproof.checkers.simulator.bugs import bugs_of
+from logproof.checkers.simulator.checks.transactions import DECIDED, LOADED
+from logproof.model import protocol
+from logproof.model.events import NEVER
+from logproof.model.group.partitions import partitions_of
+from logproof.model.protocol import NO_EPOCH, NO_PRODUCER_ID, Error, RequestId, TransactionRequest, TransactionResponse
+from logproof.model.transactions.coordinator import TransactionCoordinator, decode_records
+from logproof.model.transactions.metadata import DEAD, Decision, Rules, State, TransactionMetadata
+from logproof.model.transactions.observer import Change, TransactionCoordinatorObserver
+from logproof.model.transactions.settings import TransactionSettings
+
+RESPONSES = Property("TXN-6", "decisions_are_told_when_committed", "a request gets its response as soon as it can")
+TIMERS = Property("TXN-6", "transaction_timers_are_exact", "transactions time out, and ids expire, at their times")
+MARKERS = Property("TXN-5", "markers_reach_each_partition", "a marker is sent again until its partition confirms it")
+NAME: Final = "app"
+STEPS: Final = 80
+
+
+class Write(NamedTuple):
+    """A record that is not committed, and the request that waits for it."""
+
+    record: TransactionMetadata
+    error: Error
+    request_id: RequestId | None
+
+
+class Decisions(TransactionCoordinatorObserver):
+    """Keeps what a coordinator has decided in one step."""
+
+    def __init__(self) -> None:
+        self.changes: list[Change] = []
+
+    def decide(self, change: Change) -> None:
+        self.changes.append(change)
+
+
+class TransactionCoordinatorDriver:
+    """Has the time, and the partitions that get the markers."""
+
+    def __init__(self, harness: Harness) -> None:
+        self.choices = harness.choices
+        self.announce = harness.announce
+        self.settings = TransactionSettings(
+            version=self.choices.pick((2, 2, 1), "transaction.version"),
+            transaction_timeout_ms=10,
+            transactional_id_expiration_ms=30,
+            retry_backoff_ms=2,
+            max_epoch=self.choices.pick((3, 5), "last epoch"),
+            switches=bugs_of(harness.bug).transactions,
+        )
+        self.numbers = count()
+        self.rules = Rules(self.settings, self.numbers.__next__)
+        self.log = LeaderLog()
+        self.decisions = Decisions()
+        self.producers = [(NO_PRODUCER_ID, NO_EPOCH)]
+        self.responses: list[tuple[RequestId, TransactionResponse]] = []
+        self.now = 0
+        self.load()
+
+    def load(self) -> None:
+        records = [record for batch in self.log.batches for _, record in decode_records(batch.data)]
+        self.coordinator = TransactionCoordinator(next(self.numbers), self.log, self.rules, self.decisions, self.now)
+        self.is_loading = True
+        self.since_ms = self.now
+        self.retry_ms = 0
+        self.adopt(records[-1] if records else DEAD)
+
+    def adopt(self, record: TransactionMetadata) -> None:
+        self.current = record
+        self.write: Write | None = None
+        self.unsent = set(partitions_of(record.partitions)) if record.is_ending else set()
+        self.unconfirmed: list[int] = []
+        if record.producer not in self.producers:
+            self.producers.append(record.producer)
+
+    def run(self) -> None:
+        weights = {self.send: 12, self.confirm_marker: 5, self.wait: 3, self.change_isr: 1, self.fail_over: 1}
+        for _ in range(STEPS):
+            self.choices.pick_by_weight(weights, "step")()
+            if not self.choices.happens("the followers lag", once_in=3):
+                self.replicate()
+            self.work()
+            RESPONSES.require_equal("the responses", self.coordinator.answers, self.responses)
+            self.coordinator.answers.clear()
+            self.responses.clear()
+
+    def take_decision(self, request_id: RequestId | None, end_before: int) -> Decision:
+        """Check the decision of the last step, and that just its record was written."""
+        DECIDED.require_equal("the number of decisions", len(self.decisions.changes), 1)
+        change = self.decisions.changes.pop()
+        LOADED.require_equal("the metadata that it decides on", change.old, self.current)
+        difference = objection_to(change, self.settings.version, self.settings.max_epoch)
+        DECIDED.require(not difference, difference)
+        error, record = change.decision
+        written = [stored for batch in self.log.read(end_before, 2) for _, stored in decode_records(batch.data)]
+        MIN_ISR.require_equal("the new records", written, [record] if record and self.log.is_writable else [])
+        if written:
+            self.write = Write(written[0], error, request_id)
+        elif record is not None:
+            self.retry_ms = self.now + self.settings.retry_backoff_ms
+        return change.decision
+
+    # -- what the coordinator does by itself
+
+    def due_ms(self) -> int:
+        current = self.current
+        if self.is_loading or self.write or current.state is State.DEAD or (self.unconfirmed and not self.unsent):
+            return NEVER
+        limit_ms = 0 if current.is_ending else self.settings.transactional_id_expiration_ms
+        if current.state is State.ONGOING:
+            limit_ms = current.timeout_ms or self.settings.transaction_timeout_ms
+        return max(self.since_ms + limit_ms, self.retry_ms, self.now)
+
+    def work(self) -> None:
+        coordinator = self.coordinator
+        coordinator.commit(self.now)
+        wake_ms = min(map(coordinator.due_ms, coordinator.entries.values()), default=NEVER)
+        TIMERS.require_equal("the time of its next work", max(wake_ms, self.now), self.due_ms())
+        is_due = self.due_ms() == self.now
+        partitions = sorted(self.unsent) if is_due else []
+        end_before = self.log.end_offset
+        MARKERS.require_equal("the markers", coordinator.work(self.now), list(map(self.marker_for, partitions)))
+        if partitions:
+            self.unconfirmed += partitions
+            self.unsent.clear()
+        elif is_due:
+            self.take_decision(None, end_before)
+        TIMERS.require_equal("what it decides before its time", self.decisions.changes, [])
+
+    def marker_for(self, partition: int) -> tuple[str, protocol.WriteTxnMarkerRequest]:
+        current = self.current
+        producer = current.producer_id, current.epoch
+        commits = current.state is State.PREPARE_COMMIT
+        version = current.version or self.settings.version
+        return NAME, protocol.WriteTxnMarkerRequest(
+            partition, producer, commits, self.coordinator.epoch, version=version
+        )
+
+    # -- steps
+
+    def choose_request(self) -> TransactionRequest:
+        one_of = self.choices.one_of
+        producer = self.current.producer
+        if self.choices.happens("another producer", once_in=3):
+            producer = one_of(self.producers[0], *self.producers[-3:], (self.current.producer_id, self.current.epoch))
+        if producer[1] == self.settings.max_epoch:  # no producer is given this epoch; it is only for markers
+            producer = NO_PRODUCER_ID, NO_EPOCH
+        version = one_of(2, 2, 1)
+        if producer[0] == NO_PRODUCER_ID or self.choices.happens("InitProducerId", once_in=6):
+            return protocol.InitTransactionsRequest(NAME, producer, one_of(None, 6), version=version)
+        if self.choices.flag("EndTxn"):
+            return protocol.EndTxnRequest(NAME, producer, self.choices.flag("commit"), version=version)
+        only_verifies = self.choices.happens("only a verification", once_in=4)
+        return protocol.AddPartitionsToTxnRequest(NAME, producer, one_of(0, 1), only_verifies, version=version)
+
+    def send(self) -> None:
+        request = self.choose_request()
+        self.announce(request)
+        request_id = RequestId(0, next(self.numbers))
+        end_before = self.log.end_offset
+        self.coordinator.handle(request_id, request, self.now)
+        only_verifies = isinstance(request, protocol.AddPartitionsToTxnRequest) and request.verify_only
+        if self.is_loading:
+            response = TransactionResponse(Error.COORDINATOR_LOAD_IN_PROGRESS)
+        elif self.write is not None and not only_verifies:
+            response = TransactionResponse(Error.CONCURRENT_TRANSACTIONS, *self.current.producer)
+        elif (decision := self.take_decision(request_id, end_before)).record is None:
+            response = TransactionResponse(decision.error, *self.current.producer)
+        elif not self.log.is_writable:
+            response = TransactionResponse(Error.COORDINATOR_NOT_AVAILABLE)
+        else:
+            self.check_settings(request, decision.record)
+            return
+        self.responses.append((request_id, response))
+
+    def check_settings(self, request: TransactionRequest, record: TransactionMetadata) -> None:
+        """The spec has neither the version nor the timeout in its records."""
+        highest = self.settings.version
+        if not isinstance(request, protocol.InitTransactionsRequest):
+            MARKERS.require_equal("the stored version", record.version or highest, min(request.version, highest))
+        elif record.state is State.EMPTY:
+            TIMERS.require_equal("the stored timeout", record.timeout_ms or None, request.transaction_timeout_ms)
+
+    def replicate(self) -> None:
+        if self.log.high_watermark == self.log.end_offset:
+            return
+        self.announce("the log is committed")
+        self.log.high_watermark = self.log.end_offset
+        self.is_loading = False
+        if self.write is not None:
+            record, error, request_id = self.write
+            if request_id is not None:
+                self.responses.append((request_id, TransactionResponse(error, *record.producer)))
+            if {record.state, self.current.state} != {State.ONGOING}:
+                self.since_ms = self.now
+            self.adopt(record)
+
+    def confirm_marker(self) -> None:
+        if self.unconfirmed:
+            partition = self.unconfirmed.pop()
+            has_failed = self.choices.happens("a marker fails", once_in=4)
+            self.announce(f"the marker for partition {partition} {'has failed' if has_failed else 'is written'}")
+            self.coordinator.note_marker(NAME, partition, self.now, is_written=not has_failed)
+            if has_failed:
+                self.unsent.add(partition)
+                self.retry_ms = self.now + self.settings.retry_backoff_ms
+
+    def wait(self) -> None:
+        self.now = min(self.now + self.choices.pick((1, 4, 12, 30), "time in ms"), self.due_ms())
+        self.log.is_writable = True
+        self.announce(f"the time is {self.now} ms, and enough replicas are in sync")
+
+    def change_isr(self) -> None:
+        self.announce("too few replicas are in sync")
+        self.log.is_writable = False
+
+    def fail_over(self) -> None:
+        end_offset = self.log.choose_replicated_end(self.choices)
+        self.announce(f"another coordinator loads the log up to offset {end_offset}")
+        self.coordinator.refuse_waiting()
+        waiting = [] if self.write is None or self.write.request_id is None else [self.write.request_id]
+        refusals = [(request_id, TransactionResponse(Error.NOT_COORDINATOR)) for request_id in waiting]
+        RESPONSES.require_equal("the last responses", self.coordinator.answers, refusals)
+        self.log.truncate(end_offset)
+        self.load()
