@@ -36,12 +36,14 @@ from logproof.checkers.fuzzers.coordinators.transaction_coordinator import Trans
 from logproof.checkers.fuzzers.fuzzer import Fuzzer, Outcome
 from logproof.checkers.fuzzers.saved import SavedChoices
 from logproof.checkers.fuzzers.storage.batches import BatchesDriver
+from logproof.checkers.fuzzers.storage.cleaner import CleanerDriver
 from logproof.checkers.fuzzers.storage.control_records import ControlRecordsDriver
 from logproof.checkers.fuzzers.storage.damaged_logs import DamagedLogDriver
 from logproof.checkers.fuzzers.storage.disks import DisksDriver
 from logproof.checkers.fuzzers.storage.group_records import GroupRecordsDriver
 from logproof.checkers.fuzzers.storage.log_directory import DirectoryDriver
 from logproof.checkers.fuzzers.storage.partition_log import LogDriver
+from logproof.checkers.fuzzers.storage.producer_states import ProducerStatesDriver
 from logproof.checkers.fuzzers.storage.text_files import TextFilesDriver
 from logproof.checkers.refinement import step_guarantees
 from logproof.checkers.results.violation import Property
@@ -172,6 +174,8 @@ TABLE: Final = (
     of_log("reads", "reads of a log by offset, time and epoch", Seeds(2, 20, 30, 600)),
     of_log("compaction", "a log that is compacted often", Seeds(2, 25, 40, 600)),
     of_log("producers", "a log that gets retries and wrong batches", Seeds(2, 20, 30, 600)),
+    of_component("producer-states", "batches and markers of any epoch", Seeds(10, 50, 150, 1500), ProducerStatesDriver),
+    without_bugs("cleaner", "cleanings with a small map of keys", Seeds(5, 40, 100, 1000), CleanerDriver),
     without_bugs("log-damage", "a log with a damaged index or tail", Seeds(1, 10, 40, 400), DamagedLogDriver),
     without_bugs("log-directory", "the logs of one disk, closed or not", Seeds(1, 10, 30, 300), DirectoryDriver),
     without_bugs("disks", "the same calls on each kind of disk", Seeds(1, 10, 30, 300), DisksDriver),

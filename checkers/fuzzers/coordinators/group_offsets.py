@@ -33,7 +33,9 @@ from logproof.model.protocol import NO_GENERATION, NO_MEMBER, Error, GroupReques
 TIMELY = Property("GRP-4", "responses_leave_at_their_commits", "a response leaves just when all before it is committed")
 EXPIRED = Property("OFF-3", "just_old_offsets_expire", "offsets and unused groups go at the first check that they may")
 DELETED = Property("OFF-5", "deletions_are_checked_at_once", "the offsets of a deleted topic go without delay")
+SESSIONS = Property("GRP-3", "sessions_begin_anew", "a new coordinator gives each member a whole session")
 CONFIGURED: Final = "g"
+GROUPS: Final = CONFIGURED, "other", "other"
 STEPS: Final = 100
 CHECK_INTERVAL_MS: Final = 400
 RETENTION_MS: Final = 800
@@ -48,13 +50,13 @@ class Awaited(NamedTuple):
 
 
 class GroupOffsetsDriver:
-    """A run has one group, which is configured or not."""
+    """Most steps are about the same group as the last one."""
 
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
         self.announce = harness.announce
         self.bugs = bugs_of(harness.bug)
-        self.name = self.choices.pick((CONFIGURED, "other", "other"), "group")
+        self.name = self.choices.pick(GROUPS, "group")
         self.defaults = Settings(
             session_timeout_ms=1000,
             max_poll_interval_ms=1000,
@@ -88,6 +90,8 @@ class GroupOffsetsDriver:
         weights = {self.commit: 5, self.end_transaction: 3, self.fetch: 5, self.delete: 3, self.change_member: 5}
         weights |= {self.replicate: 7, self.wait: 7, self.change_isr: 1, self.recreate_topic: 1, self.fail_over: 2}
         for _ in range(STEPS):
+            if self.choices.happens("another group", once_in=15):
+                self.name = self.choices.pick(GROUPS, "group")
             self.choices.pick_by_weight(weights, "step")()
             self.check_responses()
             self.compare_memory()
@@ -102,8 +106,10 @@ class GroupOffsetsDriver:
             elif isinstance(request, protocol.OffsetFetchRequest):
                 check_fetch(request, response, self.group, self.stored)
         for request, due_offset, _ in self.awaited.values():
-            waits_for_members = isinstance(request, protocol.JoinGroupRequest | protocol.SyncGroupRequest)
-            TIMELY.require(waits_for_members or due_offset > self.log.high_watermark, f"{request} has no response")
+            waits_for_members = isinstance(request, protocol.JoinGroupRequest)
+            is_sync = isinstance(request, protocol.SyncGroupRequest)  # its response waits for later writes, too
+            last_offset = self.written_offset if is_sync else due_offset
+            TIMELY.require(waits_for_members or last_offset > self.log.high_watermark, f"{request} has no response")
 
     def compare_memory(self) -> None:
         hosted = self.coordinator.groups.get(self.name)
@@ -119,6 +125,7 @@ class GroupOffsetsDriver:
         if self.name == CONFIGURED:
             GROUP_IN_LOG.require_equal("the settings of the group", hosted.settings, self.settings)
         EXPIRED.require(hosted.expiry_check_ms <= self.now + CHECK_INTERVAL_MS, "the next check for expiry is late")
+        SESSIONS.require(self.coordinator.next_deadline() <= hosted.next_deadline(), "it sleeps through a timeout")
 
     def send(self, request: GroupRequest, *, is_accepted: bool | None = None) -> None:
         request = structs.replace(request, group_id=self.name)
@@ -275,7 +282,12 @@ class GroupOffsetsDriver:
         self.log.high_watermark = self.log.choose_replicated_end(self.choices)
         self.log.is_writable = True
         self.announce(f"the high watermark is {self.log.high_watermark}, and enough replicas are in sync")
+        was_active = self.coordinator.is_active
+        before = [hosted.expiry_check_ms for hosted in self.coordinator.groups.values()]
         self.coordinator.commit(self.now)
+        if was_active:
+            after = [hosted.expiry_check_ms for hosted in self.coordinator.groups.values()]
+            EXPIRED.require_equal("the times of the next checks for expiry", after, before)
 
     def change_isr(self) -> None:
         self.announce("too few replicas are in sync")
@@ -307,6 +319,10 @@ class GroupOffsetsDriver:
             self.expect_loading()
             self.replicate()
         TIMELY.require(self.coordinator.is_active, "the coordinator is not active, although its log is committed")
+        for hosted in self.coordinator.groups.values():
+            if hosted.group.members:
+                session_end_ms = self.now + self.defaults.session_timeout_ms
+                SESSIONS.require_equal("the end of the first session", hosted.group.next_deadline(), session_end_ms)
 
     def expect_loading(self) -> None:
         request = protocol.OffsetFetchRequest(NO_MEMBER, NO_GENERATION, 1, group_id=self.name)

@@ -1,0 +1,164 @@
+"""A follower's log is cleaned again and again, with a small map of keys and with other replicas that lag.
+
+There are no faults, so what is left is known to the last record. Its leader may have cleaned a batch before.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final
+
+from logproof.checkers.crash_consistency.expected_compaction import cleanable_end
+from logproof.checkers.crash_consistency.expected_log import ExpectedProducer, aborted_transactions, producers_of
+from logproof.checkers.crash_consistency.recovered_log import comparable_part, contents
+from logproof.checkers.environment.disk.disk import SimulatedDisk
+from logproof.checkers.fuzzers.components.harness import Harness
+from logproof.checkers.fuzzers.storage.expected_cleaning import ExpectedCleaning, remains_of
+from logproof.checkers.fuzzers.storage.producer_states import OTHER_CONTROL_KEY
+from logproof.checkers.results.violation import Property
+from logproof.model.log.compaction.cleaner import LogCleaner
+from logproof.model.log.config import CleanupPolicy, LogConfig
+from logproof.model.log.disk.file_names import LOG
+from logproof.model.log.partition_log import PartitionLog
+from logproof.model.log.records.batch import Batch, Producer, encode, records, set_append_time, set_offset_and_epoch
+from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
+from logproof.model.log.records.header import peek_header
+from logproof.model.log.records.record import Record
+
+EXACT = Property("LOG-6", "cleanings_remove_all_that_is_due", "a cleaning removes just what nobody needs any more")
+SIZES = Property("LOG-6", "cleaned_segments_keep_their_limits", "merged segments stay within segment.bytes")
+TIMES = Property("LOG-5", "cleaned_batches_have_their_times", "a batch has the largest timestamp of its records")
+REBUILT = Property("LOG-6", "cleaned_batches_tell_the_producers", "what is left restores producers and transactions")
+DIRECTORY: Final = "orders-0"
+ROUNDS: Final = 8
+DELETE_RETENTION_MS: Final = 10
+FAR_FUTURE_MS: Final = 1 << 50
+"""A delete horizon that is far from the timestamps makes each record larger."""
+
+
+class CleanerDriver:
+    """Each round appends some batches, and cleans."""
+
+    def __init__(self, harness: Harness) -> None:
+        self.choices = harness.choices
+        self.announce = harness.announce
+        self.config = LogConfig(
+            segment_bytes=self.choices.between(160, 400, "bytes of a segment"),
+            index_interval_bytes=0,
+            cleanup_policy=CleanupPolicy.COMPACT,
+            delete_retention_ms=DELETE_RETENTION_MS,
+            min_compaction_lag_ms=self.choices.pick((0, 0, 10), "compaction lag in ms"),
+        )
+        self.disk = SimulatedDisk()
+        self.log = PartitionLog.open(self.disk, DIRECTORY, self.config, 0)
+        self.appended: list[bytes] = []
+        self.first_dirty = 0
+        self.now = 0
+        self.clock_offset_ms = self.choices.pick((0, FAR_FUTURE_MS), "ms that the cleaner's clock is ahead")
+
+    def run(self) -> None:
+        for _ in range(ROUNDS):
+            for _ in range(self.choices.between(0, 6, "batches")):
+                self.append(self.next_batch())
+                if self.choices.happens("a new segment", once_in=3):
+                    self.log.roll(self.now)
+            self.now += self.choices.pick((0, 1, 9, 10), "time in ms")
+            self.clean(self.now + self.clock_offset_ms)
+        self.compare_with_rebuilt()
+
+    def next_batch(self) -> Batch:
+        one_of = self.choices.one_of
+        if self.choices.happens("an unknown control record", once_in=20):
+            return Batch(0, [Record(0, self.now, OTHER_CONTROL_KEY, b"")], is_control=True)
+        written = [
+            Record(offset, self.now + one_of(0, 1), one_of(b"a", b"b", b"c", b"d", None), one_of(b"v", b"v", None))
+            for offset in range(one_of(1, 1, 3))
+        ]
+        producers = {producer.id: producer for producer in producers_of(self.appended)}
+        producer_id = self.choices.pick((None, 0, 0, 1), "producer")
+        if producer_id is None:
+            return Batch(0, written)
+        known = producers.get(producer_id, ExpectedProducer(producer_id, 0))
+        is_open = known.transaction_start is not None
+        if self.choices.happens("out of turn", once_in=4) != is_open:
+            end = EndTransaction(one_of(ControlType.COMMIT, ControlType.ABORT), 0)
+            sender = Producer(producer_id, known.epoch + one_of(0, 1), -1)
+            return Batch(
+                0, [Record(0, self.now, *encode_control(end))], 0, sender, is_transactional=True, is_control=True
+            )
+        sequence = known.batches[-1][0] + 1 if known.batches else 0
+        is_transactional = is_open or not self.choices.happens("no transaction", once_in=4)
+        return Batch(0, written, 0, Producer(producer_id, known.epoch, sequence), is_transactional=is_transactional)
+
+    def append(self, batch: Batch) -> None:
+        if self.choices.happens("the leader has set a horizon", once_in=4):
+            batch = replace(batch, delete_horizon_ms=0)
+        data = set_offset_and_epoch(encode(batch), self.log.log_end_offset + self.choices.one_of(0, 0, 0, 2), 0)
+        if self.choices.happens("the time of the append", once_in=6):
+            data = set_append_time(data, self.now + 1)
+        self.announce(f"append, from {batch.producer}: {records(data)}")
+        self.log.append_as_follower(data, self.now)
+        self.log.advance_high_watermark(self.log.log_end_offset)
+        self.appended.append(data)
+
+    def aborted_batches(self) -> set[int]:
+        headers = list(map(peek_header, self.appended))
+        return {
+            header.base_offset
+            for producer_id, first_offset, marker_offset in aborted_transactions(self.appended)
+            for header in headers
+            if header.producer_id == producer_id and first_offset <= header.base_offset < marker_offset
+        }
+
+    def needed_batches(self) -> set[int]:
+        """The last batch of records in the last epoch of each producer, or else the markers of that epoch."""
+        headers = list(map(peek_header, self.appended))
+        needed = set[int]()
+        for producer in producers_of(self.appended):
+            own = [head for head in headers if (head.producer_id, head.producer_epoch) == (producer.id, producer.epoch)]
+            with_records = [header for header in own if not header.is_control]
+            needed.update(header.base_offset for header in with_records[-1:] or own)
+        return needed
+
+    def clean(self, now: int) -> None:
+        log = self.log
+        keys_max = self.choices.pick((9, 9, 1, 2, 3), "keys of the map")
+        elsewhere = self.choices.one_of(None, self.choices.between(0, log.log_end_offset, "cleaned elsewhere"))
+        expected = ExpectedCleaning(
+            batches=contents(log).batches,
+            aborted=self.aborted_batches(),
+            needed=self.needed_batches(),
+            dirty=range(self.first_dirty, cleanable_end(log, now)),
+            keys_max=keys_max,
+            now=now,
+            new_horizon_ms=now + DELETE_RETENTION_MS,
+            cleaned_elsewhere=log.log_end_offset if elsewhere is None else elsewhere,
+        )
+        bases = [segment.base_offset for segment in log.segments]
+        self.announce(f"clean {expected.dirty} at {now} ms with {keys_max} keys; others have cleaned to {elsewhere}")
+        cleaner = LogCleaner(self.disk, log, map_keys_max=keys_max)
+        cleaner.clean(now, elsewhere)
+        _, self.first_dirty = expected.read_keys()
+        EXACT.require_equal("the first dirty offset", cleaner.first_dirty_offset, self.first_dirty)
+        EXACT.require_equal("what is left", list(map(remains_of, contents(log).batches)), list(expected.result()))
+        self.check_segments(bases)
+
+    def check_segments(self, former_bases: list[int]) -> None:
+        """One segment may grow beyond the limit by itself."""
+        for segment in self.log.segments:
+            if any(segment.base_offset < base < segment.end_offset() for base in former_bases):
+                SIZES.require(segment.size_bytes <= self.config.segment_bytes, f"one has {segment.size_bytes} bytes")
+            for stored in segment.batches():
+                if times := [record.timestamp for record in records(stored.data)]:
+                    TIMES.require_equal("the largest timestamp", stored.header.max_timestamp, max(times))
+
+    def compare_with_rebuilt(self) -> None:
+        self.announce("open a copy that has only the files with the batches")
+        files = tuple((path, data) for path, data in self.disk.image if data is None or path.endswith(LOG))
+        rebuilt = comparable_part(
+            contents(PartitionLog.open(SimulatedDisk.from_image(files), DIRECTORY, self.config, 0))
+        )
+        cleaned = comparable_part(contents(self.log))
+        REBUILT.require_equal("the producers", rebuilt.producers, cleaned.producers)
+        REBUILT.require_equal("the aborted transactions", cleaned.aborted, rebuilt.aborted)
+        REBUILT.require_equal("the indexes", cleaned.indexes, rebuilt.indexes)

@@ -1,0 +1,221 @@
+"""What a replica knows of producers, after batches and markers of any epoch, snapshots and truncations.
+
+The driver works out each result anew from the whole log.
+
+Source: KIP-98, KIP-360, KIP-890, KIP-1228.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import Final, NamedTuple
+
+from logproof.checkers.fuzzers.components.harness import Harness
+from logproof.checkers.results.violation import Property
+from logproof.checkers.simulator.bugs import bugs_of
+from logproof.model.cluster.log import Log
+from logproof.model.log.producers.state import BATCHES_KEPT, ProducerRefused
+from logproof.model.log.records.batch import Batch, Producer, encode
+from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
+from logproof.model.log.records.encoded_batch import EncodedBatch
+from logproof.model.log.records.header import BatchHeader
+from logproof.model.log.records.record import Record
+from logproof.model.protocol import Error
+
+SEQUENCES = Property("TXN-1", "just_the_next_batch_is_taken", "a batch is a retry, the next one, or refused")
+FENCES = Property("TXN-2", "just_current_markers_are_taken", "a marker of an old epoch or coordinator is refused")
+STABLE = Property("TXN-3", "transactions_follow_from_the_log", "the stable offset and the aborts are those of a scan")
+STEPS: Final = 60
+OTHER_CONTROL_KEY: Final = b"\0\0\0\x63"
+"""A type of control record that no version of Kafka has yet."""
+
+
+class Transaction(NamedTuple):
+    """One that has its marker."""
+
+    producer_id: int
+    first_offset: int
+    marker_offset: int
+    outcome: ControlType
+
+
+@dataclass(slots=True)
+class ExpectedProducer:
+    """What follows from all batches of a producer."""
+
+    epoch: int = -1
+    batches: list[BatchHeader] = field(default_factory=list)
+    coordinator_epoch: int = -1
+    open_since: int | None = None
+    has_epoch_of_a_marker: bool = False
+    ended: list[Transaction] = field(default_factory=list)
+
+    @property
+    def next_sequence(self) -> int:
+        return sum(header.record_count for header in self.batches)
+
+    def add(self, header: BatchHeader, end: EndTransaction | None) -> None:
+        if header.producer_epoch > self.epoch:
+            self.epoch = header.producer_epoch
+            self.batches = []
+            self.has_epoch_of_a_marker = end is not None and self.open_since is not None
+        if end is not None:
+            if self.open_since is not None:
+                self.ended.append(Transaction(header.producer_id, self.open_since, header.base_offset, end.type))
+            self.open_since = None
+            self.coordinator_epoch = end.coordinator_epoch
+        elif not header.is_control:
+            self.batches.append(header)
+            if header.is_transactional and self.open_since is None:
+                self.open_since = header.base_offset
+
+    def batch_error(self, header: BatchHeader) -> Error:
+        if header.producer_epoch < self.epoch:
+            return Error.INVALID_PRODUCER_EPOCH
+        if header.base_sequence != (self.next_sequence if header.producer_epoch == self.epoch else 0):
+            return Error.OUT_OF_ORDER_SEQUENCE_NUMBER
+        return Error.NONE if self.open_since is None or header.is_transactional else Error.INVALID_TXN_STATE
+
+    def marker_error(self, epoch: int, coordinator_epoch: int, version: int) -> Error:
+        if epoch < self.epoch:
+            return Error.INVALID_PRODUCER_EPOCH
+        if coordinator_epoch < self.coordinator_epoch:
+            return Error.TRANSACTION_COORDINATOR_FENCED
+        is_late_copy = version == 2 and self.open_since is not None and epoch == self.epoch
+        return Error.INVALID_PRODUCER_EPOCH if is_late_copy else Error.NONE
+
+
+def identity_of(header: BatchHeader) -> tuple[int, int, int]:
+    return header.producer_epoch, header.base_sequence, header.record_count
+
+
+class ProducerStatesDriver:
+    """Two producers write to a log in memory."""
+
+    def __init__(self, harness: Harness) -> None:
+        self.choices = harness.choices
+        self.announce = harness.announce
+        self.log = Log(bugs_of(harness.bug).state)
+        self.appended: list[tuple[BatchHeader, EndTransaction | None]] = []
+        self.has_snapshots = False
+
+    def expected(self, producer_id: int) -> ExpectedProducer:
+        producer = ExpectedProducer()
+        for header, end in self.appended:
+            if header.producer_id == producer_id:
+                producer.add(header, end)
+        return producer
+
+    def run(self) -> None:
+        weights = {self.send_batch: 12, self.send_marker: 5, self.fetch_control_batch: 1}
+        weights |= {self.restart: 1, self.truncate: 1}
+        for _ in range(STEPS):
+            self.choices.pick_by_weight(weights, "step")()
+            self.compare_transactions()
+
+    def compare_transactions(self) -> None:
+        high_watermark = self.choices.between(0, self.log.end_offset, "high watermark")
+        producers = self.expected(0), self.expected(1)
+        ended = [transaction for producer in producers for transaction in producer.ended]
+        starts = [producer.open_since for producer in producers if producer.open_since is not None]
+        starts += [transaction.first_offset for transaction in ended if transaction.marker_offset >= high_watermark]
+        stable = min([high_watermark, *starts])
+        STABLE.require_equal(
+            f"the stable offset at {high_watermark}", self.log.last_stable_offset(high_watermark), stable
+        )
+        start = self.choices.between(0, stable, "fetch offset")
+        aborted = [
+            (producer_id, first_offset)
+            for producer_id, first_offset, marker_offset, outcome in ended
+            if outcome is ControlType.ABORT and first_offset < stable and marker_offset >= start
+        ]
+        named = sorted(self.log.producers.aborted_between(start, stable))
+        STABLE.require_equal(f"the aborted transactions from {start} to {stable}", named, aborted)
+
+    def choose_producer(self) -> tuple[int, int, ExpectedProducer]:
+        producer_id = self.choices.pick((0, 0, 1), "producer")
+        known = self.expected(producer_id)
+        epoch = known.epoch + self.choices.pick_by_weight({0: 8, 1: 1, -1: 1}, "epochs ahead")
+        return producer_id, max(epoch, 0), known
+
+    def at_end(self, batch: Batch) -> EncodedBatch:
+        return EncodedBatch.of(encode(batch)).at(self.log.end_offset, 0)
+
+    def control_batch(self, producer_id: int, epoch: int, records: list[Record]) -> EncodedBatch:
+        producer = Producer(producer_id, epoch, -1)
+        return self.at_end(Batch(0, records, producer=producer, is_transactional=True, is_control=True, last_offset=0))
+
+    def append(self, batch: EncodedBatch, end: EndTransaction | None = None) -> None:
+        self.log.append(batch)
+        self.appended.append((batch.header, end))
+
+    # -- steps
+
+    def send_batch(self) -> None:
+        producer_id, epoch, known = self.choose_producer()
+        sequence = known.next_sequence if epoch == known.epoch else 0
+        if self.choices.happens("another sequence number", once_in=3):
+            earlier = [header.base_sequence for header in known.batches[-BATCHES_KEPT - 1 :]]
+            sequence = self.choices.pick([known.next_sequence + 1, known.next_sequence, *earlier], "sequence number")
+        records = [Record(offset, 0, None, None) for offset in range(self.choices.pick((1, 1, 2), "records"))]
+        is_transactional = not self.choices.happens("no transaction", once_in=5)
+        producer = Producer(producer_id, epoch, sequence)
+        self.announce(f"{producer} sends {len(records)} records, {'in a' if is_transactional else 'in no'} transaction")
+        batch = self.at_end(Batch(0, records, producer=producer, is_transactional=is_transactional))
+        remembered = {identity_of(header): header.base_offset for header in known.batches[-BATCHES_KEPT:]}
+        duplicate = self.log.producers.find_duplicate(batch.header)
+        first_offset = None if duplicate is None else duplicate.first_offset
+        SEQUENCES.require_equal("the offset of its first copy", first_offset, remembered.get(identity_of(batch.header)))
+        if duplicate is None:
+            error = self.log.producers.check(batch.header)
+            SEQUENCES.require_equal("the error", error.name, known.batch_error(batch.header).name)
+            if not error:
+                self.append(batch)
+
+    def send_marker(self) -> None:
+        producer_id, epoch, known = self.choose_producer()
+        version = self.choices.between(1, 2, "version of transactions")
+        if version == 2 and self.choices.flag("the marker begins an epoch"):
+            epoch += 1
+        coordinator_epoch = max(known.coordinator_epoch + self.choices.one_of(0, 0, 1, -1), 0)
+        end = EndTransaction(self.choices.one_of(ControlType.COMMIT, ControlType.ABORT), coordinator_epoch)
+        self.announce(f"a marker of version {version} for epoch {epoch} of producer {producer_id}: {end}")
+        marker = self.control_batch(producer_id, epoch, [Record(0, 0, *encode_control(end))])
+        error = self.log.producers.check_marker(marker.header, end, version)
+        FENCES.require_equal("the error", error.name, known.marker_error(epoch, coordinator_epoch, version).name)
+        if not self.has_snapshots:  # they don't say how an epoch has begun
+            guessed = known.marker_error(epoch, coordinator_epoch, 2 if known.has_epoch_of_a_marker else 1)
+            FENCES.require_equal("whether it is taken without a version", self.accepts(marker.header, end), not guessed)
+        if not error:
+            self.append(marker, end)
+
+    def accepts(self, header: BatchHeader, end: EndTransaction) -> bool:
+        try:
+            self.log.producers.states.validate(header, end)
+        except ProducerRefused:
+            return False
+        return True
+
+    def fetch_control_batch(self) -> None:
+        """A marker that compaction has emptied still fences its producer. An unknown control record says nothing."""
+        producer_id, epoch, known = self.choose_producer()
+        epoch += self.choices.one_of(0, 1, -1) if epoch else 0
+        if self.choices.flag("an unknown type"):
+            self.announce(f"a control record of an unknown type arrives, with epoch {epoch} of producer {producer_id}")
+            self.log.append(self.control_batch(producer_id, epoch, [Record(0, 0, OTHER_CONTROL_KEY, b"")]))
+        elif known.open_since is None:
+            self.announce(f"an empty marker arrives, with epoch {epoch} of producer {producer_id}")
+            self.append(self.control_batch(producer_id, epoch, []))
+
+    def restart(self) -> None:
+        self.has_snapshots = True
+        offset = self.choices.pick([0, *self.log.ends], "offset of the snapshot")
+        self.announce(f"the replica takes a snapshot at offset {offset}, and restarts")
+        self.log.keep_producers(offset)
+        self.log.reload_producers(takes_snapshot=self.choices.flag("a clean shutdown"))
+
+    def truncate(self) -> None:
+        offset = max(self.log.end_offset - self.choices.between(1, 6, "offsets"), 0)
+        self.announce(f"the log is truncated to offset {offset}")
+        self.log.truncate(offset)
+        self.appended = [(header, end) for header, end in self.appended if header.next_offset <= offset]
