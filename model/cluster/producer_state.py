@@ -26,6 +26,7 @@ from logproof.model.log.producers.state import (
     BATCHES_KEPT,
     CoordinatorFenced,
     InvalidProducerEpoch,
+    InvalidTransactionState,
     OutOfOrderSequence,
     ProducerStates,
     SentBatch,
@@ -100,6 +101,8 @@ class ProducerStateManager(ABC):
             self.states.validate(header, None)
         except InvalidProducerEpoch:
             return Error.INVALID_PRODUCER_EPOCH
+        except InvalidTransactionState:
+            return Error.INVALID_TXN_STATE
         except OutOfOrderSequence:
             is_old = header.producer_epoch == entry.epoch and header.base_sequence <= entry.last_sequence
             if is_old and self.switches.old_batch_confirmed_at_once:
@@ -210,12 +213,13 @@ class MemoryProducers(ProducerStateManager):
         states = decode_snapshot(self.snapshots[start], f"the snapshot at {start}")
         for header in headers:
             if start <= header.base_offset < end_offset:
-                is_marker = header.is_control and header.record_count
-                states.update(header, self.markers[header.base_offset] if is_marker else None)
+                has_control_record = header.is_control and header.record_count
+                states.update(header, self.markers.get(header.base_offset) if has_control_record else None)
         return states
 
     def reload(self, end_offset: int, headers: Iterable[BatchHeader]) -> None:
         """Forget what came after the end of the log, and restore the state there."""
         self.snapshots = {offset: data for offset, data in self.snapshots.items() if offset <= end_offset}
+        self.markers = {offset: end for offset, end in self.markers.items() if offset < end_offset}
         self.index = [entry for entry in self.index if entry.last_offset < end_offset]
         self._states = self.replay(end_offset, headers)

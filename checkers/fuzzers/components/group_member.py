@@ -5,21 +5,23 @@ In a cluster, a timeout or the next rebalance mends what a member has neglected.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from itertools import count
 from typing import Final
 
 from logproof.checkers.fuzzers.components.harness import Harness
+from logproof.checkers.fuzzers.components.member_duties import MemberDuties
 from logproof.checkers.results.violation import Property
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.checkers.simulator.requests import api_of
 from logproof.model import protocol
 from logproof.model.client.classic_member import ClassicMember, Stage
 from logproof.model.client.consumer_protocol_member import ConsumerProtocolMember
-from logproof.model.client.fetcher import ConsumerSettings, Fetcher
+from logproof.model.client.fetcher import ConsumedRecord, ConsumerSettings, Fetcher
 from logproof.model.client.group_member import GroupMember, Identity, MemberObserver
 from logproof.model.client.metadata import ClientMetadata
 from logproof.model.events import CLIENT
+from logproof.model.group.assignors.by_sets import all_of
 from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
 from logproof.model.group.settings import Protocol, Settings
 from logproof.model.protocol import ConsumerGroupHeartbeatRequest, Error, Request, Response
@@ -64,9 +66,10 @@ class MemberRules(MemberObserver):
         self.granted = 0
         """The partitions that it may take."""
         self.id_and_generation: tuple[int, int] | None = None
+        self.unknown_id: int | None = None
         self.is_fenced = False
         self.has_left = False
-        self.has_hung = False
+        self.is_revocation_overdue: Callable[[], bool] = lambda: False
         self.last_taken = protocol.NO_USER_DATA
         self.committed: dict[int, int] = {}
         self.assignments: Mapping[int, PartitionSet] | None = None
@@ -89,7 +92,7 @@ class MemberRules(MemberObserver):
         assert isinstance(consumer, ClassicMember | ConsumerProtocolMember)
         if consumer.settings.protocol is not Protocol.EAGER and not consumer.is_closing:
             MOVING.require_equal("its own partitions that it gives up", listed(partitions & consumer.assignment), [])
-        if not self.has_hung:
+        if not self.is_revocation_overdue():
             self.check_committed(consumer, partitions)
 
     def lose(self, consumer: GroupMember, partitions: PartitionSet) -> None:
@@ -97,7 +100,7 @@ class MemberRules(MemberObserver):
 
     def check_committed(self, member: GroupMember, partitions: PartitionSet) -> None:
         for partition, position in member.processed.items():
-            if partitions >> partition & 1:
+            if partitions >> partition & 1 and member.settings.enable_auto_commit:
                 committed = self.committed.get(partition)
                 COMMITS.require_equal(f"the committed offset of partition {partition}", committed, position.offset)
 
@@ -109,6 +112,7 @@ class MemberRules(MemberObserver):
             TRUTHFUL.require_equal(f"the id and generation in {api_of(request)}", named, self.id_and_generation)
         elif isinstance(request, protocol.JoinGroupRequest):
             CLAIMED.require_equal("the partitions in JoinGroup", listed(request.owned), listed(member.owned))
+            TRUTHFUL.require(request.member_id != self.unknown_id, "it joins with an id that it was told is unknown")
             USER_DATA.require_equal("the user data in JoinGroup", request.user_data, self.last_taken)
         elif isinstance(request, ConsumerGroupHeartbeatRequest):
             self.has_left |= request.member_epoch < 0
@@ -135,9 +139,12 @@ class MemberDriver:
             max_poll_interval_ms=500,
             auto_commit_interval_ms=choices.pick((9999, 3), "commit interval in ms"),
             commits_old_positions=choices.flag("commits again"),
+            enable_auto_commit=not choices.happens("no automatic commits", once_in=8),
+            topics=choices.pick((("t",), ("t", "u")), "topics"),
             switches=bugs_of(harness.bug).group,
         )
         self.instance = choices.pick((None, 1), "instance id")
+        self.is_calm = False
         self.generation = 0
         self.target = 0
         """The member's partitions, as the coordinator has them."""
@@ -149,9 +156,11 @@ class MemberDriver:
         first_id = 1000 * next(self.numbers)
         identity = Identity(CLIENT, range(first_id, first_id + 999), self.instance)
         fetcher = Fetcher(ConsumerSettings(), ClientMetadata())
-        fetcher.metadata.topics["t"] = 0, 1, 2
+        fetcher.metadata.topics |= {"u": (1,), "t": (0, 2)} if "u" in self.settings.topics else {"t": (0, 1, 2)}
         self.rules = MemberRules()
         self.member: GroupMember = kind(identity, self.settings, self.rules, fetcher)
+        self.duties = MemberDuties(self.member)
+        self.rules.is_revocation_overdue = self.duties.is_revocation_overdue
         self.is_rebalancing = False
 
     @property
@@ -159,10 +168,10 @@ class MemberDriver:
         return self.member.stage if isinstance(self.member, ClassicMember) else None
 
     def run(self) -> None:
-        steps = self.respond, self.poll, self.heartbeat, self.rebalance, self.hang, self.grow_topic
+        steps = self.respond, self.poll, self.heartbeat, self.rebalance, self.hang, self.grow_topic, self.fetch
         for _ in range(ROUNDS):
-            for _ in range(STEPS):
-                steps[self.choices.choose(len(steps), "step", (16, 16, 8, 4, 1, 1))]()
+            for _ in range(STEPS - self.choices.choose(STEPS, "steps less")):
+                steps[self.choices.choose(len(steps), "step", (16, 16, 8, 4, 1, 1, 6))]()
             if not self.member.is_closed and self.choices.happens("the application closes it", once_in=3):
                 self.close()
             else:
@@ -173,11 +182,13 @@ class MemberDriver:
                 self.check_settled()
 
     def calm_down(self) -> None:
+        self.is_calm = True
         for _ in range(CALM_POLLS):
             self.poll()
             self.heartbeat()
             for _ in range(5):
-                self.respond(is_calm=True)
+                self.respond()
+        self.is_calm = False
 
     def close(self) -> None:
         member = self.member
@@ -195,15 +206,17 @@ class MemberDriver:
         member = self.member
         SETTLES.require_equal("what it owns", listed(member.owned), listed(self.target))
         SETTLES.require_equal("the partitions with a position", sorted(member.positions), listed(self.target))
+        SETTLES.require(self.stage in (None, Stage.STABLE), "it joins again and again")
         if self.settings.auto_commit_interval_ms < CALM_POLLS:
             self.rules.check_committed(member, set_of(member.processed))
         if self.rules.assignments is not None:
             assigned = listed(sum(self.rules.assignments.values()))
-            SETTLES.require_equal("what it has assigned", assigned, list(member.fetcher.metadata.topics["t"]))
+            SETTLES.require_equal("what it has assigned", assigned, listed(all_of(member.fetcher.metadata.topics)))
 
     # -- the application
 
     def send_all(self) -> None:
+        self.duties.finish_step()
         for request in self.member.requests:
             self.rules.check_request(self.member, request)
             self.member.awaited[next(self.numbers)] = request
@@ -214,7 +227,7 @@ class MemberDriver:
         self.now += 1
         if not member.is_closed:
             self.announce("the application polls")
-            member.poll(self.now)
+            self.duties.poll(self.now)
             if self.rules.is_fenced:
                 GRANTED.require_equal("what it owns after it was fenced", listed(member.owned), [])
             GRANTED.require_equal("what it reads of others", listed(set_of(member.positions) & ~member.owned), [])
@@ -222,16 +235,16 @@ class MemberDriver:
 
     def heartbeat(self) -> None:
         self.announce("a heartbeat is due")
-        self.member.heartbeat(self.now)
+        self.duties.heartbeat(self.now)
         self.send_all()
 
     def hang(self) -> None:
         """The application does not poll for too long. A member that says so has lost its partitions."""
         rules = self.rules
-        self.announce("the application hangs beyond max.poll.interval.ms")
-        self.now += self.settings.max_poll_interval_ms + 1
+        self.announce("the application hangs for about max.poll.interval.ms")
+        self.now += self.settings.max_poll_interval_ms + self.choices.pick((1, 1, 0, -1), "ms beyond the interval")
         was_fenced = rules.is_fenced
-        rules.has_hung = rules.is_fenced = True
+        rules.is_fenced = True
         rules.has_left = False
         self.heartbeat()
         rules.is_fenced = was_fenced
@@ -243,7 +256,13 @@ class MemberDriver:
     def grow_topic(self) -> None:
         self.announce("the topic gets another partition")
         topics = self.member.fetcher.metadata.topics
-        topics["t"] = *topics["t"], len(topics["t"])
+        topics["t"] = *topics["t"], sum(map(len, topics.values()))
+
+    def fetch(self) -> None:
+        self.announce("a record arrives for each partition")
+        for partition, position in self.member.positions.items():
+            position.buffer = [ConsumedRecord(position.offset, None)]
+            position.fetched = protocol.PartitionOffset(partition, position.offset + 1)
 
     # -- the coordinator
 
@@ -252,7 +271,7 @@ class MemberDriver:
         self.announce(f"a rebalance begins, which gives it {listed(self.target)}")
         self.is_rebalancing = True
 
-    def respond(self, *, is_calm: bool = False) -> None:
+    def respond(self) -> None:
         """A request gets its response, or none. A commit overtakes no other request."""
         member = self.member
         if not member.awaited:
@@ -260,10 +279,10 @@ class MemberDriver:
         others = [key for key, request in member.awaited.items() if type(request) is not protocol.OffsetCommitRequest]
         number = self.choices.pick([next(iter(member.awaited)), *others], "request")
         request = member.awaited[number]
-        error = Error.NONE if is_calm else self.draw_error(request)
+        error = Error.NONE if self.is_calm else self.draw_error(request)
         if error is None:
             self.announce(f"{api_of(request)} gets no response")
-            member.give_up(number, self.now)
+            self.duties.respond(number, None, self.now)
         else:
             self.deliver(number, request, error)
         self.send_all()
@@ -272,6 +291,8 @@ class MemberDriver:
         if not self.choices.happens("an error", once_in=5):
             return Error.NONE
         errors = [*UNCLEAR, *ERRORS.get(type(request), ()) * 2]
+        if isinstance(request, protocol.OffsetFetchRequest):
+            errors += Error.UNSTABLE_OFFSET_COMMIT, Error.STALE_MEMBER_EPOCH
         if type(request) in ERRORS and self.instance is not None:
             errors.append(Error.FENCED_INSTANCE_ID)
         return self.choices.pick(errors, "error")
@@ -282,9 +303,11 @@ class MemberDriver:
         is_current = self.is_current(request, error)
         if is_current and error in FENCES:
             self.rules.fence()
+        if is_current and error is Error.UNKNOWN_MEMBER_ID and isinstance(request, protocol.JoinGroupRequest):
+            self.rules.unknown_id = None if request.member_id == protocol.NO_MEMBER else request.member_id
         response = self.response_to(request, error, grants=is_current and not error)
         self.announce(response)
-        member.handle_response(number, response, self.now)
+        self.duties.respond(number, response, self.now)
         if error is Error.FENCED_INSTANCE_ID and is_current:
             STATIC.require(member.is_closed and not member.owned, "it goes on after FENCED_INSTANCE_ID")
         elif not was_ending:
@@ -311,6 +334,8 @@ class MemberDriver:
             return protocol.OffsetCommitResponse(error)
         if isinstance(request, protocol.OffsetFetchRequest):
             offsets = (protocol.PartitionOffset(number, next(self.numbers)) for number in listed(request.partitions))
+            if error is Error.UNSTABLE_OFFSET_COMMIT:
+                return protocol.OffsetFetchResponse(error, tuple(offsets)[1:])
             return protocol.OffsetFetchResponse(error, () if error else tuple(offsets))
         if isinstance(request, ConsumerGroupHeartbeatRequest):
             if grants:
@@ -342,7 +367,7 @@ class MemberDriver:
             return protocol.JoinGroupResponse(Error.MEMBER_ID_REQUIRED, number)
         if not error and self.stage is Stage.JOINING:
             self.generation += 1
-            if self.choices.happens("a generation is missed", once_in=6):
+            if not self.is_calm and self.choices.happens("a generation is missed", once_in=4):
                 self.generation += 1
                 rules.fence()
             self.is_rebalancing = False

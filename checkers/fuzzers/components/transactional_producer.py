@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import Final
 
 from logproof.checkers.fuzzers.components.harness import Harness
@@ -24,12 +25,18 @@ WHOLE = Property("TXN-3", "only_whole_transactions_commit", "a producer commits 
 REPORTED = Property("TXN-6", "producers_report_what_they_know", "the outcome follows from the responses to EndTxn")
 GOES_ON = Property("TXN-6", "producers_go_on", "a producer soon sends its next request")
 
+REACTS = Property("TXN-6", "producers_react_to_errors", "a producer repeats, aborts or ends, as each error asks")
+SEQUENCES = Property("TXN-1", "aborts_leave_no_gap", "after an abort, a producer has a new epoch or the next sequence")
 PARTITIONS: Final = 0, 1
 GROUP: Final = "g"
 UNCLEAR: Final = None, Error.NOT_COORDINATOR, Error.COORDINATOR_NOT_AVAILABLE
 """After no response, and after these errors, a request may have taken effect."""
 REFUSALS: Final = Error.PRODUCER_FENCED, Error.INVALID_PRODUCER_ID_MAPPING, Error.CONCURRENT_TRANSACTIONS
 IDLE_STEPS_MAX: Final = 9
+STEPS: Final = 200
+STALL_MS: Final = 400
+"""Longer than the delivery timeout of a record."""
+RETRIED_BATCHES: Final = None, Error.NOT_LEADER_OR_FOLLOWER, Error.CONCURRENT_TRANSACTIONS, Error.NOT_ENOUGH_REPLICAS
 
 
 class TransactionalProducerDriver:
@@ -46,6 +53,11 @@ class TransactionalProducerDriver:
         self.client.metadata.leaders = {partition: Leader(partition, 0) for partition in PARTITIONS}
         self.producer = self.start_producer()
         self.id_and_epoch = 0, 0
+        self.coordinators: dict[type[Request], int] = {}
+        """The broker that each kind of FindCoordinator has named last. No broker is named twice."""
+        self.next_sequences = Counter[tuple[int, int]]()
+        """By epoch and partition."""
+        self.confirmed_batches = set[bytes]()
         self.transaction = Transaction((), None)
         self.confirmed = set[object]()
         """The partitions, the group, the records and the offsets that brokers have confirmed for the transaction."""
@@ -58,8 +70,10 @@ class TransactionalProducerDriver:
 
     def run(self) -> None:
         idle_steps = 0
-        for now in range(0, 600, 3):
-            self.now = now
+        for _ in range(STEPS):
+            self.now += STALL_MS if self.choices.happens("the process stalls", once_in=40) else 3
+            if self.transaction.records and self.producer.phase in (Phase.READY, Phase.STARTING, Phase.FENCED):
+                REPORTED.require(self.transaction.outcome is not None, "its transaction has ended without an outcome")
             if self.producer.phase is Phase.FENCED:
                 self.producer = self.start_producer()
             if self.transaction.outcome is not None:
@@ -68,12 +82,26 @@ class TransactionalProducerDriver:
                 self.begin()
             if self.choices.happens("the application aborts", once_in=30):
                 self.announce("the application aborts")
-                self.producer.abort()
-            self.producer.work(now)
+                self.abort()
+            self.work()
             idle_steps = 0 if self.client.exchanges else idle_steps + 1
             GOES_ON.require(idle_steps <= IDLE_STEPS_MAX, f"it is idle in the phase {self.producer.phase.name}")
             if self.client.exchanges:
                 self.respond_to_oldest()
+
+    def abort(self) -> None:
+        is_possible = self.producer.phase in (Phase.WRITING, Phase.STAGING)
+        REACTS.require_equal("whether it aborts", self.producer.abort(), is_possible)
+        REACTS.require(not (is_possible and self.transaction.commits), "it goes on to commit")
+
+    def work(self) -> None:
+        """A producer with work to do waits for a response, or for a timer."""
+        wake_ms = self.producer.work(self.now)
+        awaited = [exchange.request for exchange in self.client.exchanges.values() if exchange.done is not None]
+        if not awaited and self.producer.phase not in (Phase.READY, Phase.FENCED):
+            GOES_ON.require(wake_ms < self.now + 20, "it has neither sent a request, nor set its timer")
+        of_coordinators = [request for request in awaited if type(request) is not protocol.TransactionalProduceRequest]
+        REACTS.require(len(of_coordinators) <= 1, "it waits for two responses of coordinators")
 
     def begin(self) -> None:
         one_of = self.choices.one_of
@@ -96,20 +124,58 @@ class TransactionalProducerDriver:
         exchange = self.client.exchanges.pop(number)
         request = exchange.request
         is_batch = isinstance(request, protocol.TransactionalProduceRequest)
-        if exchange.done is None or (is_batch and self.producer.phase is not Phase.WRITING):
+        phase = self.producer.phase
+        if exchange.done is None:
+            return
+        if is_batch and phase is not Phase.WRITING:
+            self.announce("a batch of an aborted transaction gets its response")
+            exchange.done(number, self.response_to(request, Error.INVALID_PRODUCER_ID_MAPPING), self.now)
+            REACTS.require_equal("its phase after that", self.producer.phase, phase)
             return
         if isinstance(request, protocol.FindCoordinatorRequest | protocol.FindTransactionCoordinatorRequest):
-            exchange.done(number, protocol.FindCoordinatorResponse(Error.NONE, 0), self.now)
+            self.coordinators[type(request)] = number
+            exchange.done(number, protocol.FindCoordinatorResponse(Error.NONE, number), self.now)
             return
         self.check_epoch(request)
         self.check_order(request)
         error = self.choices.one_of(*UNCLEAR, *REFUSALS) if self.choices.happens("an error", once_in=4) else Error.NONE
+        if is_batch and self.choices.happens("an error that passes", once_in=6):
+            error = self.choices.pick(RETRIED_BATCHES, "error")
+        if not is_batch:
+            self.check_coordinator(exchange.broker, request, error)
         if isinstance(request, protocol.EndTxnRequest):
             self.ends.append((request.committed, error))
         if error is Error.NONE:
             self.confirm(request)
         self.announce(f"{api_of(request)} gets {'no response' if error is None else error.name}")
         exchange.done(number, None if error is None else self.response_to(request, error), self.now)
+        if error is not Error.NONE:
+            self.check_reaction(phase, error)
+
+    def check_coordinator(self, broker: int, request: Request, error: Error | None) -> None:
+        is_of_group = isinstance(request, protocol.TxnOffsetCommitRequest)
+        kind = protocol.FindCoordinatorRequest if is_of_group else protocol.FindTransactionCoordinatorRequest
+        GOES_ON.require_equal(f"the broker that gets {api_of(request)}", broker, self.coordinators.get(kind))
+        if error in UNCLEAR:
+            del self.coordinators[kind]
+
+    def check_reaction(self, before: Phase, error: Error | None) -> None:
+        """A producer repeats its request after a backoff, aborts, gets another epoch, or ends."""
+        producer = self.producer
+        is_batch = before is Phase.WRITING
+        if error in (RETRIED_BATCHES if is_batch else (*UNCLEAR, Error.CONCURRENT_TRANSACTIONS)):
+            right = before
+        elif error is Error.INVALID_PRODUCER_ID_MAPPING or before is Phase.STARTING:
+            right = Phase.FENCED
+        else:
+            right = Phase.ENDING if before in (Phase.WRITING, Phase.STAGING) else Phase.STARTING
+        REACTS.require_equal("its phase after that", producer.phase, right)
+        if right is before and not is_batch:
+            REACTS.require_equal("its backoff", producer.work(self.now) - self.now, self.settings.retry_backoff_ms)
+        elif error is Error.NOT_LEADER_OR_FOLLOWER:
+            self.client.metadata.is_needed = False
+            self.work()
+            GOES_ON.require(self.client.metadata.is_needed, "it does not look for the new leader")
 
     def check_epoch(self, request: Request) -> None:
         assert isinstance(request, protocol.VersionedRequest | protocol.TxnOffsetCommitRequest)
@@ -117,6 +183,11 @@ class TransactionalProducerDriver:
         if isinstance(request, protocol.TransactionalProduceRequest):
             header = read_header(request.batch)
             EPOCH.require_equal("the sender of a batch", (header.producer_id, header.producer_epoch), self.id_and_epoch)
+            if request.batch not in self.confirmed_batches:
+                sequence = self.next_sequences[header.producer_epoch, request.partition]
+                SEQUENCES.require_equal("the sequence number of a batch", header.base_sequence, sequence)
+            own = {value for _, value in self.transaction.records}
+            WHOLE.require(all(record.value in own for record in records(request.batch)), "it sends an aborted record")
         elif not isinstance(request, protocol.InitTransactionsRequest):
             assert isinstance(request, protocol.TransactionRequest | protocol.TxnOffsetCommitRequest)
             EPOCH.require_equal(f"the sender of {api_of(request)}", request.producer, self.id_and_epoch)
@@ -137,6 +208,9 @@ class TransactionalProducerDriver:
     def confirm(self, request: Request) -> None:
         """Note what a request achieves that succeeds."""
         if isinstance(request, protocol.TransactionalProduceRequest):
+            header = read_header(request.batch)
+            self.next_sequences[header.producer_epoch, request.partition] = header.last_sequence + 1
+            self.confirmed_batches.add(request.batch)
             self.confirmed.update((request.partition, record.value) for record in records(request.batch))
         elif isinstance(request, protocol.TxnOffsetCommitRequest):
             self.confirmed.add(self.transaction.offsets)

@@ -61,7 +61,7 @@ class ClassicGroupDriver:
         group = self.group
         expected = self.expected
         outbox = group.outbox
-        responses = sorted(outbox.answers, key=lambda pair: pair[0])
+        responses = sorted(outbox.responses, key=lambda pair: pair[0])
         RESPONSES.require_equal("the responses", responses, sorted(expected.responses.items()))
         of_members.require_equal("the members", sorted(group.members), sorted(expected.members))
         of_members.require_equal("the state", (group.state, group.generation), (expected.state, expected.generation))

@@ -133,7 +133,7 @@ class ConsumerGroupDriver:
             member = self.admit(request)
             self.reconcile(member, self.group.target.get(request.member_id, 0), request.owned)
             right = HeartbeatResponse(error, member.epoch, member.assigned)
-        RESPONSES.require_equal("the responses", self.group.outbox.answers, [(REQUEST_ID, right)])
+        RESPONSES.require_equal("the responses", self.group.outbox.responses, [(REQUEST_ID, right)])
         if not error and request.member_epoch >= JOINS:
             self.check_target(old_target)
 

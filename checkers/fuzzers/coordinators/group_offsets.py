@@ -97,7 +97,7 @@ class GroupOffsetsDriver:
             self.compare_memory()
 
     def check_responses(self) -> None:
-        for request_id, response in self.coordinator.take_answers():
+        for request_id, response in self.coordinator.take_responses():
             TIMELY.require(request_id in self.awaited, "a request gets a second response")
             request, due_offset, is_accepted = self.awaited.pop(request_id)
             TIMELY.require(due_offset <= self.log.high_watermark, f"it leaves before offset {due_offset} is committed")
@@ -296,7 +296,7 @@ class GroupOffsetsDriver:
     def fail_over(self) -> None:
         self.log.truncate(self.log.choose_replicated_end(self.choices))
         self.announce(f"another coordinator loads the log up to offset {self.log.end_offset}")
-        errors = {request_id: response.error for request_id, response in self.coordinator.refuse_unanswered()}
+        errors = {request_id: response.error for request_id, response in self.coordinator.refuse_pending()}
         TIMELY.require_equal("the last responses", errors, dict.fromkeys(self.awaited, Error.NOT_COORDINATOR))
         self.awaited.clear()
         self.load()
@@ -327,5 +327,5 @@ class GroupOffsetsDriver:
     def expect_loading(self) -> None:
         request = protocol.OffsetFetchRequest(NO_MEMBER, NO_GENERATION, 1, group_id=self.name)
         self.coordinator.handle(RequestId(1, 0), request, self.now)
-        errors = [response.error for _, response in self.coordinator.take_answers()]
+        errors = [response.error for _, response in self.coordinator.take_responses()]
         TIMELY.require_equal("the errors while it loads", errors, [Error.COORDINATOR_LOAD_IN_PROGRESS])

@@ -96,8 +96,8 @@ class TransactionCoordinatorDriver:
             if not self.choices.happens("the followers lag", once_in=3):
                 self.replicate()
             self.work()
-            RESPONSES.require_equal("the responses", self.coordinator.answers, self.responses)
-            self.coordinator.answers.clear()
+            RESPONSES.require_equal("the responses", self.coordinator.responses, self.responses)
+            self.coordinator.responses.clear()
             self.responses.clear()
 
     def take_decision(self, request_id: RequestId | None, end_before: int) -> Decision:
@@ -236,6 +236,6 @@ class TransactionCoordinatorDriver:
         self.coordinator.refuse_waiting()
         waiting = [] if self.write is None or self.write.request_id is None else [self.write.request_id]
         refusals = [(request_id, TransactionResponse(Error.NOT_COORDINATOR)) for request_id in waiting]
-        RESPONSES.require_equal("the last responses", self.coordinator.answers, refusals)
+        RESPONSES.require_equal("the last responses", self.coordinator.responses, refusals)
         self.log.truncate(end_offset)
         self.load()

@@ -200,10 +200,12 @@ class ProducerStatesDriver:
         """A marker that compaction has emptied still fences its producer. An unknown control record says nothing."""
         producer_id, epoch, known = self.choose_producer()
         epoch += self.choices.one_of(0, 1, -1) if epoch else 0
+        if known.open_since is not None:
+            return
         if self.choices.flag("an unknown type"):
             self.announce(f"a control record of an unknown type arrives, with epoch {epoch} of producer {producer_id}")
             self.log.append(self.control_batch(producer_id, epoch, [Record(0, 0, OTHER_CONTROL_KEY, b"")]))
-        elif known.open_since is None:
+        else:
             self.announce(f"an empty marker arrives, with epoch {epoch} of producer {producer_id}")
             self.append(self.control_batch(producer_id, epoch, []))
 

@@ -1,0 +1,166 @@
+"""What a member of a group must do in each single step: in a poll, at a heartbeat, and on a response.
+
+Source: ConsumerCoordinator and AbstractMembershipManager of Apache Kafka's clients; KIP-62.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import Final
+
+from logproof.checkers.results.violation import Property
+from logproof.model import protocol
+from logproof.model.client.classic_member import ClassicMember, Stage
+from logproof.model.client.consumer_protocol_member import ConsumerProtocolMember
+from logproof.model.client.group_member import OTHER_COORDINATOR, GroupMember
+from logproof.model.group.partitions import partitions_of, set_of
+from logproof.model.protocol import ConsumerGroupHeartbeatRequest, Error, PartitionOffset, Request, Response
+
+POSITIONS = Property("OFF-4", "members_begin_at_committed_offsets", "a member fetches just the offsets that it lacks")
+PAUSED = Property("OFF-2", "members_pause_what_they_give_up", "a poll has the records of just the partitions that stay")
+AUTO_COMMITS = Property("OFF-2", "members_commit_at_their_interval", "a member commits what it has processed, in time")
+REVOCATIONS = Property("GRP-5", "revocations_end", "a member commits or gives up partitions, within its timeout")
+HEARTBEATS = Property("GRP-5", "members_send_heartbeats_or_leave", "a member leaves just if its application hangs")
+COORDINATORS = Property("GRP-5", "members_look_for_coordinators", "a member backs off and looks, if one is gone")
+ONE_AT_A_TIME = Property("GRP-1", "requests_do_not_overtake", "a member has one request of a kind under way")
+NEW_IDS = Property("GRP-1", "member_ids_are_not_used_again", "a member that has left joins with another id")
+SINGLE: Final = protocol.JoinGroupRequest, protocol.HeartbeatRequest, protocol.OffsetFetchRequest
+
+
+def is_leave(request: Request) -> bool:
+    if isinstance(request, ConsumerGroupHeartbeatRequest):
+        return request.member_epoch < protocol.JOINS
+    return isinstance(request, protocol.LeaveGroupRequest)
+
+
+def positions_of(member: GroupMember) -> dict[int, PartitionOffset]:
+    return {partition: position.reached for partition, position in member.positions.items()}
+
+
+class MemberDuties:
+    """Calls one process of a member, and checks each call."""
+
+    def __init__(self, member: GroupMember) -> None:
+        self.member = member
+        self.polled_ms = 0
+        self.commit_ms = 0
+        self.revoking_since_ms: int | None = None
+        self.confirmed: dict[int, int] = {}
+        """The offsets that it knows to be committed."""
+        self.former_ids = set[int]()
+
+    def awaits(self, kind: type[Request]) -> bool:
+        return kind in map(type, self.member.awaited.values())
+
+    def is_revocation_overdue(self) -> bool:
+        since_ms = self.revoking_since_ms
+        return since_ms is not None and self.member.now >= since_ms + self.member.settings.max_poll_interval_ms
+
+    def finish_step(self) -> None:
+        member = self.member
+        kinds = Counter(type(request) for request in (*member.awaited.values(), *member.requests))
+        for kind in SINGLE:
+            ONE_AT_A_TIME.require(kinds[kind] <= 1, "it repeats a request that is under way")
+        for request in member.requests:
+            self.check_id(request)
+        REVOCATIONS.require(not member.revoking & ~member.owned, "it gives up a partition that it does not own")
+        POSITIONS.require(member.processed.keys() <= member.positions.keys(), "it keeps the offset of a lost partition")
+        if not member.revoking:
+            self.revoking_since_ms = None
+        elif self.revoking_since_ms is None:
+            self.revoking_since_ms = member.now
+        self.confirmed = {own: offset for own, offset in self.confirmed.items() if own in member.processed}
+
+    def check_id(self, request: Request) -> None:
+        if isinstance(request, protocol.JoinGroupRequest) and request.member_id == protocol.NO_MEMBER:
+            NEW_IDS.require(request.spare not in self.former_ids, f"it asks for the id {request.spare} again")
+        elif isinstance(request, protocol.SyncGroupRequest):
+            self.former_ids.add(request.member_id)
+        elif isinstance(request, ConsumerGroupHeartbeatRequest):
+            NEW_IDS.require(request.member_id not in self.former_ids, f"it goes on with the id {request.member_id}")
+            if is_leave(request):
+                self.former_ids.add(request.member_id)
+                epoch = protocol.LEAVES if self.member.instance is None else protocol.LEAVES_FOR_A_WHILE
+                HEARTBEATS.require_equal("the epoch with which it leaves", request.member_epoch, epoch)
+
+    # -- polls
+
+    def poll(self, now: int) -> None:
+        member = self.member
+        self.polled_ms = now
+        processed = positions_of(member)
+        buffered = set_of(partition for partition, position in member.positions.items() if position.buffer)
+        polled = set_of(records.partition for records in member.poll(now))
+        staying = member.owned & ~member.revoking
+        PAUSED.require_equal("the partitions with records", polled, buffered & staying & set_of(member.positions))
+        self.check_commits([processed[partition] for partition in sorted(member.positions)], now)
+        missing = staying & ~set_of(member.positions)
+        may_fetch = now >= member.retry_ms and not self.awaits(protocol.OffsetFetchRequest)
+        wanted = [request.partitions for request in member.requests if type(request) is protocol.OffsetFetchRequest]
+        POSITIONS.require_equal("what it fetches offsets for", wanted, [missing] if missing and may_fetch else [])
+
+    def check_commits(self, processed: list[PartitionOffset], now: int) -> None:
+        member = self.member
+        settings = member.settings
+        commits = (request for request in member.requests if isinstance(request, protocol.OffsetCommitRequest))
+        sent = [offset for request in commits for offset in request.offsets]
+        is_awaiting = self.awaits(protocol.OffsetCommitRequest)
+        if member.revoking:
+            REVOCATIONS.require(is_awaiting or sent, "it has paused partitions, and no commit is under way")
+            REVOCATIONS.require(is_awaiting or not self.is_revocation_overdue(), "it commits beyond its timeout")
+            is_repetition = sent and is_awaiting and self.revoking_since_ms is not None
+            ONE_AT_A_TIME.require(not is_repetition, "it repeats a commit that is under way")
+            return
+        due = []
+        if now >= self.commit_ms and not is_awaiting:
+            self.commit_ms = now + settings.auto_commit_interval_ms
+            changed = [offset for offset in processed if offset.offset != self.confirmed.get(offset.partition)]
+            due = processed if settings.commits_old_positions else changed
+        AUTO_COMMITS.require_equal("what it commits", sent, due if settings.enable_auto_commit else [])
+
+    # -- heartbeats
+
+    def heartbeat(self, now: int) -> None:
+        member = self.member
+        has_hung = now - self.polled_ms > member.settings.max_poll_interval_ms
+        if isinstance(member, ConsumerProtocolMember):
+            leaves = has_hung and member.generation != protocol.JOINS
+            is_due = not member.has_left and (leaves or not self.awaits(ConsumerGroupHeartbeatRequest))
+        else:
+            assert isinstance(member, ClassicMember)
+            leaves = has_hung
+            is_member = member.stage in (Stage.SYNCING, Stage.ASSIGNED, Stage.STABLE) and member.refusal is None
+            is_due = is_member and not self.awaits(protocol.HeartbeatRequest)
+        right = [leaves] if is_due and not member.is_closed else []
+        member.heartbeat(now)
+        HEARTBEATS.require_equal("for each request, whether it leaves", list(map(is_leave, member.requests)), right)
+
+    # -- responses
+
+    def respond(self, number: int, response: Response | None, now: int) -> None:
+        member = self.member
+        request = member.awaited[number]
+        positions = positions_of(member)
+        is_open = not member.is_closed
+        is_elsewhere = response is None or response.error in OTHER_COORDINATOR
+        member.needs_coordinator = False
+        if response is None:
+            member.give_up(number, now)
+        else:
+            member.handle_response(number, response, now)
+        COORDINATORS.require_equal("whether it looks for one", member.needs_coordinator, is_open and is_elsewhere)
+        if is_open and is_elsewhere and response is not None:
+            COORDINATORS.require_equal("its backoff", member.retry_ms - now, member.settings.retry_backoff_ms)
+        error = Error.NETWORK_EXCEPTION if response is None else response.error
+        if isinstance(request, protocol.OffsetCommitRequest):
+            self.note_commit(request, error)
+        elif isinstance(response, protocol.OffsetFetchResponse):
+            staying = set(partitions_of(member.owned & ~member.revoking))
+            new = {offset.partition: offset for offset in response.offsets if offset.partition in staying and not error}
+            POSITIONS.require_equal("its positions", positions_of(member), new | positions)
+
+    def note_commit(self, request: protocol.OffsetCommitRequest, error: Error) -> None:
+        for partition, offset, _ in request.offsets:
+            known = self.confirmed.pop(partition, offset)
+            if not error:
+                self.confirmed[partition] = max(known, offset)
