@@ -38,10 +38,13 @@ from logproof.checkers.fuzzers.saved import SavedChoices
 from logproof.checkers.fuzzers.storage.batches import BatchesDriver
 from logproof.checkers.fuzzers.storage.cleaner import CleanerDriver
 from logproof.checkers.fuzzers.storage.control_records import ControlRecordsDriver
+from logproof.checkers.fuzzers.storage.crash_sweeps import CrashSweepDriver
 from logproof.checkers.fuzzers.storage.damaged_logs import DamagedLogDriver
 from logproof.checkers.fuzzers.storage.disks import DisksDriver
 from logproof.checkers.fuzzers.storage.group_records import GroupRecordsDriver
+from logproof.checkers.fuzzers.storage.index_files import IndexFilesDriver
 from logproof.checkers.fuzzers.storage.log_directory import DirectoryDriver
+from logproof.checkers.fuzzers.storage.log_limits import LogLimitsDriver
 from logproof.checkers.fuzzers.storage.partition_log import LogDriver
 from logproof.checkers.fuzzers.storage.producer_states import ProducerStatesDriver
 from logproof.checkers.fuzzers.storage.text_files import TextFilesDriver
@@ -176,6 +179,9 @@ TABLE: Final = (
     of_log("producers", "a log that gets retries and wrong batches", Seeds(2, 20, 30, 600)),
     of_component("producer-states", "batches and markers of any epoch", Seeds(10, 50, 150, 1500), ProducerStatesDriver),
     without_bugs("cleaner", "cleanings with a small map of keys", Seeds(5, 40, 100, 1000), CleanerDriver),
+    without_bugs("log-crashes", "a crash at each point of an operation", Seeds(1, 15, 40, 400), CrashSweepDriver),
+    without_bugs("log-limits", "sizes and ages at their limits", Seeds(5, 40, 100, 1000), LogLimitsDriver),
+    without_bugs("index-files", "nearly valid indexes and snapshots", Seeds(5, 40, 100, 1000), IndexFilesDriver),
     without_bugs("log-damage", "a log with a damaged index or tail", Seeds(1, 10, 40, 400), DamagedLogDriver),
     without_bugs("log-directory", "the logs of one disk, closed or not", Seeds(1, 10, 30, 300), DirectoryDriver),
     without_bugs("disks", "the same calls on each kind of disk", Seeds(1, 10, 30, 300), DisksDriver),

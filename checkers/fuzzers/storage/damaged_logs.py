@@ -130,18 +130,27 @@ class DamagedLogDriver:
         if self.was_closed:
             self.log.close()
         for _ in range(DAMAGES):
-            damaged = SimulatedDisk.from_image(tuple(self.damage_an_index().items()))
-            log = PartitionLog.open(damaged, DIRECTORY, self.config, 0, was_clean=self.was_closed)
-            for subject, response in responses_of(log).items():
-                SAME_READS.require_equal(subject, response, expected[subject])
+            self.repair(SimulatedDisk.from_image(tuple(self.damage_an_index().items())), expected)
         tails = list(tails_at(self.log.log_end_offset, epoch, self.choices.between(1, 120, "bytes of a torn tail")))
-        for _ in range(DAMAGES // 3):
+        for _ in range(DAMAGES):
             self.add_tail(self.choices.pick(tails, "tail"))
         for damage in self.lose_a_segment, self.lose_last_batches, self.damage_a_replacement, self.raise_an_offset:
             self.expect_refusal(damage)
         self.expect_refusal(self.move_an_epoch)
         self.expect_refusal(self.lower_the_last_epoch)
         self.fetch_across_a_wide_gap(epoch)
+
+    def repair(self, disk: SimulatedDisk, right: dict[str, object]) -> None:
+        """Now and then, power fails during the repair or after it."""
+        crashes: list[SimulatedDisk] = []
+        if self.choices.happens("power fails", once_in=3):
+            disk.watch = lambda _point: crashes.append(disk.crash(self.choices))
+        log = PartitionLog.open(disk, DIRECTORY, self.config, 0, was_clean=self.was_closed)
+        if crashes:
+            self.announce("power fails in the recovery, and the log is opened again")
+            log = PartitionLog.open(self.choices.pick(crashes, "point of the crash"), DIRECTORY, self.config, 0)
+        for what, response in responses_of(log).items():
+            SAME_READS.require_equal(what, response, right[what])
 
     def fetch_across_a_wide_gap(self, epoch: int) -> None:
         """The indexes of a segment have room for 31 bits of an offset."""

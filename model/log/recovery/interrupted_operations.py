@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterable
+from math import inf
 
 from logproof.model.log.config import LogConfig
 from logproof.model.log.disk.checkpoints import TEMPORARY
@@ -85,6 +86,9 @@ def _finish(disk: Disk, directory: str, config: LogConfig, complete: list[LogFil
         ends[new.offset] = max(scan.offset, new.offset + 1)
     final = [file for file in log_files(disk, directory) if file.kind in SEGMENT_KINDS and file.stage == ""]
     replaced = [file for file in final if any(start <= file.offset < end for start, end in ends.items())]
+    # A replaced segment of which no batch is kept lies beyond the end of the new one. Only its indexes may be left.
+    logs = {file.offset for file in final if file.kind == LOG}
+    replaced += [file for file in final if file.offset not in logs and file.offset >= min(ends.values(), default=inf)]
     # Some of the indexes may already have their final names.
     offsets = {file.offset for file in complete}
     stale = [file for file in final if file.kind == OFFSET_INDEX and file.offset in offsets]

@@ -1,0 +1,122 @@
+"""A log with a long past is truncated, cleaned or opened, and power fails at each operation of the disk in that.
+
+`crash_consistency.crash_points` has every outcome of a crash, but only for short programs. Here each point has one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+from typing import Final
+
+from logproof.checkers.crash_consistency.expected_log import Allowed, batches_below
+from logproof.checkers.crash_consistency.failing_log import Mismatch
+from logproof.checkers.crash_consistency.oracle import problem_of
+from logproof.checkers.crash_consistency.random_programs import Program
+from logproof.checkers.crash_consistency.recovered_log import RecoveredLog, contents
+from logproof.checkers.environment.disk.disk import SimulatedDisk
+from logproof.checkers.fuzzers.components.harness import Harness
+from logproof.checkers.results.violation import Property, PropertyViolated
+from logproof.model.log.config import NO_BUGS
+from logproof.model.log.disk.checkpoints import CLEANER, RECOVERY_POINT, OffsetCheckpoint
+from logproof.model.log.disk.file_names import LOG, SNAPSHOT, parse_file_name
+from logproof.model.log.partition_log import PartitionLog
+
+PREFIX = Property("LOG-4", "each_crash_point_leaves_a_prefix", "a log opens with all that it has flushed")
+NOTES = Property("LOG-4", "files_speak_of_what_is_there", "no file is left over, or names offsets that are gone")
+ROUNDS: Final = 5
+
+
+def check_files(disk: SimulatedDisk, log: PartitionLog) -> None:
+    """After a recovery, a truncation or a flush, the recovery point is the end of the log."""
+    end = log.log_end_offset
+    NOTES.require_equal("the recovery point", list(OffsetCheckpoint(disk, "", RECOVERY_POINT).read().values()), [end])
+    cleaned = max(OffsetCheckpoint(disk, "", CLEANER).read().values(), default=0)
+    NOTES.require(cleaned <= end, f"the log is cleaned up to {cleaned}, and ends at {end}")
+    files = list(filter(None, map(parse_file_name, disk.names(log.directory))))
+    bases = {file.offset for file in files if file.kind == LOG}
+    last_snapshot = max((file.offset for file in files if file.kind == SNAPSHOT), default=0)
+    for file in files:
+        is_last_snapshot = file.kind == SNAPSHOT and min(bases) <= file.offset == last_snapshot <= end
+        NOTES.require(not file.stage and (file.offset in bases or is_last_snapshot), f"{file.name} is left over")
+
+
+class CrashSweepDriver:
+    """Each round writes without faults, and ends with one operation that changes many files."""
+
+    def __init__(self, harness: Harness) -> None:
+        self.choices = harness.choices
+        self.announce = harness.announce
+        self.program = Program(self.choices, NO_BUGS)
+        self.subject = self.program.subject
+
+    def run(self) -> None:
+        try:
+            for _ in range(ROUNDS):
+                self.write()
+                self.sweep_operation()
+            self.sweep_unclean_truncation()
+        except (Mismatch, ValueError) as error:
+            raise PropertyViolated(PREFIX.violated(str(error))) from error
+
+    def write(self) -> None:
+        program = self.program
+        clients = program.clients
+        weights = {clients.produce: 3, clients.end_transaction: 4, clients.fetch: 3}
+        weights |= {program.elect: 1, program.flush: 2, program.roll: 1}
+        for _ in range(self.choices.between(1, 6, "operations")):
+            operation = self.choices.pick_by_weight(weights, "operation")
+            self.announce(operation.__name__.replace("_", " "))
+            operation()
+
+    def crashes_in(self, disk: SimulatedDisk, operation: Callable[[], object]) -> list[tuple[SimulatedDisk, Allowed]]:
+        """The different disks that are left at the points of an operation and after it, and what each may have."""
+        left = {}
+
+        def crash(_point: str) -> None:
+            after = disk.crash(self.choices)
+            left[after.image] = after, self.subject.writer.allowed
+
+        disk.watch = crash
+        operation()
+        disk.watch = None
+        crash("afterwards")
+        return list(left.values())
+
+    def recover(self, disk: SimulatedDisk) -> RecoveredLog:
+        self.announce(f"power fails, and leaves {', '.join(disk.names(self.subject.recovery.directory))}")
+        log = self.subject.recovery.open(disk)
+        check_files(disk, log)
+        return contents(log)
+
+    def sweep_operation(self) -> None:
+        """Power also fails at each point of one of the recoveries."""
+        program = self.program
+        weights = {program.truncate: 4, program.compact: 4, program.apply_retention: 2, program.delete_records: 2}
+        weights |= {program.truncate_fully: 1, program.roll: 1, self.subject.restart: 1}
+        operation = self.choices.pick_by_weight(weights, "operation that is cut short")
+        self.announce(operation.__name__.replace("_", " "))
+        crashes = self.crashes_in(self.subject.disk, operation)
+        first, allowed = crashes.pop(self.choices.choose(len(crashes), "recovery that is cut short"))
+        crashes += [(disk, allowed) for disk, _ in self.crashes_in(first, partial(self.subject.recovery.open, first))]
+        for disk, allowed in crashes:
+            problem = problem_of(self.recover(disk), allowed)
+            PREFIX.require(problem is None, f"after a recovery, {problem}")
+
+    def sweep_unclean_truncation(self) -> None:
+        """It may cut what is compacted. The plain model can't follow that, so only the batches are compared."""
+        log = self.subject.log
+        if log.log_end_offset - log.log_start_offset < 2:
+            return
+        log.flush()
+        before = contents(log).batches
+        offset = self.choices.between(log.log_start_offset + 1, log.log_end_offset - 1, "offset")
+        self.announce(f"flush, and truncate to offset {offset}")
+        crashes = self.crashes_in(self.subject.disk, partial(log.truncate_to, offset, self.subject.writer.now))
+        check_files(self.subject.disk, log)
+        kept = batches_below(before, offset)
+        for disk, _ in crashes:
+            batches = self.recover(disk).batches
+            if log.log_end_offset > log.log_start_offset:
+                is_prefix = batches == before[: len(batches)] and len(batches) >= len(kept)
+                PREFIX.require(is_prefix, f"it has {len(batches)} batches, and must have the first {len(kept)}")

@@ -1,0 +1,189 @@
+"""The files beside a segment, valid and nearly valid: the three indexes, a snapshot, and the leader epochs.
+
+A log has several guards against a damaged file, so a whole log does not show that one of them is missing.
+
+Source: the formats in the modules of `model.log.indexes`, `model.log.producers.snapshot` and `model.log.leader_epochs`.
+"""
+
+from __future__ import annotations
+
+import struct
+from itertools import pairwise
+from typing import Final
+
+import google_crc32c
+
+from logproof.checkers.environment.disk.disk import SimulatedDisk
+from logproof.checkers.fuzzers.components.harness import Harness
+from logproof.checkers.fuzzers.storage.variants import REFUSED, result_or_refusal, variant_of
+from logproof.checkers.results.violation import Property
+from logproof.model.log.disk.checkpoints import CorruptCheckpoint
+from logproof.model.log.indexes.index_file import CorruptIndex
+from logproof.model.log.indexes.offset_index import OffsetIndex
+from logproof.model.log.indexes.time_index import TimeIndex, TimestampOffset
+from logproof.model.log.indexes.transaction_index import TransactionIndex
+from logproof.model.log.leader_epochs import LEADER_EPOCH_CHECKPOINT, LeaderEpochs
+from logproof.model.log.producers.snapshot import CorruptSnapshot, decode_snapshot, encode_snapshot
+
+LOADED = Property("LOG-5", "just_valid_indexes_are_loaded", "an index is loaded just if its entries are in order")
+STORED = Property("LOG-5", "flushed_indexes_are_durable", "after a flush, the file has the entries of the index")
+SNAPSHOTS = Property("TXN-1", "just_valid_snapshots_are_loaded", "a snapshot is read as it was written, or refused")
+EPOCHS = Property("REP-4", "leader_epochs_rise", "epochs and their start offsets rise, in memory and in the file")
+PATH: Final = "index"
+BASE_OFFSET: Final = 2
+INDEX_BYTES: Final = 48
+ROUNDS: Final = 10
+Entry = tuple[int, ...]
+
+
+def rises(entries: list[Entry]) -> bool:
+    return all(low < high for before, after in pairwise(entries) for low, high in zip(before, after, strict=True))
+
+
+def are_aborted_transactions(entries: list[Entry]) -> bool:
+    last_marker = BASE_OFFSET - 1
+    last_stable = 0
+    for version, producer_id, first, marker, stable in entries:
+        if version or min(producer_id, first) < 0 or marker <= max(first, last_marker):
+            return False
+        if stable not in range(last_stable, marker + 2):
+            return False
+        last_marker = marker
+        last_stable = stable
+    return True
+
+
+def epochs_in(epochs: LeaderEpochs) -> dict[int, int]:
+    return {entry.epoch: entry.start_offset for entry in epochs.entries}
+
+
+class IndexFilesDriver:
+    """Each round has one file of each kind."""
+
+    def __init__(self, harness: Harness) -> None:
+        self.choices = harness.choices
+        self.announce = harness.announce
+
+    def run(self) -> None:
+        for _ in range(ROUNDS):
+            self.try_offset_index()
+            self.try_time_index()
+            self.try_transaction_index()
+            self.try_snapshot()
+            self.try_leader_epochs()
+
+    def nearly(self, *entries: Entry) -> list[Entry]:
+        """The first entries, of which one number may be a little off."""
+        changed = [list(entry) for entry in entries[: self.choices.between(0, len(entries), "entries")]]
+        if changed:
+            entry = self.choices.pick(changed, "changed entry")
+            entry[self.choices.choose(len(entry), "changed field")] += self.choices.pick(
+                (0, 1, -1, 2, -2), "difference"
+            )
+        return list(map(tuple, changed))
+
+    def load(self, index: OffsetIndex | TimeIndex | TransactionIndex, data: bytes, *, is_valid: bool) -> bool:
+        """Returns whether the index is loaded."""
+        rest = bytes(3) if self.choices.happens("a part of an entry", once_in=8) else b""
+        self.announce(f"load a {type(index).__name__} from {(data + rest).hex(' ', -4) or 'no bytes'}")
+        self.disk.write(PATH, 0, data + rest)
+        self.disk.flush(PATH)
+        is_loaded = result_or_refusal(CorruptIndex, index.load) != REFUSED
+        LOADED.require_equal("whether it is loaded", is_loaded, is_valid and not rest)
+        return is_loaded
+
+    def new_disk(self) -> SimulatedDisk:
+        self.disk = SimulatedDisk.from_image(((PATH, b""),))
+        return self.disk
+
+    def flush(self, index: OffsetIndex | TimeIndex | TransactionIndex, right: bytes) -> None:
+        self.announce("flush it, and let power fail")
+        index.flush()
+        durable = dict(self.disk.image_after_crash(keeps_names=True, keeps_data=False))
+        STORED.require_equal("the file", durable[PATH], right)
+
+    def try_offset_index(self) -> None:
+        entries = self.nearly((0, 1), (1, 3), (3, 4))
+        index = OffsetIndex(self.new_disk(), PATH, BASE_OFFSET, INDEX_BYTES)
+        if not self.load(index, pack(">ii", entries), is_valid=rises([(-1, 0), *entries])):
+            return
+        for first_new in 10, 20:
+            position = self.choices.between(0, first_new - 4, "position")
+            entries = [entry for entry in entries if entry[1] < position]
+            added = range(
+                first_new, first_new + self.choices.between(0, INDEX_BYTES // 8 - len(entries), "new entries")
+            )
+            self.announce(f"truncate it to position {position}, and append {len(added)} entries")
+            index.truncate_to(position)
+            for number in added:
+                index.append(BASE_OFFSET + number, number)
+                entries.append((number, number))
+            STORED.require_equal("whether it is full", index.is_full, len(entries) == INDEX_BYTES // 8)
+            self.flush(index, pack(">ii", entries))
+
+    def try_time_index(self) -> None:
+        entries = self.nearly((0, 0), (1, 2), (3, 3))
+        index = TimeIndex(self.new_disk(), PATH, BASE_OFFSET, INDEX_BYTES)
+        if not self.load(index, pack(">qi", entries), is_valid=rises([(-1, -1), *entries])):
+            return
+        STORED.require_equal("whether it is full", index.is_full, len(entries) + 1 == INDEX_BYTES // 12)
+        end = self.choices.between(0, 5, "offset")
+        largest = self.choices.between(0, 3, "timestamp"), self.choices.between(0, 3, "offset")
+        self.announce(f"truncate it to the relative offset {end}; the largest timestamp and its offset are {largest}")
+        index.truncate_to(BASE_OFFSET + end)
+        index.drop_last_unless(TimestampOffset(largest[0], BASE_OFFSET + largest[1]))
+        entries = [entry for entry in entries if entry[1] < end]
+        if entries and entries[-1] != largest and not rises([entries[-1], largest]):
+            entries.pop()
+        self.flush(index, pack(">qi", entries))
+
+    def try_transaction_index(self) -> None:
+        entries = self.nearly((0, 0, 0, 2, 1), (0, 1, 1, 3, 2), (0, 0, 4, 5, 6))
+        index = TransactionIndex(self.new_disk(), PATH, BASE_OFFSET)
+        if self.load(index, pack(">hqqqq", entries), is_valid=are_aborted_transactions(entries)):
+            end = self.choices.between(0, 7, "offset")
+            self.announce(f"truncate it to offset {end}")
+            index.truncate_to(end)
+            self.flush(index, pack(">hqqqq", [entry for entry in entries if entry[3] < end]))
+
+    def try_snapshot(self) -> None:
+        producers: list[Entry] = [(1, 2, 7, 9, 3, 50, 4, 6), (2, 1, -1, -1, 0, 60, 5, -1)]
+        entries = producers[: self.choices.between(0, len(producers), "entries")]
+        count = len(entries) + self.choices.pick((0, 0, 1, -1), "entries that are only announced")
+        body = struct.pack(">i", count) + pack(">qhiqiqiq", entries)
+        written = struct.pack(">hI", 1, google_crc32c.value(body)) + body
+        data = self.choices.one_of(written, variant_of(self.choices, written))
+        self.announce(f"read the snapshot {data.hex()}")
+        again = result_or_refusal(CorruptSnapshot, lambda: encode_snapshot(decode_snapshot(data, PATH)))
+        SNAPSHOTS.require_equal("what is read", again, data if data == written and count == len(entries) else REFUSED)
+
+    def try_leader_epochs(self) -> None:
+        """Apache Kafka before 2.1 has stored epochs without records, too."""
+        entries = self.nearly((0, 0), (1, 2), (3, 3))
+        text = f"0\n{len(entries)}\n" + "".join(f"{epoch} {start}\n" for epoch, start in entries)
+        self.announce(f"read the leader epochs {text!r}")
+        disk = SimulatedDisk.from_image(((LEADER_EPOCH_CHECKPOINT, text.encode()),))
+        epochs = result_or_refusal(CorruptCheckpoint, LeaderEpochs, disk, "")
+        is_valid = all(old[0] < new[0] and old[1] <= new[1] for old, new in pairwise([(-1, 0), *entries]))
+        EPOCHS.require_equal("whether they are loaded", epochs != REFUSED, is_valid)
+        if isinstance(epochs, LeaderEpochs):
+            by_start = {start: epoch for epoch, start in entries}
+            EPOCHS.require_equal("the epochs", epochs_in(epochs), {epoch: start for start, epoch in by_start.items()})
+            self.begin_epoch(epochs)
+            EPOCHS.require_equal("the epochs in the file", epochs_in(LeaderEpochs(disk, "")), epochs_in(epochs))
+
+    def begin_epoch(self, epochs: LeaderEpochs) -> None:
+        starts = epochs_in(epochs)
+        new = self.choices.between(0, 4, "leader epoch")
+        offset = self.choices.between(0, 4, "offset")
+        self.announce(f"epoch {new} begins at offset {offset}")
+        epochs.assign(new, offset)
+        if new != max(starts, default=None) or offset < starts[new]:
+            starts = {epoch: start for epoch, start in starts.items() if epoch < new and start < offset} | {new: offset}
+        EPOCHS.require_equal("the epochs", epochs_in(epochs), starts)
+        before = max((epoch for epoch, start in starts.items() if start < offset), default=-1)
+        EPOCHS.require_equal(f"the epoch before offset {offset}", epochs.last_before(offset), before)
+
+
+def pack(layout: str, entries: list[Entry]) -> bytes:
+    return b"".join(struct.pack(layout, *entry) for entry in entries)

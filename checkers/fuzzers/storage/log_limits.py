@@ -1,0 +1,177 @@
+"""A log at its limits: its settings, the size of a batch, and the size and age at which segments begin and go.
+
+All batches have one size, and times are small. So a run often meets a limit exactly.
+
+Source: the topic settings in Apache Kafka's documentation.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, replace
+from typing import Any, Final
+
+from logproof.checkers.environment.disk.disk import SimulatedDisk
+from logproof.checkers.fuzzers.components.harness import Harness
+from logproof.checkers.fuzzers.storage.variants import REFUSED, result_or_refusal
+from logproof.checkers.results.violation import Property
+from logproof.model.log.config import NOT_NEGATIVE, CleanupPolicy, LogConfig
+from logproof.model.log.partition_log import PartitionLog
+from logproof.model.log.records.batch import NO_TIMESTAMP, Batch, encode
+from logproof.model.log.records.record import Record
+from logproof.model.log.validation import InvalidRecord, UnexpectedOffset
+
+SEGMENTS = Property("LOG-7", "segments_begin_and_go_at_their_limits", "size and age decide, to the byte and the ms")
+REFUSALS = Property("LOG-4", "logs_refuse_what_does_not_fit", "a log takes just the settings and batches that fit")
+CONTINUED = Property("LOG-1", "fetched_batches_continue_the_log", "offsets and leader epochs never go back")
+DIRECTORY: Final = "orders-0"
+STEPS: Final = 40
+RECORDS: Final = 2
+RANGES: Final[dict[str, tuple[int, int | None]]] = {
+    **dict.fromkeys(NOT_NEGATIVE, (0, None)),
+    "segment_bytes": (1, 2**31 - 1),
+    "segment_index_bytes": (24, None),
+    "min_cleanable_dirty_ratio": (0, 1),
+    "snapshot_batches": (1, None),
+    "producer_id_expiration_ms": (1, None),
+}
+
+
+def batch_at(offset: int, timestamp: int = 0, leader_epoch: int = 0) -> bytes:
+    return encode(
+        Batch(offset, [Record(offset + delta, timestamp, b"k", b"") for delta in range(RECORDS)], leader_epoch)
+    )
+
+
+BATCH_BYTES: Final = len(batch_at(0))
+
+
+@dataclass(slots=True)
+class ExpectedSegment:
+    """The timestamp of each batch. Without timestamps, its age counts from when it was created or opened."""
+
+    base_offset: int
+    opened_ms: int
+    timestamps: list[int] = field(default_factory=list)
+
+    @property
+    def end_offset(self) -> int:
+        return self.base_offset + RECORDS * len(self.timestamps)
+
+    def has_room(self, timestamp: int, config: LogConfig, now: int) -> bool:
+        if not self.timestamps:
+            return True
+        first = self.timestamps[0]
+        age_ms = now - self.opened_ms if first == NO_TIMESTAMP else timestamp - first
+        return age_ms <= config.segment_ms and (len(self.timestamps) + 1) * BATCH_BYTES <= config.segment_bytes
+
+
+class LogLimitsDriver:
+    """No index ever fills up."""
+
+    def __init__(self, harness: Harness) -> None:
+        self.choices = harness.choices
+        self.announce = harness.announce
+        one_of = self.choices.one_of
+        self.config = LogConfig(
+            segment_bytes=one_of(2, 4) * BATCH_BYTES - one_of(0, 1),
+            segment_ms=one_of(2, 5),
+            retention_bytes=one_of(None, 0, 3 * BATCH_BYTES, 3 * BATCH_BYTES + 1),
+            retention_ms=one_of(None, 2, 6),
+            cleanup_policy=self.choices.pick(list(CleanupPolicy), "cleanup.policy"),
+        )
+        self.disk = SimulatedDisk()
+        self.now = 10
+        self.log = PartitionLog.open(self.disk, DIRECTORY, self.config, self.now)
+        self.segments = [ExpectedSegment(0, self.now)]
+
+    def run(self) -> None:
+        weights = {self.append: 10, self.apply_retention: 4, self.truncate: 1, self.delete_records: 1, self.restart: 1}
+        for _ in range(STEPS):
+            self.now += self.choices.pick((0, 1, 1, 2), "time in ms")
+            self.choices.pick_by_weight(weights, "step")()
+            bases = [segment.base_offset for segment in self.log.segments]
+            SEGMENTS.require_equal("the segments", bases, [segment.base_offset for segment in self.segments])
+        self.try_settings()
+        self.try_size()
+        self.try_fetch()
+
+    def append(self) -> None:
+        timestamp = self.choices.pick((self.now, self.now - 3, NO_TIMESTAMP, 0), "timestamp")
+        self.announce(f"{self.now} ms: append a batch with the timestamp {timestamp}")
+        self.log.append_as_leader(batch_at(0, timestamp), 0, self.now)
+        if not self.segments[-1].has_room(timestamp, self.config, self.now):
+            self.segments.append(ExpectedSegment(self.segments[-1].end_offset, self.now))
+        self.segments[-1].timestamps.append(timestamp)
+
+    def may_delete(self, first: ExpectedSegment) -> bool:
+        config = self.config
+        if not first.timestamps or first.end_offset > self.log.high_watermark:
+            return False
+        if len(self.segments) > 1 and first.end_offset <= self.log.log_start_offset:
+            return True
+        other_bytes = BATCH_BYTES * sum(len(segment.timestamps) for segment in self.segments[1:])
+        is_surplus = config.retention_bytes is not None and other_bytes >= config.retention_bytes
+        newest = max(first.timestamps)
+        is_old = config.retention_ms is not None and NO_TIMESTAMP < newest < self.now - config.retention_ms
+        return config.cleanup_policy is not CleanupPolicy.COMPACT and (is_surplus or is_old)
+
+    def apply_retention(self) -> None:
+        self.log.advance_high_watermark(self.log.log_end_offset - self.choices.pick((0, 1, 4), "lag"))
+        self.announce(f"{self.now} ms: apply retention below {self.log.high_watermark}")
+        while self.may_delete(self.segments[0]):
+            self.segments = self.segments[1:] or [ExpectedSegment(self.segments[0].end_offset, self.now)]
+        self.log.apply_retention(self.now)
+
+    def truncate(self) -> None:
+        active = self.segments[-1]
+        if active.timestamps and active.end_offset - RECORDS > self.log.log_start_offset:
+            active.timestamps.pop()
+            self.announce(f"{self.now} ms: truncate to {active.end_offset}")
+            self.log.truncate_to(active.end_offset, self.now)
+
+    def delete_records(self) -> None:
+        self.announce(f"{self.now} ms: delete the records before {self.log.high_watermark}")
+        self.log.delete_records_before(self.log.high_watermark)
+
+    def restart(self) -> None:
+        self.announce(f"{self.now} ms: restart")
+        was_clean = self.choices.flag("a clean shutdown")
+        if was_clean:
+            self.log.close()
+        self.log = PartitionLog.open(self.disk, DIRECTORY, self.config, self.now, was_clean=was_clean)
+        self.segments[-1].opened_ms = self.now
+
+    # -- with other logs
+
+    def try_settings(self) -> None:
+        for name, (low, high) in RANGES.items():
+            value = self.choices.one_of(low, high or low) + self.choices.pick((0, -1, 1), "difference")
+            self.announce(f"configure {name}={value}")
+            settings: dict[str, Any] = {name: value}
+            is_taken = result_or_refusal(ValueError, lambda given: LogConfig(**given), settings) != REFUSED
+            REFUSALS.require_equal(f"whether {name} may be {value}", is_taken, low <= value <= (high or value))
+
+    def try_size(self) -> None:
+        """A follower must take what its leader has, whatever its own max.message.bytes."""
+        segment_bytes = BATCH_BYTES - self.choices.one_of(0, 1)
+        message_bytes = BATCH_BYTES - self.choices.one_of(0, 1)
+        self.announce(f"append {BATCH_BYTES} bytes; segments may have {segment_bytes}, and batches {message_bytes}")
+        log = PartitionLog.open(SimulatedDisk(), DIRECTORY, self.config, 0)
+        log.configure(replace(self.config, segment_bytes=segment_bytes, max_message_bytes=message_bytes))
+        is_fetched = result_or_refusal(InvalidRecord, log.append_as_follower, batch_at(0), 0) != REFUSED
+        REFUSALS.require_equal("whether a follower takes it", is_fetched, segment_bytes == BATCH_BYTES)
+        is_produced = result_or_refusal(InvalidRecord, log.append_as_leader, batch_at(0), 0, 0) != REFUSED
+        REFUSALS.require_equal("whether a leader takes it", is_produced, segment_bytes == message_bytes == BATCH_BYTES)
+
+    def try_fetch(self) -> None:
+        """An empty log may start within the first batch."""
+        start = self.choices.between(3, 6, "log start offset")
+        second = self.choices.between(5, 7, "second offset")
+        epoch = self.choices.between(0, 2, "second leader epoch")
+        self.announce(f"an empty log at {start} gets the batches at 4 of epoch 1, and at {second} of epoch {epoch}")
+        log = PartitionLog.open(SimulatedDisk(), DIRECTORY, self.config, 0)
+        log.truncate_fully_and_start_at(start, 0)
+        result_or_refusal(UnexpectedOffset, log.append_as_follower, batch_at(4, 0, 1) + batch_at(second, 0, epoch), 0)
+        end = second + RECORDS if start < 4 + RECORDS <= second and epoch >= 1 else start
+        offsets = log.log_start_offset, log.high_watermark, log.log_end_offset
+        CONTINUED.require_equal("the start, the high watermark and the end", offsets, (start, start, end))
