@@ -276,7 +276,7 @@ class ReplicasDriver:
                 FENCING.require_equal(
                     "the last batches that a new replica would get", last_batches(replica.log), needed
                 )
-            if replica.log.files is None:
+            if replica.log.files is None or self.is_all_cleanable(replica):
                 self.check_removal(replica)
             self.check_notes(replica)
             self.compacted_to = max(self.compacted_to, replica.log.cleaned_offset)
@@ -292,8 +292,13 @@ class ReplicasDriver:
         markers = [entry.last_offset for entry in log.producers.aborted_transactions(log.start_offset, log.end_offset)]
         COMPACTED.require_equal("the markers in the index", markers, sorted(set(markers)))
 
+    def is_all_cleanable(self, replica: Replica) -> bool:
+        """Whether no segment has a batch that must stay as it is, and so protects the others."""
+        age_ms = self.topic.retention_ms or self.topic.min_compaction_lag_ms
+        is_old = all(self.now - header.max_timestamp > age_ms for header in replica.log.headers())
+        return is_old and replica.last_stable_offset == replica.log.end_offset
+
     def check_removal(self, replica: Replica) -> None:
-        """A log in memory has no segments that would keep what may go."""
         committed = before(replica.high_watermark, replica.log.batches)
         if self.topic.retention_ms is not None:
             age_ms = max((self.now - batch.header.max_timestamp for batch in committed), default=0)

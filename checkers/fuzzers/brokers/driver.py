@@ -1,0 +1,206 @@
+"""Brokers and one controller get requests of clients and operators, and many faults. No spec follows the run."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from itertools import count, permutations
+from typing import Final
+
+from logproof.checkers.fuzzers.brokers.agenda import Agenda
+from logproof.checkers.fuzzers.brokers.duties import STOPS, Duties, check_files
+from logproof.checkers.fuzzers.brokers.pending_requests import TIMELY, PendingRequest
+from logproof.checkers.fuzzers.brokers.reactions import Reactions
+from logproof.checkers.fuzzers.components.harness import Harness
+from logproof.checkers.simulator.bugs import bugs_of
+from logproof.checkers.simulator.disks import KILLED, storage_of
+from logproof.model import protocol
+from logproof.model.cluster import events
+from logproof.model.cluster.cluster import Cluster
+from logproof.model.cluster.settings import DiskSettings, Settings
+from logproof.model.events import CLIENT, Event
+from logproof.model.group.settings import Settings as GroupSettings
+from logproof.model.log.records.batch import Batch, encode
+from logproof.model.log.records.record import Record
+from logproof.model.protocol import ACKS_ALL, OFFSETS_TOPIC, Request, RequestId, Topic
+
+BROKERS: Final = range(3)
+ROUNDS: Final = 50
+TIMEOUTS_MS: Final = 30, 5, 12
+
+
+class BrokersDriver:
+    """Each round has a request or a fault, and some events."""
+
+    def __init__(self, harness: Harness) -> None:
+        self.choices = choices = harness.choices
+        self.announce = harness.announce
+        self.topic = Topic(unclean_leader_election_enable=choices.flag("unclean elections"))
+        self.settings = Settings(
+            topics=(self.topic,),
+            groups=(GroupSettings(offsets_retention_check_interval_ms=90),) if choices.flag("a group") else (),
+            offsets_topic=Topic(OFFSETS_TOPIC, 1, 2, 1, is_compacted=True),
+            disk=DiskSettings(300) if choices.happens("logs on disks", once_in=3) else None,
+            replica_lag_time_max_ms=24,
+            replica_fetch_backoff_ms=7,
+            replica_fetch_wait_max_ms=choices.pick((15, 15, None), "wait of a fetch in ms"),
+            fetch_size=4,
+            broker_heartbeat_interval_ms=16,
+            broker_session_timeout_ms=34,
+            log_cleanup_interval_ms=60,
+            load_batches=2,
+            repair_ms=25,
+            switches=bugs_of(harness.bug).cluster,
+        )
+        self.cluster = Cluster(self.settings, storage=storage_of(self.settings.disk))
+        self.agenda = Agenda(choices)
+        self.duties = Duties(self.cluster, self.agenda)
+        self.reactions = Reactions(self.cluster)
+        self.pending: dict[RequestId, PendingRequest] = {}
+        self.sound_disks = set(BROKERS)
+        self.numbers = count()
+
+    def run(self) -> None:
+        weights = {self.produce: 8, self.fetch: 6, self.delete_records: 2, self.commit_offset: 2}
+        weights |= {self.change_topic: 3, self.change_network: 2, self.inject_fault: 5}
+        self.perform(events.ElectFirstLeaders(self.cluster.controllers.newest))
+        for _ in range(ROUNDS):
+            self.choices.pick_by_weight(weights, "step")()
+            for _ in range(self.choices.pick((0, 2, 8, 20), "events")):
+                self.perform(self.agenda.take_next())
+            for broker in self.cluster.brokers:
+                self.duties.check_broker(broker)
+                if broker.number in self.sound_disks:
+                    check_files(broker)
+
+    def perform(self, event: Event) -> None:
+        self.announce(event)
+        before = self.cluster.metadata.copy()
+        is_possible = self.cluster.perform(event, self.agenda.now)
+        for broker in self.cluster.brokers:
+            if broker.epoch != before.broker_epochs[broker.number]:
+                self.agenda.cancel_timers(broker.number)
+                self.pending = {key: call for key, call in self.pending.items() if call.broker is not broker}
+        if is_possible:
+            self.reactions.check(event, before, self.agenda.now)
+        self.take_effects()
+
+    def take_effects(self) -> None:
+        for effect in self.cluster.effects:
+            self.agenda.add(effect)
+        self.cluster.effects.clear()
+        for outgoing in self.cluster.responses:
+            TIMELY.require(outgoing.request_id in self.pending, "a response leaves for which nobody waits")
+            call = self.pending.pop(outgoing.request_id)
+            if not call.broker.has_stopped:
+                call.check(outgoing.response, self.agenda.now)
+        self.cluster.responses.clear()
+        self.pending = {key: call for key, call in self.pending.items() if not call.broker.has_stopped}
+        for call in self.pending.values():
+            call.check(None, self.agenda.now)
+
+    def send(self, number: int, request: Request) -> None:
+        self.announce(f"{self.agenda.now} ms: broker {number} gets {request}")
+        broker = self.cluster.brokers[number]
+        request_id = RequestId(CLIENT, next(self.numbers))
+        has_stopped = broker.has_stopped
+        if not (isinstance(request, protocol.ProduceRequest) and request.acks == 0):
+            self.pending[request_id] = PendingRequest(broker, request, self.agenda.now)
+        self.cluster.handle(number, request_id, request, self.agenda.now)
+        if has_stopped:
+            STOPS.require(not self.cluster.responses and not self.cluster.effects, "it handles a request")
+        self.take_effects()
+
+    # -- clients
+
+    def choose_replica(self, topic: str = "t") -> tuple[int, int]:
+        """A partition, and a broker. That is its leader most of the time."""
+        metadata = self.cluster.metadata
+        partition = metadata.topics.get(topic, (0,))[0]
+        leader = metadata.partitions[partition].leader if partition in metadata.partitions else None
+        if leader is None or self.choices.happens("any broker", once_in=4):
+            return partition, self.choices.pick(BROKERS, "broker")
+        return partition, leader
+
+    def choose_offset(self, partition: int, broker: int) -> int:
+        replica = self.cluster.brokers[broker].replicas.get(partition)
+        if replica is None:
+            return 0
+        edge = self.choices.one_of(replica.high_watermark, replica.log.end_offset, replica.log.start_offset)
+        return edge + self.choices.one_of(0, 0, 0, 1, -1)
+
+    def produce(self) -> None:
+        partition, broker = self.choose_replica()
+        batch = encode(Batch(0, [Record(0, self.agenda.now, self.choices.one_of(b"a", b"b"), b"")]))
+        acks = self.choices.pick((ACKS_ALL, ACKS_ALL, 1, 0), "acks")
+        self.send(
+            broker, protocol.ProduceRequest(acks, self.choices.pick(TIMEOUTS_MS, "timeout"), ((partition, batch),))
+        )
+
+    def fetch(self) -> None:
+        partition, broker = self.choose_replica()
+        state = self.cluster.metadata.partitions.get(partition)
+        epoch = protocol.NO_EPOCH if state is None else self.choices.one_of(protocol.NO_EPOCH, state.leader_epoch)
+        part = protocol.FetchPartition(partition, self.choose_offset(partition, broker), epoch)
+        rack = self.choices.pick((None, None, *BROKERS), "rack")
+        self.send(broker, protocol.FetchRequest((part,), self.choices.pick((0, *TIMEOUTS_MS), "wait"), rack))
+
+    def delete_records(self) -> None:
+        partition, broker = self.choose_replica()
+        part = protocol.DeletePartition(partition, self.choose_offset(partition, broker))
+        self.send(broker, protocol.DeleteRecordsRequest((part,), self.choices.pick(TIMEOUTS_MS, "timeout")))
+
+    def commit_offset(self) -> None:
+        _, broker = self.choose_replica(OFFSETS_TOPIC)
+        offsets = (protocol.PartitionOffset(0, 1),)
+        self.send(
+            broker,
+            protocol.OffsetCommitRequest(protocol.NO_MEMBER, None, protocol.NO_GENERATION, offsets, group_id="g"),
+        )
+
+    # -- operators and faults
+
+    def choose_topic(self) -> Topic:
+        return self.choices.pick((self.topic, *self.settings.first_topics), "topic")
+
+    def change_topic(self) -> None:
+        one_of = self.choices.one_of
+        topic = self.choose_topic()
+        partitions = self.cluster.metadata.topics.get(topic.name)
+        request: Request
+        if partitions is None:
+            request = protocol.CreateTopicsRequest((topic,))
+        elif self.choices.happens("a deletion", once_in=8):
+            request = protocol.DeleteTopicsRequest((topic.name,))
+        elif self.choices.flag("another configuration"):
+            cleaned = replace(self.topic, retention_ms=one_of(None, 40), is_compacted=self.choices.flag("compaction"))
+            request = protocol.AlterConfigsRequest((replace(cleaned, min_insync_replicas=one_of(1, 2, 3)),))
+        else:
+            replicas = self.choices.pick(list(permutations(BROKERS, one_of(2, 2, 3, 1))), "replicas")
+            request = protocol.AlterPartitionReassignmentsRequest(((partitions[0], replicas),))
+        self.send(self.choices.pick(BROKERS, "broker"), request)
+
+    def change_network(self) -> None:
+        if self.agenda.cut is None:
+            self.agenda.cut = self.choices.pick(BROKERS, "broker"), self.choices.one_of("brokers", "controller")
+            self.announce("broker {} is cut off from the {}".format(*self.agenda.cut))
+        else:
+            self.agenda.cut = None
+            self.announce("the network heals")
+
+    def inject_fault(self) -> None:
+        partition, _ = self.choose_replica(self.choose_topic().name)
+        broker = self.choices.pick(BROKERS, "broker")
+        weights: dict[Event, int] = {
+            events.Elect(partition, broker): 4,
+            events.Fence(broker): 2,
+            events.ShutDown(broker): 1,
+            events.Restart(broker, KILLED): 1,
+            events.Readd(partition, broker): 1,
+            events.FailDisk(broker, 1): 1,
+        }
+        fault = self.choices.pick_by_weight(weights, "fault")
+        if isinstance(fault, events.FailDisk):
+            self.sound_disks.discard(broker)
+        elif isinstance(fault, events.Restart):
+            self.perform(events.Fence(broker))
+        self.perform(fault)

@@ -1,0 +1,150 @@
+"""The requests of clients that wait at brokers. Each gets its one response as soon as it can, or at its timeout.
+
+Source: DelayedProduce, DelayedFetch and DelayedDeleteRecords of Apache Kafka; KIP-320, KIP-392.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from logproof.checkers.results.violation import Property
+from logproof.model import protocol
+from logproof.model.cluster.broker import FORWARDING_SESSIONS, Broker
+from logproof.model.cluster.replica import Replica
+from logproof.model.events import NEVER
+from logproof.model.protocol import ACKS_ALL, NO_EPOCH, Error, Fetched, Request, Response
+
+TIMELY = Property("REP-8", "responses_leave_when_due", "a request gets one response, when it is due and no sooner")
+FETCHED = Property("REP-2", "fetches_follow_their_replica", "a fetch gets what its broker has, or the right refusal")
+
+
+def access_error(broker: Broker, partition: int, leader_epoch: int = NO_EPOCH, *, may_follow: bool = False) -> Error:
+    replica = broker.replicas.get(partition)
+    if replica is None:
+        return Error.NOT_LEADER_OR_FOLLOWER if partition in broker.metadata.partitions else Error.UNKNOWN_TOPIC_ID
+    if leader_epoch > replica.state.leader_epoch:
+        return Error.UNKNOWN_LEADER_EPOCH
+    if NO_EPOCH < leader_epoch < replica.state.leader_epoch:
+        return Error.FENCED_LEADER_EPOCH
+    serves = replica.state.leader is not None if may_follow else replica.state.leader == broker.number
+    return Error.NONE if serves else Error.NOT_LEADER_OR_FOLLOWER
+
+
+def read_replica(leader: Replica, rack: int | None, offset: int) -> int | None:
+    """The follower in a rack, if it is in sync and known to have an offset."""
+    if rack is None or not leader.leads or rack not in leader.state.isr - {leader.number}:
+        return None
+    known = leader.followers[rack]
+    end_offset = -1 if known.log_end_offset is None else known.log_end_offset
+    return rack if offset in range(known.log_start_offset, end_offset + 1) else None
+
+
+def fetch_result(broker: Broker, request: protocol.FetchRequest) -> Fetched:
+    (part,) = request.partitions
+    if error := access_error(broker, part.partition, part.current_leader_epoch, may_follow=True):
+        state = broker.metadata.partitions.get(part.partition)
+        return Fetched(error, current_leader=protocol.NO_HINT if state is None else state.current_leader)
+    replica = broker.replicas[part.partition]
+    offsets = replica.high_watermark, replica.log.start_offset
+    if part.fetch_offset not in range(replica.log.start_offset, replica.log.end_offset + 1):
+        return Fetched(Error.OFFSET_OUT_OF_RANGE, b"", *offsets)
+    if (follower := read_replica(replica, request.rack_id, part.fetch_offset)) is not None:
+        return Fetched(Error.NONE, b"", *offsets, follower)
+    readable = range(part.fetch_offset, replica.high_watermark)
+    batches = [batch.data for batch in replica.log.batches if batch.header.last_offset in readable]
+    return Fetched(Error.NONE, b"".join(batches[: broker.context.fetch_batches_max]), *offsets)
+
+
+@dataclass(slots=True)
+class PendingRequest:
+    """Create it just before the broker gets the request, which names one partition."""
+
+    broker: Broker
+    request: Request
+    sent_ms: int
+    replica: Replica | None = None
+    refusal: Error = Error.NONE
+    offset: int = 0
+    """That of the produced batch, or of the new start of the log."""
+    is_new: bool = True
+
+    def __post_init__(self) -> None:
+        request = self.request
+        if isinstance(request, protocol.ProduceRequest) and (leader := self.find_leader(request.batches[0][0])):
+            self.offset = leader.log.end_offset
+            if request.acks == ACKS_ALL and len(leader.state.isr) < leader.state.min_isr:
+                self.refusal = Error.NOT_ENOUGH_REPLICAS
+        if isinstance(request, protocol.DeleteRecordsRequest):
+            (part,) = request.partitions
+            if leader := self.find_leader(part.partition):
+                self.offset = leader.high_watermark if part.offset == protocol.LATEST else part.offset
+                if leader.state.topic.is_compacted and leader.state.topic.retention_ms is None:
+                    self.refusal = Error.POLICY_VIOLATION
+                elif self.offset not in range(leader.high_watermark + 1):
+                    self.refusal = Error.OFFSET_OUT_OF_RANGE
+
+    def find_leader(self, partition: int) -> Replica | None:
+        self.refusal = access_error(self.broker, partition)
+        self.replica = None if self.refusal else self.broker.replicas[partition]
+        return self.replica
+
+    @property
+    def deadline_ms(self) -> int:
+        request = self.request
+        if isinstance(request, protocol.ProduceRequest | protocol.DeleteRecordsRequest):
+            return self.sent_ms + request.timeout_ms
+        if isinstance(request, protocol.FetchRequest):
+            return self.sent_ms + request.max_wait_ms
+        if isinstance(request, protocol.GroupRequest):
+            return NEVER
+        return self.sent_ms + FORWARDING_SESSIONS * self.broker.settings.broker_session_timeout_ms
+
+    def check(self, response: Response | None, now: int) -> None:
+        """`response` is what the last event has sent."""
+        request = self.request
+        TIMELY.require(now <= self.deadline_ms, f"a {type(request).__name__} waits beyond its timeout")
+        if isinstance(request, protocol.FetchRequest):
+            self.check_fetch(fetch_result(self.broker, request), response, now)
+        elif isinstance(request, protocol.ProduceRequest | protocol.DeleteRecordsRequest):
+            self.check_write(response, now)
+        elif isinstance(request, protocol.GroupRequest) and response is None:
+            TIMELY.require(self.broker.groups.contexts, "a request waits for a coordinator that has ended")
+        self.is_new = False
+
+    def check_fetch(self, right: Fetched, response: Response | None, now: int) -> None:
+        """Nothing wakes a fetch when a follower gets fit to serve it, or retention passes its offset."""
+        names_follower = right.preferred_read_replica is not None
+        is_due = right.records or right.error not in (Error.NONE, Error.OFFSET_OUT_OF_RANGE)
+        has_news = is_due or right.error or names_follower
+        if isinstance(response, protocol.FetchResponse):
+            (result,) = response.partitions
+            # A replica that is moved away first learns of its next epoch.
+            is_moved = (result.error, right.error) == (Error.FENCED_LEADER_EPOCH, Error.NOT_LEADER_OR_FOLLOWER)
+            if self.is_new or not is_moved:
+                FETCHED.require_equal("the result of a fetch", result, right)
+            TIMELY.require(has_news or now == self.deadline_ms, "a fetch without news does not wait")
+        else:
+            TIMELY.require(not (has_news if self.is_new else is_due), "a fetch waits although there is news for it")
+
+    def write_result(self) -> Error | None:
+        """None while a Produce or a DeleteRecords must wait."""
+        leader = self.replica
+        if leader is None or self.refusal:
+            return self.refusal
+        if not leader.leads:
+            return Error.NOT_LEADER_OR_FOLLOWER
+        if isinstance(self.request, protocol.ProduceRequest):
+            return Error.NONE if self.request.acks != ACKS_ALL or self.offset < leader.high_watermark else None
+        live = set(leader.state.replicas) - self.broker.metadata.fenced - {leader.number}
+        return Error.NONE if all(leader.followers[other].log_start_offset >= self.offset for other in live) else None
+
+    def check_write(self, response: Response | None, now: int) -> None:
+        right = self.write_result()
+        kind = type(self.request).__name__
+        if isinstance(response, protocol.ProduceResponse | protocol.OffsetsResponse):
+            error = response.partitions[0].error
+            has_timed_out = error is Error.REQUEST_TIMED_OUT and now == self.deadline_ms
+            TIMELY.require(error is right or has_timed_out, f"a {kind} gets {error.name}")
+        elif not (isinstance(self.request, protocol.DeleteRecordsRequest) and self.broker.metadata.fenced):
+            # Nothing wakes a deletion when a replica outside of the ISR is fenced.
+            TIMELY.require(right is None, f"a {kind} waits although its result is known")

@@ -1,0 +1,84 @@
+"""What the controller and the leaders must do in the events that keep sessions and the ISR up to date.
+
+Source: KIP-631 (sessions and controlled shutdown), KIP-455 (reassignments), KIP-497 (changes of the ISR).
+"""
+
+from __future__ import annotations
+
+from logproof.checkers.results.violation import Property
+from logproof.model.cluster import events
+from logproof.model.cluster.cluster import Cluster
+from logproof.model.cluster.controller import Controller
+from logproof.model.cluster.messages import FetchResponse, ParkedFetch
+from logproof.model.controller.metadata import Metadata
+from logproof.model.events import Event
+
+SESSIONS = Property("REP-8", "sessions_follow_heartbeats", "a broker is fenced just while it is silent or shuts down")
+SHUTDOWNS = Property("REP-8", "shutdowns_wait_for_the_others", "a broker stops once no other takes it for a leader")
+LEADERS = Property("REP-9", "unclean_elections_are_due", "a partition that allows it gets any live replica as leader")
+MOVES = Property("REP-8", "reassignments_end_at_once", "a reassignment completes as soon as it may")
+ISR = Property("REP-8", "the_isr_follows_the_fetches", "a leader asks for another ISR as soon as it may")
+
+
+class Reactions:
+    """Looks at the cluster after each event."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster = cluster
+        self.heard_ms: dict[int, int] = {}
+
+    def check(self, event: Event, before: Metadata, now: int) -> None:
+        if isinstance(event, events.Heartbeat | events.CheckSessions) and not self.heard_ms:
+            self.heard_ms = dict.fromkeys(range(len(self.cluster.brokers)), now)
+        if isinstance(event, events.Heartbeat):
+            self.heard_ms[event.broker] = now
+            is_fenced = event.broker in self.cluster.metadata.fenced
+            SESSIONS.require_equal("whether it is fenced", is_fenced, event.broker in before.shutting_down)
+        elif isinstance(event, events.CheckSessions):
+            self.check_sessions(before, now)
+        elif isinstance(event, events.EndShutdown):
+            self.check_shutdown(event.broker, before)
+        elif isinstance(event, events.AlterPartition) and self.cluster.metadata != before:
+            self.check_reassignment(event.partition)
+        elif isinstance(event, events.CheckIsr) and event.partition in self.cluster.partitions:
+            self.check_shrinking(event, now)
+        elif isinstance(event, events.ServeFetch) and event.partition in self.cluster.partitions:
+            self.check_expansion(event)
+
+    def check_sessions(self, before: Metadata, now: int) -> None:
+        metadata = self.cluster.metadata
+        timeout_ms = self.cluster.settings.broker_session_timeout_ms
+        silent = {broker for broker, heard_ms in self.heard_ms.items() if now - heard_ms > timeout_ms}
+        SESSIONS.require_equal("the fenced brokers", sorted(metadata.fenced), sorted(before.fenced | silent))
+        for number, state in metadata.partitions.items():
+            if state.topic.unclean_leader_election_enable and set(state.replicas) - metadata.fenced:
+                LEADERS.require(state.leader is not None, f"partition {number} has no leader")
+            elif not state.topic.unclean_leader_election_enable:
+                self.check_reassignment(number)
+
+    def check_reassignment(self, partition: int) -> None:
+        completion = Controller(self.cluster.metadata).complete_reassignment(partition)
+        MOVES.require(completion is None, f"the reassignment of partition {partition} could be complete")
+
+    def check_shutdown(self, number: int, before: Metadata) -> None:
+        others = [broker for broker in self.cluster.brokers if broker.number not in before.fenced]
+        leaders = {replica.state.leader for broker in others for replica in broker.replicas.values()}
+        has_restarted = self.cluster.metadata.broker_epochs[number] > before.broker_epochs[number]
+        may_stop = number in before.shutting_down and number not in leaders
+        SHUTDOWNS.require_equal("whether it has restarted", has_restarted, may_stop)
+
+    def check_shrinking(self, event: events.CheckIsr, now: int) -> None:
+        leader = self.cluster.partitions[event.partition].replicas[event.leader]
+        if leader.leads and leader.pending is None:
+            lag_ms = self.cluster.settings.replica_lag_time_max_ms
+            for follower in sorted(leader.state.isr - {leader.number}):
+                ISR.require(leader.is_caught_up(follower, now, lag_ms), f"follower {follower} lags, and stays")
+
+    def check_expansion(self, event: events.ServeFetch) -> None:
+        partition = self.cluster.partitions[event.partition]
+        fetch = partition.fetches[event.follower]
+        if not isinstance(fetch, FetchResponse | ParkedFetch):
+            return
+        leader = partition.leader_in(fetch.request.leader_epoch)
+        if leader is not None and leader.pending is None and fetch.request.offset == leader.log.end_offset:
+            ISR.require(event.follower in leader.state.isr, f"follower {event.follower} has all, and stays outside")
