@@ -10,6 +10,7 @@ from typing import Final, NamedTuple
 
 from logproof.checkers.crash_consistency.random_programs import Focus
 from logproof.checkers.environment.choices import Choices
+from logproof.checkers.fuzzers.brokers.client_driver import ClientsDriver
 from logproof.checkers.fuzzers.brokers.driver import BrokersDriver
 from logproof.checkers.fuzzers.cluster.aimed_faults import aim_faults, aim_one_fault
 from logproof.checkers.fuzzers.cluster.applications import lose_a_broker, run_profile
@@ -154,6 +155,7 @@ TABLE: Final = (
     of_cluster("share-requests", "fresh and stale requests of share groups", Seeds(0, 4, 8, 80), send_share_requests),
     of_cluster("refused-writes", "coordinators whose logs refuse writes", Seeds(0, 8, 12, 120), refuse_writes),
     of_component("brokers", "the roles, timers and waits of brokers", Seeds(10, 60, 200, 2000), BrokersDriver),
+    without_bugs("clients", "the timers and awaited requests of clients", Seeds(4, 40, 80, 800), ClientsDriver),
     of_component("replicas", "replicas that fetch, compact and restart", Seeds(2, 24, 40, 400), ReplicasDriver),
     of_component("quorum", "the roles, timers and notices of a quorum", Seeds(4, 40, 60, 600), QuorumDriver),
     of_component("controller-state", "what controllers know and respond", Seeds(2, 20, 20, 200), ControllersDriver),

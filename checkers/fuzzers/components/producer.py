@@ -10,6 +10,7 @@ from collections.abc import Callable, Sequence
 from typing import Final
 
 from logproof.checkers.fuzzers.components.harness import Harness, follow_spec
+from logproof.checkers.fuzzers.components.producer_duties import ProducerDuties
 from logproof.checkers.refinement.clients.producer_states import ProducerStates
 from logproof.checkers.refinement.spec_checker import SpecChecker
 from logproof.checkers.results.violation import Property
@@ -58,6 +59,7 @@ class ProducerDriver:
             switches=bugs_of(harness.bug).producer,
         )
         self.producer = Producer(0, settings)
+        self.duties = ProducerDuties(self.producer)
         self.now = 0
         self.tickets = 0
         self.journal = ProducerStates(self.producer)
@@ -91,7 +93,7 @@ class ProducerDriver:
 
     def poll(self) -> None:
         """Batches go to the leaders, first in the order of their records, and not too many at once."""
-        for sent in self.producer.poll(self.now, 0):
+        for sent in self.duties.poll(self.now):
             tickets = tickets_of(sent)
             ORDER.require_equal("the receiver of a batch", sent.broker, self.leaders[sent.partition].broker)
             is_new = tickets[0] > self.last_sent[sent.partition]
@@ -113,11 +115,15 @@ class ProducerDriver:
             self.announce(f"the application sends record {self.tickets} to partition {partition}")
             self.producer.send(partition, self.tickets, record)
             self.tickets += 1
+        self.duties.wake_ms = None
         self.wait(1)
 
     def wait(self, duration_ms: int | None = None) -> None:
         """Time passes."""
         self.now += duration_ms or self.choices.pick((3, 10, 60), "time in ms")
+        wake_ms = self.duties.wake_ms
+        if duration_ms is None and wake_ms is not None and self.choices.flag("time stops at its timer"):
+            self.now = min(self.now, wake_ms - self.choices.choose(2, "ms before the timer"))
         self.announce(f"it is {self.now} ms")
         self.poll()
 
@@ -132,7 +138,11 @@ class ProducerDriver:
         if not error and sent.number in self.producer.requests:
             self.offsets.update((ticket, offset) for offset, ticket in enumerate(tickets_of(sent), 100 * sent.number))
         self.announce(f"the batch {tickets_of(sent)} gets {(error or Error.NONE).name}")
-        self.producer.handle_response(sent.number, Produced(error or Error.NONE, 100 * sent.number), self.now, 0)
+        leader = self.leaders[sent.partition]
+        is_deposed = error is Error.NOT_LEADER_OR_FOLLOWER and sent.number in self.producer.requests
+        if is_deposed and self.choices.flag("the response names the next leader"):
+            leader = self.leaders[sent.partition] = Leader((leader.broker + 1) % BROKERS, leader.epoch + 1)
+        self.duties.respond(sent.number, Produced(error or Error.NONE, 100 * sent.number, leader), self.now)
         self.poll()
 
     def elect(self, partition: int | None = None) -> None:
@@ -143,12 +153,13 @@ class ProducerDriver:
         self.announce(f"partition {partition} has {self.leaders[partition]}")
         self.producer.update_leader(partition, self.leaders[partition])
         self.producer.update_leader(partition, old)
+        self.duties.wake_ms = None
 
     def cut(self) -> None:
         """A connection breaks."""
         broker = self.choices.choose(BROKERS, "broker")
         self.announce(f"the connection to broker {broker} breaks")
-        self.producer.disconnect(broker, self.now, 0)
+        self.duties.disconnect(broker, self.now)
 
     def finish(self) -> None:
         """Once all requests succeed, each record gets one outcome, and an acknowledged one its offset."""

@@ -1,0 +1,88 @@
+"""When a producer must give up a request or a batch, and send one again. Its spec has no clock.
+
+Source: KIP-91 (delivery.timeout.ms), KIP-580 (backoff), KIP-951 (leaders in responses).
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import Final
+
+from logproof.checkers.results.violation import Property
+from logproof.model.client.backoff import backoff_ms
+from logproof.model.client.producer import Producer, Sending
+from logproof.model.protocol import Error, Produced
+
+TIMEOUTS = Property("CLI-2", "requests_end_at_their_timeouts", "a request or a batch is given up just at its timeout")
+RETRIES = Property("CLI-2", "batches_are_retried_as_configured", "a batch is sent again after its backoff, if it may")
+CONNECTIONS = Property("CLI-1", "broken_connections_stay_broken", "a new connection has no request of the old one")
+FINAL: Final = Error.NONE, Error.MESSAGE_TOO_LARGE, Error.INVALID_RECORD
+
+
+class ProducerDuties:
+    """Calls a producer, and checks each call."""
+
+    def __init__(self, producer: Producer) -> None:
+        self.producer = producer
+        self.settings = producer.settings
+        self.sent_ms: dict[int, int] = {}
+        self.connections = Counter[int]()
+        self.wake_ms: int | None = None
+        """When it wants its next poll, unless something else has happened since."""
+
+    def poll(self, now: int) -> list[Sending]:
+        producer = self.producer
+        before = dict(producer.requests)
+        epoch = producer.epoch
+        outcomes = len(producer.deliveries)
+        late = [number for number in before if now - self.sent_ms[number] >= self.settings.request_timeout_ms]
+        silent = {before[number].broker for number in late}
+        self.connections.update(silent)
+        sent = producer.poll(now, 0)
+        for number, (batch, broker, _) in before.items():
+            is_over = broker in silent or now - batch.created_ms >= self.settings.delivery_timeout_ms
+            if is_over or producer.epoch == epoch:  # a new epoch ends the requests that are in doubt
+                TIMEOUTS.require_equal("whether a request is given up", number not in producer.requests, is_over)
+        for sending in sent:
+            self.sent_ms[sending.number] = now
+            CONNECTIONS.require_equal(
+                "the connection of a request", sending.connection, self.connections[sending.broker]
+            )
+        if self.wake_ms is not None and (late or sent or len(producer.deliveries) > outcomes):
+            TIMEOUTS.require(self.wake_ms <= now, f"it has work at {now} ms, and wanted to sleep until {self.wake_ms}")
+        self.wake_ms = producer.next_poll_ms(now)
+        self.check_queues(now)
+        return sent
+
+    def check_queues(self, now: int) -> None:
+        for queue in self.producer.accumulator.queues.values():
+            age_ms = now - queue[0].created_ms
+            TIMEOUTS.require(age_ms < self.settings.delivery_timeout_ms, f"a batch of {age_ms} ms still waits")
+
+    def respond(self, number: int, response: Produced, now: int) -> None:
+        producer = self.producer
+        settings = self.settings
+        request = producer.requests.get(number)
+        failures = 0 if request is None else request.batch.failures
+        producer.needs_metadata = False
+        producer.handle_response(number, response, now, 0)
+        if request is None:
+            return
+        self.wake_ms = None
+        is_outdated = response.error is Error.NOT_LEADER_OR_FOLLOWER
+        RETRIES.require_equal("whether it looks for the leader", producer.needs_metadata, is_outdated)
+        batch = request.batch
+        is_queued = any(other is batch for other in producer.accumulator.queues.get(batch.partition, ()))
+        RETRIES.require_equal(
+            "whether it retries", is_queued, response.error not in FINAL and failures < settings.retries
+        )
+        if is_queued:
+            right_ms = backoff_ms(failures + 1, settings.retry_backoff_ms, settings.retry_backoff_max_ms, 0)
+            RETRIES.require_equal("the backoff", batch.retry_ms - now, right_ms)
+
+    def disconnect(self, broker: int, now: int) -> None:
+        others = [number for number, request in self.producer.requests.items() if request.broker != broker]
+        self.producer.disconnect(broker, now, 0)
+        self.connections[broker] += 1
+        self.wake_ms = None
+        CONNECTIONS.require_equal("the requests that are left", list(self.producer.requests), others)
