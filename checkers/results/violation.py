@@ -75,6 +75,9 @@ class Property:
     expected: str
     check: CheckKind = "rule"
 
+    def __hash__(self) -> int:
+        return hash(self.name)  # each case is counted in a dict, and a str remembers its hash
+
     def violated(self, found: str, place: Place = NOWHERE) -> Violation:
         """A violation of it."""
         return Violation(self.guarantee, self.name, place, self.expected, found, self.check)

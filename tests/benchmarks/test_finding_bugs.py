@@ -10,31 +10,37 @@ from statistics import geometric_mean
 
 import pytest
 
-from logproof.checkers.fuzzers.catalogue import FUZZERS
+from logproof.checkers.fuzzers.catalogue import FUZZERS, OF_CLUSTER
 from logproof.checkers.fuzzers.runner import run_seeds
 from logproof.checkers.simulator.bugs import PARTS, PROFILES
 from tests.mutation.runner import cpu_seconds
 
 SECONDS_MAX = 60
+CLUSTER_RUN_SECONDS = 0.2
+"""About what one run of a whole cluster takes. A fuzzer of a component has dozens of runs in that time."""
 ALSO_FOR_PART = {
-    "cluster": ("aimed-faults", "deposed-controllers"),
+    "cluster": ("deposed-controllers", "brokers", "aimed-faults"),
     "producer": ("producer",),
     "consumer": ("consumer",),
-    "state": ("replicas", "transaction-requests"),
+    "state": ("producer-states", "replicas", "transaction-requests"),
     "quorum": ("quorum",),
-    "group": ("group-requests", "group-member"),
-    "transactions": ("transaction-requests", "transactional-producer"),
+    "group": ("classic-group", "consumer-group", "group-offsets", "group-member", "group-requests"),
+    "transactions": ("transaction-coordinator", "transactional-producer", "group-offsets", "transaction-requests"),
     "share": ("share-requests",),
 }
 """The fuzzers that share the time equally with that of a bug's profile."""
 
 
 def find(bug, first_seed):
-    """The seconds until a run has a violation, and its fuzzer. None if there is none in time."""
+    """The seconds until a run has a violation, and its fuzzer. None if there is none in time.
+
+    The next run is of the fuzzer that will have had the least time after it.
+    """
     seconds = Counter(dict.fromkeys((PROFILES[bug].replace("_", "-"), *ALSO_FOR_PART[PARTS[bug]]), 0.0))
     seeds = {name: count(first_seed) for name in seconds}
+    run_seconds = {name: CLUSTER_RUN_SECONDS if FUZZERS[name].guarantees == OF_CLUSTER else 0 for name in seconds}
     while seconds.total() < SECONDS_MAX:
-        name = min(seconds, key=seconds.get)
+        name = min(seconds, key=lambda fuzzer: seconds[fuzzer] + run_seconds[fuzzer])
         seed = next(seeds[name])
         start = cpu_seconds()
         failure = run_seeds(FUZZERS[name].with_bug(bug), [seed]).failure

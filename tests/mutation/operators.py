@@ -97,11 +97,23 @@ def swapped_names(function):
     inner = {id(it.value) for it in ast.walk(function) if isinstance(it, ast.Attribute | ast.Subscript)}
     inner |= {id(it.func) for it in ast.walk(function) if isinstance(it, ast.Call)}
     read = [it for it in ast.walk(function) if type_of(it) and isinstance(it.ctx, ast.Load) and id(it) not in inner]
+    scopes = inner_scopes(function)
     earlier = defaultdict(list)
-    for node in sorted(read, key=lambda it: (it.lineno, it.col_offset)):
-        if other := next((it for it in reversed(earlier[type_of(node)]) if ast.dump(it) != ast.dump(node)), None):
-            yield node, other
+    for node in sorted(read, key=lambda name: (name.lineno, name.col_offset)):
+        others = [other for other in earlier[type_of(node)] if ast.dump(other) != ast.dump(node)]
+        if others and scopes[id(others[-1])] <= scopes[id(node)]:
+            yield node, others[-1]
         earlier[type_of(node)].append(node)
+
+
+def inner_scopes(function):
+    """The comprehensions and inner functions around each node. Outside of these, its name may not be defined."""
+    scopes = defaultdict(set)
+    for scope in ast.walk(function):
+        if isinstance(scope, ast.FunctionDef | ast.Lambda) or hasattr(scope, "generators"):
+            for node in ast.walk(scope):
+                scopes[id(node)].add(id(scope))
+    return scopes
 
 
 OF_NODES = {"condition": conditions, "comparison": comparisons, "off by one": off_by_one, "drop": dropped_statements}

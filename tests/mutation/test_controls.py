@@ -201,6 +201,52 @@ IN_COMPONENTS = {
         "cluster/producer_state.py", "self.snapshots.items() if offset <= end_offset", "self.snapshots.items()",
         "replicas", "TXN-1",
     ),
+    "a member that goes gives the others more time to join": (
+        "group/coordinator/generations.py", "if self.state is not State.PREPARING_REBALANCE:\n            self.prepare",
+        "if True:\n            self.prepare", "classic-group", "classic_timers_are_exact",
+    ),
+    "a member without a subscription gets the topics of the others": (
+        "group/coordinator/consumer_group.py", "topics=self.topics_of(member)", "topics=member.topics",
+        "consumer-group", "targets_are_complete",
+    ),
+    "an offset stays unstable when its marker is committed": (
+        "group/coordinator/staged_offsets.py", "[0][0] <= high_watermark", "[0][0] < high_watermark",
+        "group-offsets", "just_stable_offsets_are_fetched",
+    ),
+    "EndTxn commits without a transaction": (
+        "transactions/metadata.py", "(is_version_2 and not commits)", "is_version_2",
+        "transaction-coordinator", "coordinator_decides_as_the_spec",
+    ),
+    "a leader never shrinks its ISR": (
+        "cluster/partition.py", "if replica.pending is None:", "if False:", "brokers", "the_isr_follows_the_fetches",
+    ),
+    "acks=0 gets a response": (
+        "cluster/record_service.py", "if request.acks:", "if True:", "brokers", "responses_leave_when_due",
+    ),
+    "a member that is fenced never starts again": (
+        "client/applications.py", "member.is_closed and not was_closed", "False", "clients", "all_that_waits_is_woken",
+    ),
+    "a producer gives each request up at once": (
+        "client/producer.py", "if now >= request.deadline_ms", "", "producer", "requests_end_at_their_timeouts",
+    ),
+    "a leader takes a batch outside of the open transaction": (
+        "cluster/producer_state.py", "return Error.INVALID_TXN_STATE", "pass",
+        "producer-states", "just_the_next_batch_is_taken",
+    ),
+    "a tombstone goes before the other replicas have cleaned it": (
+        "log/compaction/retention_rules.py", " and offset < self.round.removable_before", "",
+        "cleaner", "cleanings_remove_all_that_is_due",
+    ),
+    "a truncation lowers the recovery point too late": (
+        "log/partition_log.py", "self._checkpoints.lower_recovery_point(self._local.end_before(offset))", "pass",
+        "log-crashes", "each_crash_point_leaves_a_prefix",
+    ),
+    "retention removes a segment one ms too early": (
+        "log/retention.py", "max_timestamp > config", "max_timestamp >= config", "log-limits", "at_their_limits",
+    ),
+    "an index may have an offset twice": (
+        "log/indexes/offset_index.py", "entry[0] <= last[0]", "entry[0] < last[0]", "index-files", "just_valid_indexes",
+    ),
 }  # fmt: skip
 WITHOUT_A_BROKER = {
     "a client always asks the same broker": (

@@ -46,6 +46,7 @@ def directory(*names: str, batches: int = 1) -> SimulatedDisk:
         ),
         ([f"{A}.log", f"{A}.snapshot", f"{A}.snapshot.tmp"], [f"{A}.log", f"{A}.snapshot"]),
         ([f"{A}.log", f"{A}.index.tmp"], [f"{A}.log"]),
+        ([f"{A}.log.swap", f"{B}.index", f"{C}.log"], [f"{A}.log", f"{C}.log"]),  # the cleaning kept nothing of B
         ([f"{A}.log.swap", f"{B}.log", f"{B}.log.cleaned"], [f"{A}.log", f"{B}.log"]),
     ],
 )
