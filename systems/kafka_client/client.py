@@ -46,9 +46,9 @@ MORE_RECORDS_SECONDS = 0.005
 FATAL_TO_CONSUMER = ("_MAX_POLL_EXCEEDED", "_FENCED", "FENCED_INSTANCE_ID")
 
 
-def connect(endpoint: Endpoint, settings: ClientSettings) -> Client:
+def connect(at: Endpoint, settings: ClientSettings) -> Client:
     """Create a client. If it has a transactional id, the previous producer with this id is fenced."""
-    return KafkaClient(endpoint, settings)
+    return KafkaClient(at, settings)
 
 
 class KafkaClient:

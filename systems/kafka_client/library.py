@@ -103,13 +103,11 @@ def admin_library() -> Foreign:
     return import_module("confluent_kafka.admin")
 
 
-def make_topics(endpoint: Endpoint, topics: Topics, seconds: float = 30.0) -> None:
+def make_topics(at: Endpoint, topics: Topics, seconds: float = 30.0) -> None:
     """Create topics, and wait until every partition has a leader. Raises UserError if the cluster refuses."""
-    admin = admin_client(endpoint)
+    admin = admin_client(at)
     new_topics = [
-        admin_library().NewTopic(
-            endpoint.prefix + name, topics.partitions, topics.replication, config=dict(topics.settings)
-        )
+        admin_library().NewTopic(at.prefix + name, topics.partitions, topics.replication, config=dict(topics.settings))
         for name in topics.names
     ]
     try:
@@ -119,14 +117,12 @@ def make_topics(endpoint: Endpoint, topics: Topics, seconds: float = 30.0) -> No
             place = name
             creation.result(seconds)
         end = now() + seconds
-        while (place := _find_unready_topic(endpoint, admin, topics)) is not None:
+        while (place := _find_unready_topic(at, admin, topics)) is not None:
             Event().wait(PAUSE_SECONDS)
             if now() > end:
-                raise UserError(
-                    f"{endpoint.bootstrap}: topic {place} has partitions without a leader after {seconds:.0f} s"
-                )
+                raise UserError(f"{at.bootstrap}: topic {place} has partitions without a leader after {seconds:.0f} s")
     except library().KafkaException as error:
-        raise UserError(f"{endpoint.bootstrap}: topic {place} can't be created: {error.args[0].str()}") from error
+        raise UserError(f"{at.bootstrap}: topic {place} can't be created: {error.args[0].str()}") from error
 
 
 def _find_unready_topic(endpoint: Endpoint, admin: Foreign, topics: Topics) -> str | None:
@@ -141,12 +137,12 @@ def _find_unready_topic(endpoint: Endpoint, admin: Foreign, topics: Topics) -> s
     return None
 
 
-def wait_for_brokers(endpoint: Endpoint, count: int, seconds: float, alive: Callable[[], bool] = lambda: True) -> None:
+def wait_for_brokers(at: Endpoint, count: int, seconds: float, alive: Callable[[], bool] = lambda: True) -> None:
     """Wait until a cluster lists `count` brokers.
 
     Raises UserError after `seconds`, or as soon as `alive` returns False.
     """
-    admin = admin_client(endpoint)
+    admin = admin_client(at)
     end = now() + seconds
     seen = 0
     while now() < end and alive():
@@ -156,7 +152,7 @@ def wait_for_brokers(endpoint: Endpoint, count: int, seconds: float, alive: Call
                 return
         Event().wait(PAUSE_SECONDS)
     state = f"after {seconds:.0f} s" if alive() else "and has ended"
-    raise UserError(f"{endpoint.bootstrap}: lists {seen} of {count} brokers {state}")
+    raise UserError(f"{at.bootstrap}: lists {seen} of {count} brokers {state}")
 
 
 def leader_of(endpoint: Endpoint, key: str, seconds: float = 30.0) -> int:
