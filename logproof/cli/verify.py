@@ -18,7 +18,7 @@ from typing import Final
 from logproof.checkers.evidence.check import EFFORTS, Evidence, GuaranteeCheck, simulated
 from logproof.checkers.evidence.results.coverage import all_evidence, coverage_of, overall_verdict, verdict_of
 from logproof.checkers.evidence.results.kept_results import KeptResults
-from logproof.checkers.evidence.results.runner import Resources, Result, run_checks
+from logproof.checkers.evidence.results.runner import FollowUp, Resources, Result, run_checks
 from logproof.checkers.host.clock import now
 from logproof.checkers.host.worker_processes import prepare_processes
 from logproof.checkers.results.quantity import quantity
@@ -99,10 +99,10 @@ def run(arguments: Namespace) -> int:
     live = LiveLines(checks, ids - detailed if is_live else (), cover)
     resources = Resources(arguments.jobs, arguments.executor, arguments.max_seconds)
     end = now() + (arguments.max_seconds or inf)
-    results = run_all(checks, resources, kept, live.add)
-    if arguments.max_seconds is not None:
-        resources = replace(resources, seconds_max=max(end - now(), 0))
-    results += run_checks(goal_checks(results, arguments.effort), resources, kept)
+    of_runs = frozenset(check.name for check in checks if check.may_examine)
+    results = run_all(
+        checks, resources, kept, live.add, FollowUp(of_runs, partial(goal_checks, effort=arguments.effort))
+    )
     results = list(with_stories(results, end))
     warn_of_cache(kept)
     covered = [coverage for coverage in cover(results) if coverage.guarantee.id in ids]
@@ -209,18 +209,23 @@ def select_checks(ids: frozenset[str], effort: str) -> tuple[list[GuaranteeCheck
 
 
 def run_all(
-    checks: Sequence[GuaranteeCheck], resources: Resources, kept: KeptResults, show: Callable[[Result], None]
+    checks: Sequence[GuaranteeCheck],
+    resources: Resources,
+    kept: KeptResults,
+    show: Callable[[Result], None],
+    goals: FollowUp,
 ) -> list[Result]:
     """The results in the order of the checks. Meanwhile, show the progress."""
+    places = {check.name: place for place, check in enumerate(checks)}
     results: list[Result] = []
     with check_progress(len(checks)) as progress:
         on_interrupt(partial(summary_at_interrupt, results, len(checks)))
-        for result in run_checks(checks, resources, kept):
+        for result in run_checks(checks, resources, kept, goals):
             results.append(result)
-            progress.add(result)
-            show(result)
-    places = {check.name: place for place, check in enumerate(checks)}
-    return sorted(results, key=lambda result: places[result.check.name])
+            if result.check.name in places:
+                progress.add(result)
+                show(result)
+    return sorted(results, key=lambda result: places.get(result.check.name, len(places)))
 
 
 def summary_at_interrupt(results: Sequence[Result], checks: int) -> str:

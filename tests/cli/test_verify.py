@@ -15,8 +15,7 @@ import pytest
 from logproof.checkers.evidence import catalogue
 from logproof.checkers.evidence.check import CheckOutcome, Effort, Evidence, GuaranteeCheck
 from logproof.checkers.evidence.model_checking import evidence_of, expected_violations, fixed_check, violation_check
-from logproof.checkers.evidence.results.kept_results import KeptResults
-from logproof.checkers.evidence.results.runner import Resources, Result, run_one
+from logproof.checkers.evidence.results.runner import Result, run_one
 from logproof.cli import verify
 from logproof.cli.main import main
 from logproof.specs.alter_partition import SPEC as ALTER_PARTITION
@@ -34,9 +33,8 @@ MISSED = CheckOutcome("holds", "", "some_bug must be found, but it holds", caugh
 UNKNOWN = CheckOutcome("unknown", "", "memory ran out")
 
 
-def run_here(checks: Sequence[GuaranteeCheck], resources: Resources, kept: KeptResults) -> Iterator[Result]:
+def run_here(checks: Sequence[GuaranteeCheck], *_: object) -> Iterator[Result]:
     """Run checks without processes of their own, which take time to start, and keep no results."""
-    del resources, kept
     return (Result(check, *run_one(check.run)) for check in checks)
 
 

@@ -8,10 +8,11 @@ from __future__ import annotations
 
 import gc
 import traceback
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import FIRST_COMPLETED, Future, wait
 from dataclasses import dataclass
 from functools import cached_property, partial
+from math import inf
 
 from logproof.checkers.evidence.check import EFFORTS, CheckOutcome, Evidence, GuaranteeCheck, simulated
 from logproof.checkers.evidence.results.kept_results import KeptResults
@@ -70,35 +71,76 @@ class Resources:
 UNLIMITED = Resources()
 
 
+@dataclass(frozen=True, slots=True)
+class FollowUp:
+    """Checks that are made from the results of others. They start early, or they would run alone at the end."""
+
+    needs: frozenset[str]
+    """The names of those other checks."""
+    checks: Callable[[Sequence[Result]], Sequence[GuaranteeCheck]]
+
+
+class Backlog:
+    """The groups that have not started."""
+
+    def __init__(self, kept: KeptResults | None, follow_up: FollowUp | None) -> None:
+        self.groups = list[Group]()
+        self._kept = kept
+        self._follow_up = follow_up
+        self._needed = list[Result]()
+
+    def add(self, checks: Sequence[GuaranteeCheck]) -> Iterator[Result]:
+        """Put some checks in front, except those whose results were kept. Yields these results."""
+        waiting = list[GuaranteeCheck]()
+        for check in checks:
+            outcome = self._kept.find(check.name, check.run) if self._kept else None
+            if outcome is None:
+                waiting.append(check)
+            else:
+                yield from self.finish([Result(check, outcome, is_kept=True)])
+        self.groups[:0] = groups_of(waiting, self._kept)
+
+    def finish(self, results: Iterable[Result]) -> Iterator[Result]:
+        """Pass results on, and add the follow-up when it has all that it needs."""
+        for result in results:
+            yield result
+            if self._follow_up is not None and result.check.name in self._follow_up.needs:
+                self._needed.append(result)
+                if len(self._needed) == len(self._follow_up.needs):
+                    yield from self.add(self._follow_up.checks(self._needed))
+
+
 def run_checks(
-    checks: Sequence[GuaranteeCheck], resources: Resources = UNLIMITED, kept: KeptResults | None = None
+    checks: Sequence[GuaranteeCheck],
+    resources: Resources = UNLIMITED,
+    kept: KeptResults | None = None,
+    follow_up: FollowUp | None = None,
 ) -> Iterator[Result]:
     """The results of all checks, as they come. Those that were kept come first.
 
     Raises UserError if the workers of a Dask cluster have other code, or if none is left.
     """
     started = now()
-    waiting = list[GuaranteeCheck]()
-    for check in checks:
-        outcome = kept.find(check.name, check.run) if kept else None
-        if outcome is None:
-            waiting.append(check)
-        else:
-            yield Result(check, outcome, is_kept=True)
-    if not waiting:
+    backlog = Backlog(kept, follow_up)
+    yield from backlog.add(checks)
+    if not backlog.groups:
         return
-    with open_executor(resources.executor, resources.workers or processors()) as executor:
-        groups = groups_of(waiting, kept)
-        find_code = imported_modules if resources.executor is None else code_in_use
-        running = {executor.submit(task_of(group, find_code)): group for group in groups}
-        while running:
+    workers = resources.workers or processors()
+    submitted_max = 2 * workers if resources.executor is None else inf  # so that no worker waits for this process
+    find_code = imported_modules if resources.executor is None else code_in_use
+    running: dict[Future[GroupOutcome], Group] = {}
+    with open_executor(resources.executor, workers) as executor:
+        while running or backlog.groups:
+            while backlog.groups and len(running) < submitted_max:
+                group = backlog.groups.pop(0)
+                running[executor.submit(task_of(group, find_code))] = group
             left = None if resources.seconds_max is None else max(0.0, started + resources.seconds_max - now())
             done = wait(running, left, FIRST_COMPLETED).done
             if not done:
                 break
             for future in done:
-                yield from results_of(running.pop(future), future, kept)
-    for group in running.values():
+                yield from backlog.finish(results_of(running.pop(future), future, kept))
+    for group in (*running.values(), *backlog.groups):
         yield from without_verdict(group, f"not done within {resources.seconds_max:g} s")
 
 

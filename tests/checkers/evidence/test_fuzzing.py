@@ -7,7 +7,7 @@ import pytest
 
 from logproof.checkers.evidence import catalogue, fuzzing
 from logproof.checkers.evidence.check import Goals
-from logproof.checkers.evidence.results.runner import Result, run_one
+from logproof.checkers.evidence.results.runner import Backlog, Result, run_one
 from logproof.checkers.fuzzers.bugs import Bug, all_bugs
 from logproof.checkers.fuzzers.catalogue import FUZZERS, LOG_BUGS, Seeds, properties_in
 from logproof.checkers.fuzzers.cluster.outcome import STALLED, UNFOLLOWED
@@ -30,6 +30,13 @@ def add_fuzzer(monkeypatch, run):
     return toy
 
 
+def run_here(checks, _resources, _kept, follow_up):
+    backlog = Backlog(None, follow_up)
+    yield from backlog.add(checks)
+    while backlog.groups:
+        yield from backlog.finish(Result(check, *run_one(check.run)) for check in backlog.groups.pop(0))
+
+
 @pytest.fixture
 def verify_txn_8(monkeypatch):
     """Verify a new guarantee with a fuzzer that claims it, and with bugs whose runs violate some properties."""
@@ -41,7 +48,7 @@ def verify_txn_8(monkeypatch):
         monkeypatch.setattr(fuzzing, "all_bugs", lambda: [Bug("slow", rule.guarantee, rule.name) for rule in violated])
         monkeypatch.setattr(Bug, "replay", lambda _: violated[0].violated("it takes 2 ms"))
         monkeypatch.setattr(catalogue, "all_checks", lambda: tuple(fuzzing.checks()))
-        monkeypatch.setattr(verify, "run_checks", lambda checks, *_: [Result(c, *run_one(c.run)) for c in checks])
+        monkeypatch.setattr(verify, "run_checks", run_here)
         code, found = logproof_json("verify", "TXN-8")
         return code, found["guarantees"][0]["verdict"]
 

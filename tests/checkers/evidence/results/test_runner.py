@@ -7,7 +7,7 @@ from pathlib import Path
 
 from logproof.checkers.evidence.check import CheckOutcome
 from logproof.checkers.evidence.results.kept_results import KeptResults
-from logproof.checkers.evidence.results.runner import Resources, groups_of, run_checks, task_of
+from logproof.checkers.evidence.results.runner import FollowUp, Resources, groups_of, run_checks, task_of
 from logproof.checkers.host.cache_key.code import code_in_use
 from tests.checkers.evidence.results.processes import append_line, check, die, fail, hold, sleep_for_ever
 
@@ -50,6 +50,17 @@ def test_only_what_has_changed_or_failed_is_repeated(tmp_path: Path) -> None:
         assert results["counted"].outcome == hold("once more")
         assert results["fails"].outcome == fail("wrong")
         assert not results["fails"].is_kept
+
+
+def test_a_follow_up_overtakes_waiting_checks_and_is_kept_like_them(tmp_path):
+    def count(results):
+        return [check("follows", "follows", hold, str(len(results)))]
+
+    checks = [check(name, name, hold, "x") for name in "abcdefg"]
+    for is_kept in (False, True):
+        results = list(run_checks(checks, Resources(workers=1), KeptResults(tmp_path), FollowUp({"a", "b"}, count)))
+        assert [(it.outcome, it.is_kept) for it in results[:-1] if it.check.name == "follows"] == [(hold("2"), is_kept)]
+        assert len(results) == 8
 
 
 def test_a_group_has_a_family_only_if_all_its_checks_have_it():
