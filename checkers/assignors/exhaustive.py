@@ -51,9 +51,9 @@ def one_owner(_assignor: Assignor, group: Group, assignment: Assignment) -> str:
 def one_owner_at_most(_assignor: Assignor, group: Group, assignment: Assignment) -> str:
     """ASSIGN-1 for assignors that withhold partitions: none has two owners, or one that does not subscribe to it."""
     doubled = [
-        f"{format_partition(partition)} has {len(of)} owners"
-        for partition, of in assignment.owners().items()
-        if len(of) > 1
+        f"{format_partition(partition)} has {len(owners)} owners"
+        for partition, owners in assignment.owners().items()
+        if len(owners) > 1
     ]
     return "; ".join((*doubled, *subscription_faults(group, assignment)))
 
@@ -86,13 +86,13 @@ def nothing_moves_where_balanced(_assignor: Assignor, group: Group, assignment: 
     if has_equal_subscriptions(group) or len(former) < sum(topic.partitions for topic in group.subscribed_topics()):
         return ""
     former_loads = Counter(former.values())
-    wanting = {
+    subscribers = {
         topic.name: [member.id for member in group.members if topic.name in member.topics] for topic in group.topics
     }
     balanced = all(
         former_loads[owner] <= former_loads[other] + 1
         for partition, owner in former.items()
-        for other in wanting[partition.topic]
+        for other in subscribers[partition.topic]
     )
     count = moves(group, assignment)
     return f"{count} partitions move, though no move would even things out" if balanced and count else ""
@@ -114,11 +114,11 @@ def compare_orders(
 ) -> str:
     """Describe an order of the members that changes the result. All other lists are reversed."""
     for members in orders:
-        turned = tuple(
+        reversed_members = tuple(
             Member(member.id, member.topics[::-1], member.owned[::-1], member.generation, member.instance, member.rack)
             for member in members
         )
-        other = assignor(Group(turned, group.topics[::-1]))
+        other = assignor(Group(reversed_members, group.topics[::-1]))
         if other != assignment:
             ids = [member.id for member in members]
             return f"{format_assignment(assignment)}, or {format_assignment(other)} if {ids} come so"

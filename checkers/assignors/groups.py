@@ -71,21 +71,22 @@ def groups_with_claims(sizes: Sizes, *, equal: bool) -> Iterator[Group]:
     for members, shape in shapes_up_to(sizes):
         topics = tuple(Topic(f"t{i}", count, uuid=i) for i, count in enumerate(shape))
         partitions = [partition for topic in topics for partition in topic.each_partition()]
-        wishes = subscriptions_to([topic.name for topic in topics])
-        wanted = [(wish,) * members for wish in wishes] if equal else itertools.product(wishes, repeat=members)
-        generations = [
+        subsets = subscriptions_to([topic.name for topic in topics])
+        wanted = [(subset,) * members for subset in subsets] if equal else itertools.product(subsets, repeat=members)
+        all_generations = [
             generations for generations in itertools.product((1, 2), repeat=members) if min(generations) == 1
         ]
         claims = [
             claim for number in range(len(partitions) + 1) for claim in itertools.combinations(partitions, number)
         ]
-        for wish, owned, of in itertools.product(wanted, itertools.product(claims, repeat=members), generations):
-            yield Group(tuple(map(Member, LETTERS, wish, owned, of)), topics)
+        all_claims = itertools.product(claims, repeat=members)
+        for subscriptions, owned, generations in itertools.product(wanted, all_claims, all_generations):
+            yield Group(tuple(map(Member, LETTERS, subscriptions, owned, generations)), topics)
 
 
 def subscriptions_to(names: Sequence[str]) -> list[tuple[str, ...]]:
     """All non-empty subsets of the topics."""
-    return [wish for number in range(1, len(names) + 1) for wish in itertools.combinations(names, number)]
+    return [subset for number in range(1, len(names) + 1) for subset in itertools.combinations(names, number)]
 
 
 def members_of(
@@ -138,9 +139,11 @@ def small_groups(*, deep: bool) -> dict[str, Iterator[Group]]:
         f"any static members of {static}": groups_with_static_members(static),
         f"any racks of {racks}": groups_with_racks(racks),
     }
-    for sizes in [Sizes(3, 2, 4)] if deep else [Sizes(2, 2, 3), Sizes(3, 1, 4)]:
+    sizes_with_owners = [Sizes(3, 2, 4)] if deep else [Sizes(2, 2, 3), Sizes(3, 1, 4)]
+    for sizes in sizes_with_owners:
         families[f"any owners of {sizes}"] = every_group(sizes)
-    for sizes in [Sizes(2, 2, 3), Sizes(3, 2, 2)] if deep else [Sizes(2, 2, 2), Sizes(3, 1, 2)]:
+    sizes_with_claims = [Sizes(2, 2, 3), Sizes(3, 2, 2)] if deep else [Sizes(2, 2, 2), Sizes(3, 1, 2)]
+    for sizes in sizes_with_claims:
         families[f"any claims from two generations of {sizes}"] = groups_with_claims(sizes, equal=False)
     return families
 

@@ -36,15 +36,17 @@ def optimum(group: Group) -> Optimum:
     network: nx.DiGraph[object] = nx.DiGraph()
     network.add_node("sink", demand=len(partitions))
     for member in group.members:
-        subscribed = [kind for kind in kinds if kind[0] in member.topics]
+        subscribed = [(topic, owner) for topic, owner in kinds if topic in member.topics]
         for number in range(1, sum(kinds[kind] for kind in subscribed) + 1):
             network.add_edge(
                 ("member", member.id), ("place", member.id, number), capacity=1, weight=weight * (2 * number - 1)
             )
             network.add_edge(("place", member.id, number), "sink", capacity=1, weight=0)
         for kind in subscribed:
+            _, former_owner = kind
+            move_cost = 0 if former_owner in (None, member.id) else 1
             network.add_node(kind, demand=-kinds[kind])
-            network.add_edge(kind, ("member", member.id), weight=int(kind[1] not in (None, member.id)))
+            network.add_edge(kind, ("member", member.id), weight=move_cost)
     cost, _ = nx.network_simplex(network)
     return Optimum(*divmod(int(cost), weight))
 
@@ -55,7 +57,8 @@ def least_moves_of_equal_subscriptions(group: Group) -> int:
     Every member keeps its partitions up to the quota. As many members as may have one more partition keep one more, if
     they have it.
     """
-    quota, longer = divmod(sum(topic.partitions for topic in group.subscribed_topics()), len(group.members))
+    quota, remainder = divmod(sum(topic.partitions for topic in group.subscribed_topics()), len(group.members))
     former_loads = Counter(former_owners(group).values())
     kept = sum(min(count, quota) for count in former_loads.values())
-    return sum(former_loads.values()) - kept - min(longer, sum(count > quota for count in former_loads.values()))
+    members_above_quota = sum(count > quota for count in former_loads.values())
+    return sum(former_loads.values()) - kept - min(remainder, members_above_quota)

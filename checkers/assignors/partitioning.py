@@ -44,9 +44,9 @@ def murmur2_of_many(keys: NDArray[np.uint8]) -> Words:
 
 def wrong_hashes(hashed: Hash, lengths: Iterable[int], keys_each: int) -> str:
     """PART-1: the hash of a random key that is not its murmur2 hash."""
-    chance = np.random.default_rng(SEED)
+    random = np.random.default_rng(SEED)
     for length in lengths:
-        keys = chance.integers(0, 256, (keys_each, length), np.uint8)
+        keys = random.integers(0, 256, (keys_each, length), np.uint8)
         for row, expected in zip(keys, murmur2_of_many(keys).view(np.int32).tolist(), strict=True):
             actual = hashed(row.tobytes())
             if actual != expected:
@@ -67,16 +67,17 @@ def uneven_turns(sticky: StickyBytes, records: int, partitions: int) -> str:
     Each turn has at least one batch and about two at most. Records have 1 to 100 bytes, and half of the time the
     current batch is not ready to be sent.
     """
-    chance = np.random.default_rng(SEED)
+    random = np.random.default_rng(SEED)
     sent: Counter[int] = Counter()
     turns: Counter[int] = Counter()
-    for size in chance.integers(1, 101, records).tolist():
+    for size in random.integers(1, 101, records).tolist():
         partition = sticky.partition
         sticky = sticky.after_append(
-            size, range(partitions), lambda: int(chance.integers(1 << 31)), may_switch=bool(size % 2)
+            size, range(partitions), lambda: int(random.integers(1 << 31)), may_switch=bool(size % 2)
         )
         sent[partition] += size
-        turns[partition] += sticky.produced_bytes == 0
+        if sticky.produced_bytes == 0:
+            turns[partition] += 1
     for partition in range(partitions):
         least = turns[partition] * sticky.batch_bytes
         most = (turns[partition] + 1) * (2 * sticky.batch_bytes + 100)
@@ -106,8 +107,8 @@ def wrong_placement(place: Callable[[StripedPlacer, int], list[int]], racks: int
     """PART-4: a broker that is twice in a list, or racks or leaders that are not evenly distributed."""
     rack_of = {rack * 100 + broker: str(rack) for rack in range(racks) for broker in range(brokers)}
     for seed in range(seeds):
-        brokers_there = [UsableBroker(broker, rack) for broker, rack in rack_of.items()]
-        placer = StripedPlacer.over(brokers_there, partial(random_below, np.random.default_rng(seed)))
+        usable_brokers = [UsableBroker(broker, rack) for broker, rack in rack_of.items()]
+        placer = StripedPlacer.over(usable_brokers, partial(random_below, np.random.default_rng(seed)))
         leaders: Counter[int] = Counter(dict.fromkeys(rack_of, 0))
         for _ in range(5 * len(rack_of)):
             replicas = place(placer, 1 + seed % len(rack_of))

@@ -50,7 +50,8 @@ class Rebalance:
     @property
     def final(self) -> Assignment:
         """The assignment of the last round."""
-        return self.rounds[-1][1]
+        _, assignment = self.rounds[-1]
+        return assignment
 
 
 def unassigned(group: Group, assignment: Assignment) -> list[TopicPartition]:

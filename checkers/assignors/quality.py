@@ -9,8 +9,6 @@ Source: ASSIGN-1 to ASSIGN-5 of `specs.guarantees`.
 
 from __future__ import annotations
 
-from collections import Counter
-
 from logproof.model.group.assignors.assignment import Assignment, Group, TopicPartition
 from logproof.model.group.assignors.ownership import generation_of
 
@@ -21,9 +19,9 @@ def ownership_faults(group: Group, assignment: Assignment) -> tuple[str, ...]:
     owners = assignment.owners()
     for topic in group.subscribed_topics():
         for partition in topic.each_partition():
-            of = owners.get(partition, ())
-            if len(of) != 1:
-                faults.append(f"{format_partition(partition)} has {len(of)} owners")
+            members = owners.get(partition, ())
+            if len(members) != 1:
+                faults.append(f"{format_partition(partition)} has {len(members)} owners")
     return (*faults, *subscription_faults(group, assignment))
 
 
@@ -73,9 +71,9 @@ def former_owners(group: Group) -> dict[TopicPartition, str]:
     """The former owner of each partition that has one."""
     topics = {member.id: member.topics for member in group.members}
     return {
-        partition: of[0]
-        for partition, of in latest_claimants(group).items()
-        if len(of) == 1 and partition.topic in topics[of[0]]
+        partition: claimants[0]
+        for partition, claimants in latest_claimants(group).items()
+        if len(claimants) == 1 and partition.topic in topics[claimants[0]]
     }
 
 
@@ -96,11 +94,9 @@ def largest_spread_of_a_topic(group: Group, assignment: Assignment) -> int:
     greatest = 0
     owned = assignment.by_member()
     for topic in group.subscribed_topics():
-        of = [member.id for member in group.members if topic.name in member.topics]
-        counts = Counter(
-            {member: sum(partition.topic == topic.name for partition in owned.get(member, ())) for member in of}
-        )
-        greatest = max(greatest, max(counts.values()) - min(counts.values()))
+        subscribers = [member.id for member in group.members if topic.name in member.topics]
+        counts = [sum(partition.topic == topic.name for partition in owned.get(member, ())) for member in subscribers]
+        greatest = max(greatest, max(counts) - min(counts))
     return greatest
 
 

@@ -107,7 +107,8 @@ def fill_in(outline: Outline, random: np.random.Generator) -> Group:
 
 def draw_topic(outline: Outline, number: int, random: np.random.Generator) -> Topic:
     name = TOPIC_NAMES[number] if "names" in outline.oddities else f"t{number}"
-    count = outline.partitions[0 if "twins" in outline.oddities and number == 1 else number]
+    is_twin_of_first = "twins" in outline.oddities and number == 1
+    count = outline.partitions[0 if is_twin_of_first else number]
     if "racks" not in outline.oddities:
         return Topic(name, count, uuid=number)
     replicas = random.integers(1, 3)

@@ -65,6 +65,7 @@ def check_assignor(subject: Subject, promises: Sequence[str], effort: Effort) ->
     # Some consumers wait a second for a topic that does not exist, so those groups come last.
     odd = sorted(odd_groups(OUTLINES * factor, effort.seed), key=lacks_a_topic)
     deadline = now() + effort.seconds
+    # Each stage may use a share of the time that is left when it begins.
     stages: list[tuple[float, Callable[[], None]]] = [
         (0.9, partial(search.sample, "fixed group", (*typical_groups(), *hard_groups(), *hard_handovers()))),
         (0.5, partial(search.approach, hard_handovers())),
@@ -310,11 +311,8 @@ class Search:
                 if problem is not None and is_counted:
                     self.result.rules[name].groups += 1
                 if problem:
-                    refutations.append(
-                        Refutation(
-                            name, problem, rebalance.group, tuple(assignment for _, assignment in rebalance.rounds)
-                        )
-                    )
+                    rounds = tuple(assignment for _, assignment in rebalance.rounds)
+                    refutations.append(Refutation(name, problem, rebalance.group, rounds))
                 if problem and name == "valid":
                     break
         except UnplayableGroup as reason:
@@ -363,7 +361,10 @@ class Search:
     def _minimize(self, best: Refutation, attempts: Callable[[Refutation], Iterator[list[Refutation]]]) -> Refutation:
         work_max = self._work + SHRINK_WORK
         remaining = attempts(best)
-        while self._can_shrink() and self._work < work_max and (smaller := next(remaining, None)) is not None:
+        while self._can_shrink() and self._work < work_max:
+            smaller = next(remaining, None)
+            if smaller is None:
+                break
             for refutation in smaller:
                 if refutation.rule != best.rule:
                     self._record(refutation)
