@@ -66,9 +66,9 @@ class Entry:
         words: list[int] = []
         for argument in arguments:
             add_words(words, argument)
-        given = (ctypes.c_uint64 * len(words))(*words)
+        argument_words = (ctypes.c_uint64 * len(words))(*words)
         result = (ctypes.c_int64 * RESULT_WORDS)()
-        status = function(ctypes.addressof(result), ctypes.addressof(given))
+        status = function(ctypes.addressof(result), ctypes.addressof(argument_words))
         if status:
             raise ERRORS[status - 1]
         return None if returns is None else from_words(returns, iter(result))
@@ -132,7 +132,8 @@ class Call:
     """
 
     def __init__(self, function: Callable[[int, int], int], arguments: Sequence[Any]) -> None:
-        self._function, self._arguments = function, arguments  # the arrays must live as long as their addresses
+        self._function = function
+        self._arguments = arguments  # the arrays must live as long as their addresses
         words: list[int] = []
         for argument in arguments:
             add_words(words, argument)
@@ -220,9 +221,9 @@ def write_entry(unit: Unit, source: Source, kinds: Sequence[Kind]) -> Kind | Non
     callee = unit.compile_function(source, kinds)
     function = ir.Function(unit.module, ENTRY, I32, [POINTER, POINTER])
     builder = ir.Builder(function)
-    result, given = function.args
+    result, argument_words = function.args
     types = [part for kind in kinds for part in part_types(kind)]
-    places = memory.words(builder, given, len(types))
+    places = memory.words(builder, argument_words, len(types))
     parts = [builder.load(place, typ=part) for place, part in zip(places, types, strict=True)]
     builder.ret(builder.call(callee.function.name, I32, [result, *parts]))
     return callee.returns
@@ -261,7 +262,8 @@ def processor() -> tuple[str, str]:
 
 def has_feature(name: str) -> bool:
     """Whether the processor that code is made for has a feature of LLVM, such as "bmi2"."""
-    return f"+{name}" in processor()[1].split(",")
+    _, features = processor()
+    return f"+{name}" in features.split(",")
 
 
 @cache
@@ -280,7 +282,8 @@ def object_code(text: str, optimisation: Optimisation) -> bytes:
     """Compile an LLVM module to optimised machine code."""
     machine = target_machine(0) if optimisation == "quick" else target_machine()
     module = llvm.parse_assembly(text)
-    module.triple, module.data_layout = machine.triple, str(machine.target_data)
+    module.triple = machine.triple
+    module.data_layout = str(machine.target_data)
     if optimisation == "thorough":
         optimise_thoroughly(module, machine)
     else:

@@ -87,7 +87,8 @@ class Expressions:
             return self.truth(node)
         if isinstance(node.op, ast.USub) and isinstance(node.operand, ast.Constant):
             return literal(-self.constant(node.operand).only.constant)
-        return self.code.operation(ast.Sub(), literal(-isinstance(node.op, ast.Invert)), self.value(node.operand))
+        minuend = literal(-1 if isinstance(node.op, ast.Invert) else 0)
+        return self.code.operation(ast.Sub(), minuend, self.value(node.operand))
 
     def several(self, node: ast.Tuple) -> Value:
         """A tuple."""
@@ -180,7 +181,8 @@ class Expressions:
             raise CompileError("arguments are given by position")
         callee = self.callee(node.func)
         arguments = [self.value(argument) for argument in node.args]
-        if isinstance(source := getattr(callee, "source", callee), Source):  # a marked function has one
+        source = getattr(callee, "source", callee)  # a marked function has one
+        if isinstance(source, Source):
             return self.code.call_function(source, arguments)
         intrinsic = INTRINSICS.get(callee, callee)
         if not callable(intrinsic):
@@ -224,7 +226,8 @@ class Expressions:
             bit = self.code.builder.icmp_unsigned("!=", result.only, I64(0))
             rest = partial(self.operand, part)
             before = itself(result)
-            result = self.code.choice(bit, *((rest, before) if isinstance(node.op, ast.And) else (before, rest)))
+            if_true, if_false = (rest, before) if isinstance(node.op, ast.And) else (before, rest)
+            result = self.code.choice(bit, if_true, if_false)
         return result
 
     def comparison(self, node: ast.Compare) -> Any:

@@ -48,7 +48,7 @@ class Faults:
 
     def _branch(self, builder: Any, bit: Any, status: Any) -> None:
         end = self.exit()
-        further = self.function.append_basic_block()
+        next_block = self.function.append_basic_block()
         self.status.add_incoming(status, builder.block)
-        builder.cbranch(bit, end, further, is_rare=True)
-        builder.position_at_end(further)
+        builder.cbranch(bit, end, next_block, is_rare=True)
+        builder.position_at_end(next_block)

@@ -65,9 +65,9 @@ class FunctionCompiler:
         """For each enclosing loop, the blocks to which `continue` and `break` jump."""
         self.returns: Kind | None = None
         self.result, *arguments = function.args
-        given = iter(arguments)
+        parts = iter(arguments)
         for name, kind in zip(source.parameters, kinds, strict=True):
-            self.assign(name, Value(kind, tuple(next(given) for _ in part_types(kind))))
+            self.assign(name, Value(kind, tuple(next(parts) for _ in part_types(kind))))
 
     def write(self) -> int:
         """Compile the whole function. Returns how many bytes it needs from its caller."""
@@ -87,7 +87,7 @@ class FunctionCompiler:
             try:
                 self.statement(statement)
             except CompileError as error:
-                if len(error.args) > 1:
+                if len(error.args) > 1:  # an inner block has already added its statement
                     raise
                 raise CompileError(
                     f"{error}, in {self.code.source.name}: {ast.unparse(statement)}", statement
@@ -110,7 +110,8 @@ class FunctionCompiler:
 
     def leave_loop(self, node: ast.Break | ast.Continue) -> None:
         """`break` and `continue`."""
-        self.code.builder.branch(self.loops[-1][isinstance(node, ast.Break)])
+        continue_target, break_target = self.loops[-1]
+        self.code.builder.branch(break_target if isinstance(node, ast.Break) else continue_target)
 
     def fail(self, node: ast.Raise) -> None:
         """`raise` with one of the errors that are faults."""
@@ -207,20 +208,20 @@ class FunctionCompiler:
         `begin` comes before the body, and `step` after it, also after `continue`.
         """
         function = self.code.builder.function
-        head, inside, further, end = (function.append_basic_block() for _ in range(4))
+        head, body_block, step_block, end = (function.append_basic_block() for _ in range(4))
         self.code.builder.branch(head)
         self.code.builder.position_at_end(head)
-        self.code.builder.cbranch(test(), inside, end)
-        self.code.builder.position_at_end(inside)
+        self.code.builder.cbranch(test(), body_block, end)
+        self.code.builder.position_at_end(body_block)
         begin()
-        self.loops.append((further, end))
+        self.loops.append((step_block, end))
         self.code.records.loop_depth += 1
         self.block(body)
         self.code.records.loop_depth -= 1
         self.loops.pop()
         if not self.code.builder.block.is_terminated:
-            self.code.builder.branch(further)
-        self.code.builder.position_at_end(further)
+            self.code.builder.branch(step_block)
+        self.code.builder.position_at_end(step_block)
         step()
         self.code.builder.branch(head)
         self.code.builder.position_at_end(end)
@@ -231,7 +232,11 @@ class FunctionCompiler:
         if not (isinstance(span, ast.Call) and isinstance(span.func, ast.Name) and span.func.id == "range"):
             raise CompileError("a loop goes over a range")
         ends = [self.expressions.value(argument) for argument in span.args]
-        first, last, step = (literal(0), ends[0], literal(1)) if len(ends) == 1 else (*ends, literal(1))[:3]
+        if len(ends) == 1:
+            ends.insert(0, literal(0))
+        if len(ends) == 2:
+            ends.append(literal(1))
+        first, last, step = ends[:3]
         counter = self.code.local(I64)
         self.code.builder.store(first.only, counter)
 

@@ -72,17 +72,17 @@ class Instructions:
         returns = part_types(callee.returns) if callee.returns is not None else ()
         if callee.caller_bytes:
             start = self.records.allocate(callee.caller_bytes + 8 * len(returns))
-            room = self.builder.gep(start, I64(callee.caller_bytes))
+            result_address = self.builder.gep(start, I64(callee.caller_bytes))
         else:
-            room = self.local(ir.array(I64, max(len(returns), 1)))
+            result_address = self.local(ir.array(I64, max(len(returns), 1)))
         status = self.builder.call(
-            callee.function.name, ir.I32, [room, *(part for argument in arguments for part in argument.parts)]
+            callee.function.name, ir.I32, [result_address, *(part for argument in arguments for part in argument.parts)]
         )
         if callee.can_fail:
             self.faults.pass_on(self.builder, status)
         if callee.returns is None:
             return tuple_of(())
-        places = memory.words(self.builder, room, len(returns))
+        places = memory.words(self.builder, result_address, len(returns))
         loaded = (self.builder.load(place, typ=part_type) for place, part_type in zip(places, returns, strict=True))
         return Value(callee.returns, tuple(loaded))
 
@@ -144,53 +144,53 @@ class Instructions:
             self.fail_if(builder.icmp_unsigned("==", divisor, I64(0)), ZeroDivisionError)
         if not kind.signed:
             return Value(kind, (builder.binary("urem" if wants_rest else "udiv", left.only, divisor),))
-        if (
-            constant_in(right) is None
-        ):  # # -1 as a divisor of the lowest number has no quotient, and some processors trap
+        if constant_in(right) is None:
+            # The lowest number divided by -1 overflows, and some processors trap even for the remainder.
             is_minus_one = builder.icmp_signed("==", divisor, I64(-1))
-            rest = builder.binary("srem", left.only, builder.select(is_minus_one, I64(1), divisor))
+            remainder = builder.binary("srem", left.only, builder.select(is_minus_one, I64(1), divisor))
         else:
-            rest = builder.binary("srem", left.only, divisor)
-        differs = builder.icmp_signed("<", builder.xor(rest, divisor), I64(0))
-        is_below = builder.and_(builder.icmp_signed("!=", rest, I64(0)), differs)
+            remainder = builder.binary("srem", left.only, divisor)
+        signs_differ = builder.icmp_signed("<", builder.xor(remainder, divisor), I64(0))
+        must_round_down = builder.and_(builder.icmp_signed("!=", remainder, I64(0)), signs_differ)
         if wants_rest:
-            return Value(kind, (builder.select(is_below, builder.add(rest, divisor), rest),))
-        exact = builder.binary("sdiv", builder.sub(left.only, rest), divisor)
-        return Value(kind, (builder.select(is_below, builder.sub(exact, I64(1)), exact),))
+            return Value(kind, (builder.select(must_round_down, builder.add(remainder, divisor), remainder),))
+        exact = builder.binary("sdiv", builder.sub(left.only, remainder), divisor)
+        return Value(kind, (builder.select(must_round_down, builder.sub(exact, I64(1)), exact),))
 
     def decide(self, bits: Sequence[Callable[[], Any]], is_all: bool) -> Any:  # noqa: FBT001 - an LLVM value
         """Whether all or any of the conditions hold. Conditions after the decisive one are not computed."""
         end = self.builder.function.append_basic_block()
-        known = []
+        deciding_blocks = []
         for bit in bits[:-1]:
             outcome = bit()
-            further = self.builder.function.append_basic_block()
-            known.append(self.builder.block)
-            self.builder.cbranch(outcome, *((further, end) if is_all else (end, further)))
-            self.builder.position_at_end(further)
+            next_block = self.builder.function.append_basic_block()
+            deciding_blocks.append(self.builder.block)
+            self.builder.cbranch(outcome, *((next_block, end) if is_all else (end, next_block)))
+            self.builder.position_at_end(next_block)
         last = bits[-1]()
-        before = self.builder.block
+        last_block = self.builder.block
         self.builder.branch(end)
         self.builder.position_at_end(end)
         result = self.builder.phi(I1)
-        for block in known:
+        for block in deciding_blocks:
             result.add_incoming(I1(not is_all), block)
-        result.add_incoming(last, before)
+        result.add_incoming(last, last_block)
         return result
 
     def choice(self, bit: Any, if_true: Callable[[], Value], if_false: Callable[[], Value]) -> Value:
         """One of two values. Only that one is computed."""
         function = self.builder.function
-        blocks = [function.append_basic_block() for _ in ("then", "else", "chosen")]
-        self.builder.cbranch(bit, blocks[0], blocks[1])
+        then_block, else_block, end_block = (function.append_basic_block() for _ in range(3))
+        self.builder.cbranch(bit, then_block, else_block)
         ends = []
-        for block, compute in zip(blocks, (if_true, if_false), strict=False):
+        for block, compute in ((then_block, if_true), (else_block, if_false)):
             self.builder.position_at_end(block)
             result = compute()
             ends.append((result, self.builder.block))
-            self.builder.branch(blocks[2])
-        self.builder.position_at_end(blocks[2])
-        kind = merge_kinds(ends[0][0].kind, ends[1][0].kind)
+            self.builder.branch(end_block)
+        self.builder.position_at_end(end_block)
+        (true_value, _), (false_value, _) = ends
+        kind = merge_kinds(true_value.kind, false_value.kind)
         parts = []
         for position, part in enumerate(part_types(kind)):
             either = self.builder.phi(part)
@@ -226,7 +226,8 @@ class Instructions:
     def is_equal(self, left: Value, right: Value) -> Any:
         """Whether two arrays, sequences, records or tuples are equal; slots past the end of a sequence don't count."""
         if left.kind != right.kind and any(memory.is_optional(operand.kind) for operand in (left, right)):
-            return self.stands_for(*((left, right) if memory.is_optional(left.kind) else (right, left)))
+            optional, other = (left, right) if memory.is_optional(left.kind) else (right, left)
+            return self.stands_for(optional, other)
         if left.kind != right.kind and not (isinstance(left.kind, TupleOf) and isinstance(right.kind, TupleOf)):
             raise CompileError("values of different types are compared")
         if isinstance(left.kind, ArrayOf):
@@ -269,5 +270,5 @@ def are_equal(left: Sequence[Any], right: Sequence[Any], count: int) -> bool:
 
 @cache
 def source_of_are_equal() -> Source:
-    """Always the same one, so that it is compiled once for each kind."""
+    """The source of `are_equal`. It is cached, so that it is compiled once for each kind."""
     return source_of_function(are_equal)

@@ -160,7 +160,7 @@ class Checked:
         self.operation = operation
 
     def __call__(self, code: Instructions, left: Value, right: Value) -> Value:
-        """Write it."""
+        """Emit the operation, and the check of its overflow bit."""
         name = f"llvm.{self.operation}.with.overflow.i64"
         result = code.builder.call_external(name, ir.Type("{i64, i1}"), number(left), number(right))
         code.fail_if(code.builder.extract_value(result, 1), OverflowError)
@@ -174,7 +174,7 @@ class Fits:
         self.bits = bits
 
     def __call__(self, code: Instructions, value: Value) -> Value:
-        """Write it."""
+        """Emit the check, and return the value."""
         if isinstance(value.kind, Number) and self.bits < 64:
             half = 1 << self.bits - 1
             shifted = code.builder.add(value.only, I64(half))
@@ -219,6 +219,7 @@ def copy(code: Instructions, value: Value) -> Value:
 def ask_for(code: Instructions, array: Value, index: Value) -> Value:
     """Emit the code of `prefetch`."""
     address = memory.address(code.builder, array, [index])
+    # The constants mean: for reading, with the highest locality, into the data cache.
     code.builder.call_external("llvm.prefetch.p0", ir.VOID, address, I32(0), I32(3), I32(1))
     return index
 

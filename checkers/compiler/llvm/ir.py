@@ -191,7 +191,8 @@ class Builder:
         return self._compute(kind, f"{operation} {value} to {kind}")
 
     def _compare(self, sign: str, operator: str, left: Operand, right: Operand) -> Operand:
-        kind = Type(f"{left.type.rpartition(' ')[0]} {I1}>") if left.type[0] == "<" else I1
+        is_vector = left.type.startswith("<")  # then the result has a bit for each lane
+        kind = Type(f"{left.type.rpartition(' ')[0]} {I1}>") if is_vector else I1
         predicate = PREDICATES[operator] if operator in {"==", "!="} else sign + PREDICATES[operator]
         return self._compute(kind, f"icmp {predicate} {left.type} {left.name}, {right.name}")
 
@@ -217,7 +218,7 @@ class Builder:
         return self._compute(if_true.type, f"select {bit}, {if_true}, {if_false}")
 
     def phi(self, kind: Type) -> Phi:
-        """See `Phi`."""
+        """A value that depends on the previous block. `Phi.add_incoming` completes it."""
         return Phi(kind, f"%v{next(self.function.numbers)}", self.block)
 
     def extract_value(self, pair: Operand, index: int) -> Operand:
@@ -268,7 +269,10 @@ class Builder:
     def call(self, name: str, returns: Type, arguments: Sequence[Operand]) -> Any:
         """Call a function by the text of its name or its address. Returns its result, if it has one."""
         instruction = f"call {returns} {name}({', '.join(map(str, arguments))})"
-        return self.block.lines.append(instruction) if returns == VOID else self._compute(returns, instruction)
+        if returns == VOID:
+            self.block.lines.append(instruction)
+            return None
+        return self._compute(returns, instruction)
 
     def call_external(self, name: str, returns: Type, *arguments: Operand) -> Any:
         """Call a function that LLVM or C defines."""

@@ -111,8 +111,9 @@ def literal(number: int) -> Value:
 
 def constant_in(value: Value) -> int | None:
     """The number if it is known at compile time, otherwise None."""
-    known = value.only.constant if isinstance(value.kind, Number) and isinstance(value.only, ir.Constant) else None
-    return None if known is None else int(known)
+    if isinstance(value.kind, Number) and isinstance(value.only, ir.Constant):
+        return int(value.only.constant)
+    return None
 
 
 def reference(pointer: Any, dtype: DType) -> Value:

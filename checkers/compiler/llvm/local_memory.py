@@ -42,7 +42,8 @@ class LocalMemory:
         """The address of memory to which nothing refers."""
         function = self.builder.function
         blocks = function.append_basic_block(), function.append_basic_block()
-        request = Request(-(-size_bytes // 8) * 8, self.loop_depth > 0, self.entry.alloca(POINTER), *blocks)
+        padded_bytes = (size_bytes + 7) // 8 * 8
+        request = Request(padded_bytes, self.loop_depth > 0, self.entry.alloca(POINTER), *blocks)
         self._requests.append(request)
         self.builder.branch(request.block)
         self.builder.position_at_end(request.next_block)

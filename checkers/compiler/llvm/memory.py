@@ -83,7 +83,8 @@ def field(builder: Any, holder: Value, name: str) -> tuple[Any, DType]:
         raise CompileError(f"{describe(holder.kind)} has no field {name}")
     fields = holder.kind.dtype.fields
     assert fields is not None
-    return offset(builder, holder.only, I64(fields[name][1])), fields[name][0]
+    dtype, offset_bytes = fields[name][:2]
+    return offset(builder, holder.only, I64(offset_bytes)), dtype
 
 
 def is_sequence(kind: Kind) -> bool:

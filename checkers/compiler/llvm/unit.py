@@ -63,5 +63,7 @@ class Unit:
     def table(self, array: np.ndarray[Any, np.dtype[Any]]) -> Any:
         """The address of a constant array."""
         if id(array) not in self._tables:
+            # The array is kept, so that no other one can get its id.
             self._tables[id(array)] = self.module.constant_bytes(array.tobytes()), array
-        return self._tables[id(array)][0]
+        address, _ = self._tables[id(array)]
+        return address

@@ -24,7 +24,7 @@ from logproof.specs.language.schema import Path, Scalar, Shape, Vector
 
 CHUNK_BYTES = 8
 Layout = tuple[tuple[int, int, int, int, tuple[tuple[int, int, int], ...]], ...]
-"""A chunk a row: storage bits, offset in bytes, word, shift, for each field its lane, lowest value and span."""
+"""For each chunk: storage bits, offset in bytes, word, shift, and the lane, lowest value and span of each field."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,8 +52,8 @@ def offsets(shape: Shape, bits: int) -> Iterator[tuple[Path, int]]:
 
 def layout_of(shape: Shape, slots: Sequence[Slot], bits: int) -> Layout:
     """The chunks that cover the given leaves of a record."""
-    where = dict(offsets(shape, bits))
-    fields = sorted((Field(where[slot.path], slot) for slot in slots), key=lambda field: field.offset)
+    offset_of = dict(offsets(shape, bits))
+    fields = sorted((Field(offset_of[slot.path], slot) for slot in slots), key=lambda field: field.offset)
     chunks: list[list[Field]] = []
     for field in fields:
         if chunks and fits(chunks[-1], field, bits):
@@ -86,7 +86,7 @@ def chunk_row(chunk: Sequence[Field], bits: int) -> tuple[int, int, int, int, tu
 
 
 def gatherer(layout: Layout, words: int) -> Callable[[Instructions, Value], Value]:
-    """An intrinsic from a record to (0 or not 0 if some field is outside its range, word, ..., word)."""
+    """An intrinsic that packs a record. It returns a number that is 0 if all fields are in range, then the words."""
 
     def gather(code: Instructions, record: Value) -> Value:
         builder = code.builder
@@ -162,13 +162,14 @@ def extract_bits(code: Instructions, chunk: Any, bits: int, lanes: Sequence[tupl
     for lane, _, span in lanes:
         width = span.bit_length()
         value = builder.and_(builder.lshr(chunk, I64(lane * bits)), I64((1 << width) - 1))
-        gathered = builder.or_(gathered, builder.shl(value, I64(shift))) if width else gathered
+        if width:
+            gathered = builder.or_(gathered, builder.shl(value, I64(shift)))
         shift += width
     return gathered
 
 
 def deposit_bits(code: Instructions, gathered: Any, bits: int, lanes: Sequence[tuple[int, int, int]]) -> Any:
-    """Push them apart again."""
+    """Spread gathered bits over their lanes, which undoes `extract_bits`."""
     if has_bit_instructions():
         return instruction(code, "pdep", gathered, value_mask(bits, lanes))
     builder = code.builder

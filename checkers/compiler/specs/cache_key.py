@@ -4,7 +4,7 @@ Code is described by its syntax tree and by the values of the names that it read
 comments, docstrings, annotations, the names of files and the version of Python make no difference, but a constant in
 another module does.
 
-To parse the files takes longer than to load a spec. So what stays on one machine asks the `local_cache_key_of` it,
+To parse the files takes longer than to load a spec. So results that stay on one machine use `local_cache_key_of`,
 which describes code by its bytecode and its lines instead.
 
 `initial` may be any Python code, and may read a file. What depends on its results must add them to the cache key.
@@ -40,17 +40,17 @@ _cache_keys: WeakKeyDictionary[Instance, dict[Reader, CacheKey]] = WeakKeyDictio
 
 
 def cache_key_of(instance: Instance) -> CacheKey:
-    """What an instance asks. Like its functions, this keeps the values that names had when it was first used."""
+    """The portable key of an instance. Like its functions, it keeps the values that names had at the first use."""
     return cache_key_by(instance, text_and_names)
 
 
 def local_cache_key_of(instance: Instance) -> CacheKey:
-    """What an instance asks, for a cache. It changes with the version of Python, and when code moves."""
+    """The key of an instance on this machine. It changes with the version of Python, and when code moves."""
     return cache_key_by(instance, bytecode_and_names)
 
 
 def cache_key_by(instance: Instance, read: Reader) -> CacheKey:
-    """What an instance asks, with one way to describe its functions."""
+    """The key of an instance, in which `read` describes the functions."""
     known = _cache_keys.setdefault(instance, {})
     if read not in known:
         spec = instance.spec
@@ -86,8 +86,10 @@ def describe_shape(shape: Shape) -> Iterator[str]:
     """The fields of a state, in their order, with their types."""
     if isinstance(shape, Scalar):
         yield f"{shape.kind} {shape.low}..{shape.high} optional={shape.optional} id={shape.is_id}"
-        yield from [shape.range_text] if shape.has_gaps and shape.element is None else ()
-        yield from describe_shape(shape.element) if shape.element is not None else ()
+        if shape.element is not None:
+            yield from describe_shape(shape.element)
+        elif shape.has_gaps:
+            yield shape.range_text
     elif isinstance(shape, Vector):
         yield f"array {shape.length} by {shape.index}"
         yield from describe_shape(shape.element)

@@ -1,6 +1,7 @@
 """The source of the canonical form under symmetry: one packed form for all states that differ by a renaming of ids.
 
-It is the least over the renamings that sort the colours of what they move (`checkers.compiler.specs.renaming`).
+The colour of an array element is a number that no renaming changes. Only the renamings that sort the elements by colour
+are tried, and the least packed form among them is the canonical one (`checkers.compiler.specs.renaming`).
 """
 
 from __future__ import annotations
@@ -65,7 +66,7 @@ class CanonicalSource(PackSource):
         return replace(wanted, optional=False, low=0, limit=0)
 
     def functions(self) -> Iterator[str]:
-        """All of them."""
+        """The source of each function."""
         yield from super().functions()
         if self.symmetry.kinds:
             yield self.rename()
@@ -75,7 +76,7 @@ class CanonicalSource(PackSource):
         """Writes into `t` what `s` is under renaming `g`."""
         lines = [f"def {self.prefix}rename(s, t, g):"]
         names = [(self.kinds[kind], count) for kind, count in self.symmetry.kinds]
-        lines += [f"    {kind}_{i} = OLD_{kind}[g, {i}]" for kind, name in names for i in range(name)]
+        lines += [f"    {kind}_{i} = OLD_{kind}[g, {i}]" for kind, count in names for i in range(count)]
         lines += self.move_elements(self.instance.struct, "t", "s")
         for slot in self.packing.slots:
             presence = presence_condition(self.instance.struct, slot.path, "t")
@@ -127,7 +128,7 @@ class CanonicalSource(PackSource):
             conditions += [f"{old[i]} > {old[i + 1]}" for i in range(members - 1)]
             base += members
         best = [f"best{k}" for k in range(self.packing.words)]
-        lines += [f"    {b} = uint64(0)" for b in best]
+        lines += [f"    {best_word} = uint64(0)" for best_word in best]
         lines += ["    found = False", f"    for g in range({len(self.renamings)}):"]
         if conditions:
             lines += [f"        if {' or '.join(conditions)}:", "            continue"]
@@ -138,7 +139,7 @@ class CanonicalSource(PackSource):
             *(f"        {line}" for line in less_than(self.word_names(), best)),
             "        if not found or is_less:",
             "            found = True",
-            *(f"            {b} = {w}" for b, w in zip(best, self.word_names(), strict=True)),
+            *(f"            {best_word} = {word}" for best_word, word in zip(best, self.word_names(), strict=True)),
             f"    return ({', '.join(best)},)",
         ]
         return "\n".join(lines)
@@ -155,15 +156,18 @@ class CanonicalSource(PackSource):
     def colour_tables(self, kind: str) -> Iterator[str]:
         """Where the parts of an element lie that no renaming changes."""
         array = self.coloured_array(kind)
-        if array is None or not isinstance(array[1].element, Struct):
+        if array is None:
+            return
+        _, vector = array
+        if not isinstance(vector.element, Struct):
             return
         slots = []
-        used = 0
-        for path, scalar in fixed_leaves(array[1].element):
-            if not scalar.is_id and scalar.element is None and used + scalar.bits <= COLOUR_BITS:
-                slots.append(Slot(path, scalar, 0, used))
-                used += scalar.bits
-        layout = layout_of(array[1].element, slots, self.storage_bits)
+        used_bits = 0
+        for path, scalar in fixed_leaves(vector.element):
+            if not scalar.is_id and scalar.element is None and used_bits + scalar.bits <= COLOUR_BITS:
+                slots.append(Slot(path, scalar, 0, used_bits))
+                used_bits += scalar.bits
+        layout = layout_of(vector.element, slots, self.storage_bits)
         yield f"colour_{self.kinds[kind]} = gatherer({layout}, 1)"
 
     def colour(self, kind: str, i: int) -> str:
@@ -198,7 +202,7 @@ def holds_ids(scalar: Scalar, kinds: Container[str]) -> bool:
 
 
 def presence_condition(shape: Shape, path: Path, place: str) -> str:
-    """A condition for that a path leads to no blank slot; empty if there is no sequence or bag on its way."""
+    """The condition that a path leads to no blank slot; empty if there is no sequence or bag on its way."""
     conditions = []
     for step, index in zip(path, (*path[1:], None), strict=True):
         if isinstance(shape, Struct) and shape.is_counted and step == "items":
@@ -211,7 +215,7 @@ def presence_condition(shape: Shape, path: Path, place: str) -> str:
 def fixed_leaves(shape: Shape, path: Path = ()) -> Iterator[tuple[Path, Scalar]]:
     """The leaves that no renaming moves: those outside arrays indexed by ids, and outside bags.
 
-    A blank slot of a sequence may look like an id, so that sequences give what is no id.
+    A blank slot of a sequence may look like an id, so the ids in sequences are left out.
     """
     if isinstance(shape, Scalar):
         yield path, shape

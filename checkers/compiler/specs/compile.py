@@ -76,6 +76,7 @@ class CompiledSpec:
         """What one task needs besides its output: records to work on, and scratch words."""
         states = np.zeros(AFTER + self.generator.successors_max() + 1, self.dtype)
         fill_defaults(states[BLANK], self.instance.struct)
+        # The upper records are: the state before a step, the state after it, an attempt, and one at its defaults.
         uppers = [
             np.zeros(4, pad_dtype(dtype_of(upper.instance.struct, self.generator.storage_bits)))
             for upper in self.generator.uppers
@@ -107,7 +108,8 @@ class Form:
     def __init__(self, instance: Instance, options: Options, *, with_initial: bool = False) -> None:
         self.instance = instance
         self.options = options
-        cache_key = local_cache_key_of(instance).without(ABLATIONS, *(() if with_initial else (INITIAL,)))
+        ignored_parts = (ABLATIONS,) if with_initial else (ABLATIONS, INITIAL)
+        cache_key = local_cache_key_of(instance).without(*ignored_parts)
         actions = tuple(action.source for action in instance.actions)
         self._key = (id(instance.spec), actions, cache_key.digest, options)
 

@@ -15,7 +15,8 @@ from logproof.specs.language.schema import Scalar, Shape, Struct, Vector
 
 def dtype_of(shape: Shape, bits: int) -> np.dtype[Any]:
     """The numpy type of an unpacked value: every scalar a signed integer of `bits` bits, without padding."""
-    return layout_of_literal(blank_literal(shape), bits)[0]
+    dtype, _ = layout_of_literal(blank_literal(shape), bits)
+    return dtype
 
 
 def blank_record(literal: Any, bits: int) -> np.ndarray[Any, np.dtype[Any]]:
@@ -46,8 +47,8 @@ def pad_dtype(dtype: np.dtype[Any]) -> np.dtype[Any]:
     return np.dtype(
         {
             "names": list(fields),
-            "formats": [field[0] for field in fields.values()],
-            "offsets": [field[1] for field in fields.values()],
+            "formats": [field_type for field_type, *_ in fields.values()],
+            "offsets": [offset for _, offset, *_ in fields.values()],
             "itemsize": -(-(dtype.itemsize + CHUNK_BYTES - 1) // unit) * unit,
         }
     )

@@ -64,7 +64,7 @@ class PackSource:
         return holder.slots.element
 
     def functions(self) -> Iterator[str]:
-        """All of them."""
+        """The source of each function."""
         yield self.unpack()
         yield self.pack()
         if self.packing.needs_tidying:
@@ -106,7 +106,7 @@ class PackSource:
 
     def sort_bags(self) -> str:
         """Put the messages of all bags of `s`, which is in range, into the order that they have in a packed state."""
-        lines = [f"def {self.prefix}sort_bags(s, scratch):"]
+        lines = [f"def {self.prefix}sort_bags(s, scratch):", "    bad = uint64(0)"]
         for number, bag in enumerate(self.packing.bags):
             holder = f"s.{show_path(bag.path)}"
             lines += [
@@ -114,7 +114,7 @@ class PackSource:
                 f"    for i in range({holder}.count):",
                 f"        {self.prefix}scatter{number}((scratch[i],), {holder}.items[i])",
             ]
-        return "\n".join([lines[0], "    bad = uint64(0)", *lines[1:], "    return 0"])
+        return "\n".join([*lines, "    return 0"])
 
     def pack_bag(self, number: int, bag: BagSlots) -> Iterator[str]:
         """Sort the messages' keys and put them into their places."""
@@ -180,7 +180,8 @@ def blank_lines(shape: Shape, place: str, indent: str) -> Iterator[str]:
         yield from blank_lines(shape.element, f"{place}[{index}]", f"{indent}    ")
     elif shape.is_counted:
         size = shape.slots.length - 1
-        yield from merge_lines(place, size, indent) if shape.is_set else ()
+        if shape.is_set:
+            yield from merge_lines(place, size, indent)
         if shape.is_set or not shape.is_bag:
             yield f"{indent}for {index} in range(max({place}.count, 0), {size}):"
             yield f"{indent}    {place}.items[{index}] = {place}.items[{size}]"

@@ -44,10 +44,10 @@ NO_SYMMETRY = Symmetry()
 
 def generators(symmetry: Symmetry) -> Iterator[Renaming]:
     """Renamings that exchange two neighbours. All others are combinations of these."""
-    same = {kind: tuple(range(count)) for kind, count in symmetry.kinds}
-    for kind, n in symmetry.kinds:
-        for i in range(n - 1):
-            yield same | {kind: (*range(i), i + 1, i, *range(i + 2, n))}
+    identity = {kind: tuple(range(count)) for kind, count in symmetry.kinds}
+    for kind, members in symmetry.kinds:
+        for i in range(members - 1):
+            yield identity | {kind: (*range(i), i + 1, i, *range(i + 2, members))}
 
 
 def symmetry_of(struct: Struct) -> Symmetry:

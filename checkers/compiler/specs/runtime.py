@@ -16,9 +16,9 @@ from logproof.checkers.compiler.specs.dtypes import blank_record
 
 @machine_code
 def rename_set_of_sets(members: int, names: Any, renaming: int) -> int:
-    """A set of sets under renaming `renaming`; `names[g, m + 1]` is what becomes of member `m`.
+    """A set of sets under a renaming. `names[renaming, m + 1]` is the new name of member `m`.
 
-    What is no member stays as it is, so that packing finds it out of range.
+    A bit that is no member stays as it is, so that packing finds it out of range.
     """
     size: int = names.shape[1] - 1
     if members < 0:

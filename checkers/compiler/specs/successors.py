@@ -37,7 +37,7 @@ PARTITIONS = 1 << PARTITION_BITS
 REASON, POSITION, PROPERTY, MET, COUNTS = range(5)
 """From COUNTS on, a report has the count of each action, and then that of the states outside the constraints."""
 DONE, BROKEN_INVARIANT, BROKEN_STEP, BROKEN_REFINEMENT, DEADLOCK, FULL = range(6)
-# What a task is told, by position: ablation bits, then masks of properties and predicates, then what to do.
+# The input of a task, by position: ablation bits, then masks of properties and predicates, then what to do.
 FLAGS, INVARIANTS, STEP_PROPERTIES, WANTED, REFINEMENTS, EXPAND, FIND_DEADLOCK, LINES = range(8)
 
 END_OF_PACKING = "# The text up to here depends only on the state and the symmetry."
@@ -184,7 +184,8 @@ class Generator:
         """Get the words and the hash of `t`, and return whether it differs from the state `i` before the step."""
         if self.repacks:
             before, after = (f"(numbers_of({s}, 64), numbers_of({s}, {self.storage_bits}))" for s in "st")
-            yield from ["make_blank(t)"] if self.pack.packing.needs_tidying else []
+            if self.pack.packing.needs_tidying:
+                yield "make_blank(t)"
             changed = f"0, {self.pack.packing.words}" if self.uppers else "low, high"  # they use `scratch`, too
             yield f"added, low, high = repack({before}, {after}, fields, (source[row], scratch), ({changed}))"
             yield "is_changed = low < high"
@@ -269,6 +270,7 @@ class Generator:
         """
         states = "states, uppers" if self.uppers else "states"
         rest = "scratch, control, report, whole, pool"
+        hash_variables = ["    shares = uint64(0)"] if self.repacks else []
         return "\n".join(
             [
                 "@unchecked",
@@ -282,7 +284,7 @@ class Generator:
                 *self.buffer_sizes(),
                 f"    room = capacity - {self.successors_max()}",
                 "    slack = -1",
-                *["    shares = uint64(0)"] * self.repacks,
+                *hash_variables,
                 "    for i in range(lo, hi):",
                 f"        report[{POSITION}] = i",
                 "        if slack < 0:",
@@ -316,23 +318,26 @@ class Generator:
             yield "        if is_collapsed:"
             yield f"            restore_state(rows, i, lo, pool[1], whole[0][:{self.pack.packing.words}])"
             yield "            source, row = whole, 0"
-        anew = [f"states[{CURRENT}] = states[{BLANK}]", "unpack(source, row, s)"]
+        full_unpack = [f"states[{CURRENT}] = states[{BLANK}]", "unpack(source, row, s)"]
         if not self.repacks:
-            yield from (f"        {line}" for line in anew)
+            yield from (f"        {line}" for line in full_unpack)
             return
         changes = f"unpack_changes(source[row], whole[1], numbers_of(s, {self.storage_bits}), fields, words)"
         yield f"        added, is_near = {changes}"
         yield "        shares += added"
         yield "        if i == lo or not is_near:"
-        anew += ["copy_array(whole[1], source[row])", "shares = sum_of_shares(source[row])"]
-        yield from (f"            {line}" for line in anew)
+        full_unpack += ["copy_array(whole[1], source[row])", "shares = sum_of_shares(source[row])"]
+        yield from (f"            {line}" for line in full_unpack)
 
     def emit_successors(self) -> Iterator[str]:
         """Pack and emit the first `n` states of `after`, and check the steps to them."""
         words = self.pack.packing.words
         copy = f"copy_array(out[at:], rows[i][:{collapsed_words(words)}])"
         change = f"collapse_changes(scratch[:{words}], whole[0][:{words}], (low, high), out[at:], pool)"
-        yield from [f"        low, high = 0, {words}"] if self.is_wide else self.pack_ahead()
+        if self.is_wide:
+            yield f"        low, high = 0, {words}"
+        else:
+            yield from self.pack_ahead()
         yield "        parent = uint64(i * stride + offset)"
         yield "        for j in range(n):"
         yield "            t = after[j]"
@@ -434,6 +439,7 @@ class UpperSource:
             for line in self.attempts(translator.name_of(action.source), action)
         ]
         yield from (*translator.texts, *mapper.texts)
+        # `up` has the state before the step, the state after it, an attempt, and a record at its defaults.
         yield "\n".join(
             [
                 f"def refines_{self.index}(s, t, up, scratch, _flags):",

@@ -1,6 +1,6 @@
 """The source of what a state graph and random walks need of a spec: a few functions over the translated spec.
 
-Kept apart from the search's own module, so that a search never compiles them, nor these what only a search needs.
+They are apart from the search's own module, so that each compiles only what it needs.
 """
 
 from __future__ import annotations
@@ -27,6 +27,7 @@ from logproof.specs.language.predicates import Member
 REASON, WALK, LENGTH, PROPERTY, STEPS = range(5)
 DONE, BROKEN_INVARIANT, BROKEN_STEP = range(3)
 GAMMA = 0x9E3779B97F4A7C15
+"""The increment of the random generator splitmix64."""
 
 
 def all_steps(generator: Generator) -> tuple[Step, ...]:
@@ -103,7 +104,7 @@ class _Source:
             f"        cur[0] = states[{BLANK}]",
             "        unpack(rows, i, s)",
             *self.generator.outside("        ", "degrees[i - lo] = 0", "continue"),
-            *(line for line in self.loops(self.edge)),
+            *self.loops(self.edge),
             "        degrees[i - lo] = n - first",
             "    return hi",
         ])  # fmt: skip
@@ -157,7 +158,7 @@ class _Source:
     def walk(self) -> str:
         """Take walks `first..last-1`, each of up to `depth` steps from one of the `initial` states.
 
-        The chance of a walk comes from the seed and its own number alone (splitmix64). `after` has room for all
+        The choices of a walk come from the seed and its own number alone (splitmix64). `after` has room for all
         successors of a state. `room` is a row for one packed state, and rows for steps and actions that are enabled.
         `path` holds the first state of the walk at work, then its steps, the one that breaks a step property included.
         """
@@ -199,6 +200,7 @@ class _Source:
 
     def choice(self, indent: str) -> Iterator[str]:
         """Choose one of the enabled steps, check it and take it. Packing checks ranges and sorts messages."""
+        # The shifts and multipliers are those of splitmix64.
         yield f"{indent}chance += uint64({GAMMA})"
         yield f"{indent}z = (chance ^ (chance >> uint64(30))) * uint64({0xBF58476D1CE4E5B9})"
         yield f"{indent}z = (z ^ (z >> uint64(27))) * uint64({0x94D049BB133111EB})"

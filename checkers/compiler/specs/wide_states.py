@@ -29,7 +29,7 @@ CHAINED_WORDS_MAX = 8
 BLOCK_BYTES = 64
 BLOCK_WORDS = BLOCK_BYTES // 8
 CHANGED_SHARE = 8
-"""A state is unpacked as a whole if more than this share of its words differ from those of the one before."""
+"""A state is unpacked as a whole if more than one in this many words differs from the state before."""
 WORD, SHIFT, LOW, SPAN, MASK = range(5)
 """The columns of a table of fields. The word is -1 for a field that is not packed, such as a blank slot."""
 
@@ -42,7 +42,7 @@ def scramble(word: np.uint64, position: int) -> np.uint64:
 
 @machine_code
 def sum_of_shares(row: Any) -> np.uint64:
-    """The sum for a packed state."""
+    """The sum of `scramble` over the words of a packed state."""
     total = uint64(0)
     for k in range(row.shape[0]):
         total += scramble(row[k], k)
@@ -51,12 +51,12 @@ def sum_of_shares(row: Any) -> np.uint64:
 
 def field_table(instance: Instance, bits: int) -> list[tuple[int, int, int, int, int]]:
     """For each number of an unpacked state, where it is packed."""
-    where = dict(offsets(instance.struct, bits))
-    table = [(-1, 0, 0, 0, 0)] * len(where)
+    offset_of = dict(offsets(instance.struct, bits))
+    table = [(-1, 0, 0, 0, 0)] * len(offset_of)
     for slot in instance.packing.slots:
         scalar = slot.scalar
         place = (slot.word, slot.shift, scalar.low, scalar.high - scalar.low, (1 << scalar.bits) - 1)
-        table[where[slot.path] * 8 // bits] = place
+        table[offset_of[slot.path] * 8 // bits] = place
     return table
 
 

@@ -46,26 +46,27 @@ def value_text(scalar: Scalar, position: str) -> str:
         members = " | ".join(f"({place} >> {k} & 1) << {member}" for k, member in enumerate(scalar.element.values))
         return f"(-1 if {place} < 0 else {members})"
     neighbours = enumerate(pairwise(scalar.values if scalar.has_gaps else ()))
-    gaps = (f" + {b - a - 1} * ({position} > {k})" for k, (a, b) in neighbours if b - a > 1)
+    gaps = (f" + {above - below - 1} * ({position} > {k})" for k, (below, above) in neighbours if above - below > 1)
     return f"{scalar.low} + {position}{''.join(gaps)}"
 
 
 def value_count(scalar: Scalar) -> int:
     """How many values a scalar has."""
     if scalar.element is not None:
-        return (1 << scalar.all_members.bit_count()) + scalar.optional
+        subsets = 1 << scalar.all_members.bit_count()
+        return subsets + 1 if scalar.optional else subsets
     return len(scalar.values)
 
 
 def for_each_text(predicate: str, states: int, parameters: Parameters) -> str:
     """The source of a function `{name}`: whether a predicate over this many states holds for all its parameters."""
-    given = "".join(f"s{k}, " for k in range(states))
+    state_arguments = "".join(f"s{k}, " for k in range(states))
     loops = binding_loops(parameters, "    ")
     return "\n".join(
         [
-            f"def {{name}}({given}{FLAGS}):",
+            f"def {{name}}({state_arguments}{FLAGS}):",
             *loops.lines,
-            f"{loops.inside}if not {predicate}({given}{loops.arguments}{FLAGS}):",
+            f"{loops.inside}if not {predicate}({state_arguments}{loops.arguments}{FLAGS}):",
             f"{loops.inside}    return False",
             "    return True",
         ]
@@ -81,8 +82,8 @@ def refuse_too_many_steps(spec: Spec, actions: Sequence[BoundAction]) -> None:
     """Raise SpecError where a state may have more steps than there is room for."""
     counts = {action.name: binding_count(action) for action in actions}
     if sum(counts.values()) > STEPS_MAX:
-        most = max(counts, key=lambda name: counts[name])
+        largest = max(counts, key=lambda name: counts[name])
         raise SpecError(
-            f"{spec.name}: {most} can be taken with {counts[most]:,} values of its parameters at these bounds; "
+            f"{spec.name}: {largest} can be taken with {counts[largest]:,} values of its parameters at these bounds; "
             f"a state may have {STEPS_MAX:,} steps at most: give the parameters smaller ranges"
         )

@@ -41,10 +41,10 @@ class CoveredLines:
         """The word for each line of a function that counts, by the number of the line."""
         if source.function.__module__ in (operators.__name__, elements.__name__):
             return {}
-        found = dict(self.walk(source, source.body, None))
-        self.lines |= {line: before for line, before in found.items() if line not in self.lines}
+        function_lines = dict(self.walk(source, source.body, None))
+        self.lines |= {line: before for line, before in function_lines.items() if line not in self.lines}
         words = {line: word for word, line in enumerate(self.lines, self.first_word)}
-        return {line.number: words[line] for line in found}
+        return {line.number: words[line] for line in function_lines}
 
     def walk(
         self, source: Source, block: Sequence[ast.stmt], before: Line | None
@@ -70,9 +70,9 @@ class CoveredLines:
         is_false = isinstance(value, ast.Constant) and value.value is False
         if isinstance(node, ast.Return):
             return is_false and self.is_in_properties
-        return (
-            isinstance(value, ast.Constant) if isinstance(node, ast.Expr) else is_false and isinstance(node, ast.Assert)
-        )
+        if isinstance(node, ast.Expr):
+            return isinstance(value, ast.Constant)
+        return is_false and isinstance(node, ast.Assert)
 
     def unreached(self, words: Sequence[int]) -> tuple[Line, ...]:
         """The lines whose words are 0 although the line before them has run."""

@@ -63,7 +63,8 @@ PREFIX = "spec_"
 """The prefix of the names of translated functions."""
 RESULT = "_result"
 DEFAULT = "_default"
-VALUE, FOUND = "_value", "_found"
+VALUE = "_value"
+FOUND = "_found"
 """The locals of a function that computes a sum, a minimum or a maximum."""
 BETTER = {"max": ">", "min": "<"}
 BUILTINS = {abs: (1, 1), bool: (1, 1), int: (1, 1), len: (1, 1), max: (2, 99), min: (2, 99)}
@@ -157,9 +158,12 @@ class FunctionTranslator(ast.NodeTransformer):
             self.note(error)
             self.renamed = outer
             self.look_into(node)
-            result = (
-                ast.Pass() if isinstance(node, ast.stmt) else ast.Constant(0) if isinstance(node, ast.expr) else node
-            )
+            if isinstance(node, ast.stmt):
+                result = ast.Pass()
+            elif isinstance(node, ast.expr):
+                result = ast.Constant(0)
+            else:
+                result = node
         if isinstance(result, ast.expr | ast.stmt) and not hasattr(result, "lineno"):
             ast.copy_location(result, node)
         return result
@@ -264,10 +268,10 @@ class FunctionTranslator(ast.NodeTransformer):
         ends = [self.visit(argument) for argument in node.args]
         if len(ends) > 1:  # between which a step might leave 64 bits
             checks = ("_end", "_end", "_step")
-            known = [isinstance(end, ast.Constant) and 0 < abs(as_int(end)) < 1 << 60 for end in ends]
+            are_safe = [isinstance(end, ast.Constant) and 0 < abs(as_int(end)) < 1 << 60 for end in ends]
             ends = [
-                end if value else ast.Call(name_expression(check), [end], [])
-                for end, value, check in zip(ends, known, checks, strict=False)
+                end if is_safe else ast.Call(name_expression(check), [end], [])
+                for end, is_safe, check in zip(ends, are_safe, checks, strict=False)
             ]
         return ast.copy_location(ast.Call(name_expression("range"), ends, []), node)
 
@@ -312,9 +316,9 @@ class FunctionTranslator(ast.NodeTransformer):
             return self.generic_visit(node)
         # -x is 0 - x, ~x is -1 - x, +x is 0 + x
         left = ast.Constant(-1 if isinstance(node.op, ast.Invert) else 0)
-        operator = ast.Sub()
-        same = ast.BinOp(left, ast.Add() if isinstance(node.op, ast.UAdd) else operator, node.operand)
-        return cast("ast.AST", self.visit(ast.copy_location(same, node)))
+        operator = ast.Add() if isinstance(node.op, ast.UAdd) else ast.Sub()
+        binary = ast.BinOp(left, operator, node.operand)
+        return cast("ast.AST", self.visit(ast.copy_location(binary, node)))
 
     def visit_Subscript(self, node: ast.Subscript) -> ast.AST:
         is_from_end = written_from_end(node.slice) is not None
@@ -343,8 +347,8 @@ class FunctionTranslator(ast.NodeTransformer):
     def visit_AugAssign(self, node: ast.AugAssign) -> list[ast.stmt]:
         self.refuse_constant(node.target)
         before: list[ast.stmt] = []
-        calls = any(isinstance(child, ast.Call) for child in walk(node))
-        target = self.with_computed_indexes(node.target, before) if calls else node.target
+        has_calls = any(isinstance(child, ast.Call) for child in walk(node))
+        target = self.with_computed_indexes(node.target, before) if has_calls else node.target
         load = copy_tree(target)
         load.ctx = ast.Load()  # type: ignore[attr-defined]
         value = self.visit(ast.copy_location(ast.BinOp(load, node.op, node.value), node))
@@ -378,7 +382,7 @@ class FunctionTranslator(ast.NodeTransformer):
     def assignment(self, target: ast.expr, value: ast.expr) -> ast.stmt:
         """An assignment. Before a value is written to the state, it is checked against the storage of the field."""
         self.refuse_constant(target)
-        fits = isinstance(value, ast.Constant) and -128 <= as_int(value) < 128
+        fits = isinstance(value, ast.Constant) and -128 <= as_int(value) < 128  # the narrowest storage has 8 bits
         if not isinstance(target, ast.Name) and not fits:
             value = ast.Call(name_expression(self.translator.fit), [value], [])
         return ast.copy_location(ast.Assign([self.visit(target)], value), target)
@@ -411,7 +415,7 @@ class FunctionTranslator(ast.NodeTransformer):
         """The source of a compiled function. Reports locals that may be read before they have a value."""
         arguments = ast.arguments([], [ast.arg(parameter) for parameter in parameters], None, [], [], None, [])
         result = ast.FunctionDef(name, arguments, body, [], None, None, lineno=self.line)
-        if self.whole:  # what stands for refused code says nothing
+        if self.whole:  # the placeholders for refused code would cause false errors
             check_flow(result, self.refuse, accepting=self.source.function in self.translator.accepting)
         text = unparse(result)
         self.translator.trees.append((self.source.function.__code__.co_filename, result))
@@ -476,22 +480,22 @@ class FunctionTranslator(ast.NodeTransformer):
             raise self.refusal(node, f"{name} is not a spec function: define one with `def`, in the spec language")
         if self.translator.is_being_translated(callee):
             raise self.refusal(node, f"{name} calls itself: write a loop")
-        if any(isinstance(argument, ast.Starred) for argument in node.args) or any(
-            keyword.arg is None for keyword in node.keywords
-        ):
+        has_star = any(isinstance(argument, ast.Starred) for argument in node.args)
+        has_double_star = any(keyword.arg is None for keyword in node.keywords)
+        if has_star or has_double_star:
             raise self.refusal(node, "`*` can't be used here: write each argument out")
         try:
             source = source_of(callee, [*(None for _ in node.args), *(keyword.arg for keyword in node.keywords)])
         except SpecError as error:
             raise self.refusal(node, str(error)) from error
-        given = [self.visit(argument) for argument in (*node.args, *(keyword.value for keyword in node.keywords))]
+        arguments = [self.visit(argument) for argument in (*node.args, *(keyword.value for keyword in node.keywords))]
         target = self.translator.translate(source)
         count = self.translator.returned_values[target]
         if count != returns:
             names = ", ".join("abcdefgh"[:count])
             advice = f"{count} values: write {names} = {name}(...)" if count else f"one value, and not {returns}"
             self.refuse(node, f"{name} returns {advice}")
-        return ast.Call(name_expression(target), [*given, name_expression(FLAGS)], [])
+        return ast.Call(name_expression(target), [*arguments, name_expression(FLAGS)], [])
 
     def builtin(self, node: ast.Call, callee: Any) -> ast.expr:
         """Translate the call of a Python builtin."""
@@ -508,14 +512,16 @@ class FunctionTranslator(ast.NodeTransformer):
         if not isinstance(callee, FunctionType) or self.translator.is_being_translated(callee):
             raise self.refusal(node, "enabled takes an action, a state, and maybe parameters: enabled(action, state)")
         name = self.translator.unique_name(f"{self.name}_enabled")
-        given = [f"p{k}" for k in range(len(node.args) - 1)]
-        state, *free = given
+        parameters = [f"p{k}" for k in range(len(node.args) - 1)]
+        state, *fixed_parameters = parameters
         for element in element_domains(callee):
-            if element in list(vars(callee)["domains"])[: len(free)]:
+            if element in list(vars(callee)["domains"])[: len(fixed_parameters)]:
                 raise self.refusal(node, f"enabled tries every element for {element}: leave it out")
-        loops = binding_loops(action_parameters(callee, self.translator.bounds, self.name)[len(free) :], "    ")
-        arguments = f"_copy({state}), {''.join(f'{parameter}, ' for parameter in free)}{loops.arguments}{FLAGS}"
-        lines = [f"def {name}({', '.join(given)}, {FLAGS}):", *loops.lines]
+        free_parameters = action_parameters(callee, self.translator.bounds, self.name)[len(fixed_parameters) :]
+        loops = binding_loops(free_parameters, "    ")
+        fixed_arguments = "".join(f"{parameter}, " for parameter in fixed_parameters)
+        arguments = f"_copy({state}), {fixed_arguments}{loops.arguments}{FLAGS}"
+        lines = [f"def {name}({', '.join(parameters)}, {FLAGS}):", *loops.lines]
         lines += [f"{loops.inside}if {self.translator.translate(source_of(callee))}({arguments}):"]
         lines += [f"{loops.inside}    return True", "    return False"]
         self.inner.append("\n".join(lines))
@@ -525,16 +531,16 @@ class FunctionTranslator(ast.NodeTransformer):
         )
 
     def visit_Return(self, node: ast.Return) -> ast.AST | list[ast.stmt]:
-        call = node.value
-        if isinstance(call, ast.Call):
-            callee = self.callee_of(call)
+        value = node.value
+        if isinstance(value, ast.Call):
+            callee = self.callee_of(value)
             if any(callee is quantifier for quantifier in (all, any)):
-                generator = quantifier_domain(self, call)
+                generator = quantifier_domain(self, value)
                 return decisions(self, generator, universal=callee is all)
-        if isinstance(call, ast.Tuple):
-            return ast.Return(ast.Tuple(values_of(self, call), ast.Load()))
-        nothing = isinstance(call, ast.Constant) and call.value is None
-        return ast.Return(None) if nothing else self.generic_visit(node)
+        if isinstance(value, ast.Tuple):
+            return ast.Return(ast.Tuple(values_of(self, value), ast.Load()))
+        returns_none = isinstance(value, ast.Constant) and value.value is None
+        return ast.Return(None) if returns_none else self.generic_visit(node)
 
 
 # ------------------------------------------------------------------------------------------------------- comprehensions
@@ -568,8 +574,8 @@ def decisions(writer: FunctionTranslator, generator: ast.GeneratorExp, *, univer
 
 def is_fold(name: str, node: ast.Call) -> bool:
     """Whether a call of `min` or `max` goes over elements instead of a few numbers. `sum` always does."""
-    over = len(node.args) == 1 or any(isinstance(argument, ast.GeneratorExp) for argument in node.args)
-    return name == "sum" or over or bool(node.keywords)
+    is_over_elements = len(node.args) == 1 or any(isinstance(argument, ast.GeneratorExp) for argument in node.args)
+    return name == "sum" or is_over_elements or bool(node.keywords)
 
 
 def fold(writer: FunctionTranslator, name: str, node: ast.Call) -> ast.expr:
@@ -595,8 +601,8 @@ def fold(writer: FunctionTranslator, name: str, node: ast.Call) -> ast.expr:
 
 def total(writer: FunctionTranslator, generator: ast.GeneratorExp) -> list[ast.stmt]:
     """Add all elements. The sum is checked like `+` in spec code."""
-    longer = ast.copy_location(ast.BinOp(ast.Name(RESULT, ast.Load()), ast.Add(), generator.elt), generator.elt)
-    summed = loops(writer, generator, longer, lambda value: [ast.Assign([ast.Name(RESULT, ast.Store())], value)])
+    next_sum = ast.copy_location(ast.BinOp(ast.Name(RESULT, ast.Load()), ast.Add(), generator.elt), generator.elt)
+    summed = loops(writer, generator, next_sum, lambda value: [ast.Assign([ast.Name(RESULT, ast.Store())], value)])
     return [*parse_statements(f"{RESULT} = 0"), *summed, *parse_statements(f"return {RESULT}")]
 
 
@@ -748,14 +754,12 @@ def assign(writer: FunctionTranslator, target: ast.Tuple | ast.List, value: ast.
         ]
     else:
         raise writer.refusal(target, f"the right side must be {count} values, or a function that returns them")
-    for one, name in zip(target.elts, names, strict=True):
-        # Of two records in a state the second would be copied from the first's new value: that is no swap.
-        stored = (
-            name_expression(name)
-            if isinstance(one, ast.Name)
-            else ast.Call(name_expression("_scalar"), [name_expression(name)], [])
-        )
-        statements.append(writer.assignment(one, stored))
+    for element, name in zip(target.elts, names, strict=True):
+        stored: ast.expr = name_expression(name)
+        if not isinstance(element, ast.Name):
+            # Records are refused here: the second would be copied from the first's new value, which is no swap.
+            stored = ast.Call(name_expression("_scalar"), [stored], [])
+        statements.append(writer.assignment(element, stored))
     return statements
 
 
@@ -783,11 +787,11 @@ def always_returns(body: list[ast.stmt]) -> bool:
 def table(writer: FunctionTranslator, node: ast.Name, value: Any) -> ast.Name:
     """Translate a constant table of the module to an array."""
     try:
-        found = table_of(value, writer.translator.bounds)
+        constant_table = table_of(value, writer.translator.bounds)
     except SpecError as error:
         raise writer.refusal(node, f"{node.id}: {error}") from error
-    if not all(-(1 << 63) <= number < 1 << 63 for number in found.numbers()):
+    if not all(-(1 << 63) <= number < 1 << 63 for number in constant_table.numbers()):
         raise writer.refusal(node, f"{node.id} holds a number beyond 64 bits")
     return name_expression(
-        writer.translator.define_once(f"table_{node.id.replace('.', '_')}", f"{{name}} = table({found!r})")
+        writer.translator.define_once(f"table_{node.id.replace('.', '_')}", f"{{name}} = table({constant_table!r})")
     )

@@ -74,7 +74,8 @@ def loop_over(head: Head, over: ast.expr, names: list[str], body: list[ast.stmt]
     element = names[-1]
     if head.kind == "range":
         return [ast.copy_location(ast.For(ast.Name(element, ast.Store()), over, body, []), head.over)]
-    depth = sum(isinstance(node, ast.For) for statement in body for node in walk(statement))  # `for _ in a for _ in b`
+    # The depth keeps the names apart if nested loops have the same variable, as in `for _ in a for _ in b`.
+    depth = sum(isinstance(node, ast.For) for statement in body for node in walk(statement))
     whole = f"_value{depth}_of_{element}"
     position = f"_value{depth}_at_{element}"
     if head.kind == "members":

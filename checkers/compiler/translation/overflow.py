@@ -92,16 +92,16 @@ class Replica:
         self.flags = sum(1 << k for k, name in enumerate(ablations) if name in instance.active_ablations)
         self.scope: dict[str, Any] = PLAIN | {"table": table}
         self.translator.accepting.add(cast("FunctionType", instance.spec.initial))
-        self._run = 0
+        self._defined_count = 0
 
     def function(self, source: Callable[..., Any]) -> Callable[..., Any]:
         """One of the functions. It raises OverflowError if a value exceeds 64 bits."""
         name = self.translator.name_of(source)
-        for file, tree in self.translator.trees[self._run :]:
+        for file, tree in self.translator.trees[self._defined_count :]:
             exec(compile(ast.Module([with_lines(tree)], []), file, "exec"), self.scope)  # noqa: S102
         for record, blank in self.translator.blanks.items():
             self.scope[blank] = [self.translator.shape_of(record).default()]
-        self._run = len(self.translator.trees)
+        self._defined_count = len(self.translator.trees)
         return partial(_with_last, self.scope[name], self.flags)
 
 

@@ -255,13 +255,15 @@ class _Paths:
             is_clean = is_true(node) or (not stored and self.returns_cleanly(node.value))
             return False if is_clean else None  # nothing comes after
         if isinstance(node, ast.If):
-            attempt = isinstance(node.test, ast.UnaryOp) and isinstance(node.test.op, ast.Not)
-            tested = self.stores(node.test)
-            if tested and not (attempt and self.returns_cleanly(node.test.operand)):  # type: ignore[attr-defined]
+            is_negated = isinstance(node.test, ast.UnaryOp) and isinstance(node.test.op, ast.Not)
+            test_stores = self.stores(node.test)
+            if test_stores and not (is_negated and self.returns_cleanly(node.test.operand)):  # type: ignore[attr-defined]
                 return None
-            first = self.block(node.body, stored=stored)
-            second = self.block(node.orelse, stored=stored or tested)
-            return None if first is None or second is None else first or second or tested
+            then_stores = self.block(node.body, stored=stored)
+            else_stores = self.block(node.orelse, stored=stored or test_stores)
+            if then_stores is None or else_stores is None:
+                return None
+            return then_stores or else_stores or test_stores
         if isinstance(node, ast.For):
             inside = stored or self.stores(node)
             return inside if self.block(node.body, stored=inside) is not None else None
@@ -272,9 +274,8 @@ class _Paths:
         if value is None or not self.stores(value):
             return True
         if isinstance(value, ast.BoolOp) and isinstance(value.op, ast.And):
-            return not any(self.stores(operand) for operand in value.values[:-1]) and self.returns_cleanly(
-                value.values[-1]
-            )
+            *guards, last = value.values
+            return not any(self.stores(guard) for guard in guards) and self.returns_cleanly(last)
         if isinstance(value, ast.Call):
             callee = called_source(self.source, value)
             arguments = [*value.args, *(keyword.value for keyword in value.keywords)]
@@ -299,7 +300,7 @@ def is_true(node: ast.stmt) -> bool:
 
 
 def unused_results(source: Source) -> Iterator[tuple[ast.AST, str]]:
-    """Each such statement of a function that is in the spec language, with what to write instead."""
+    """Each statement of a function whose result is not used, with what to write instead."""
     body = ast.Module(list(source.body), [])
     for node in walk(body):
         if isinstance(node, ast.Expr) and isinstance(node.value, ast.Call) and only_computes(source, node.value):

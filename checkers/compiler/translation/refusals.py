@@ -58,9 +58,9 @@ METHODS = {
 def instead_of_method(method: ast.Attribute, arguments: Sequence[ast.expr]) -> str:
     """What to write for the call of a method of a container. Empty if containers have nothing like it."""
     container = ast.unparse(method.value)
-    given = ", ".join(map(ast.unparse, arguments)) or "..."
+    argument_text = ", ".join(map(ast.unparse, arguments)) or "..."
     if method.attr in METHODS:
-        return METHODS[method.attr].format(container, given)
+        return METHODS[method.attr].format(container, argument_text)
     return f"{method.attr}({container}, ...)" if hasattr(operators, method.attr) else ""
 
 

@@ -113,9 +113,8 @@ def definitions_in(text: str, file: str) -> tuple[dict[int, list[Definition]], f
     definitions: dict[int, list[Definition]] = {}
     for node in walk(tree):
         if isinstance(node, ast.FunctionDef):
-            definitions.setdefault(
-                min([node.lineno, *(decorator.lineno for decorator in node.decorator_list)]), []
-            ).append(node)
+            first_line = min([node.lineno, *(decorator.lineno for decorator in node.decorator_list)])
+            definitions.setdefault(first_line, []).append(node)
         elif isinstance(node, ast.Lambda):
             definitions.setdefault(node.lineno, []).append(node)
     return definitions, frozenset(codes_in(compile(tree, file, "exec", dont_inherit=True)))
@@ -129,9 +128,9 @@ def is_of(definition: Definition, code: CodeType) -> bool:
     first = (body.lineno, body.col_offset)
     last = (body.end_lineno or 0, body.end_col_offset or 0)
     places = ((line or 0, column or 0) for line, _, column, _ in code.co_positions())
-    return code.co_name == "<lambda>" and first == min(
-        (place for place in places if first <= place < last), default=None
-    )
+    # A line may have several lambdas. The right one has an instruction at the very start of the body.
+    places_in_body = (place for place in places if first <= place < last)
+    return code.co_name == "<lambda>" and first == min(places_in_body, default=None)
 
 
 # ------------------------------------------------------------------------------------------------------------ the call
@@ -185,7 +184,8 @@ def declared_arguments(function: FunctionType) -> list[str | None]:
     ]
     if hasattr(function, "domains"):
         two_states = len(needed) > 1 and needed[1].name not in function.domains and function.domains
-        return [None] * (1 + bool(two_states) + len(function.domains))
+        states = 2 if two_states else 1
+        return [None] * (states + len(function.domains))
     if any(parameter.kind in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD) for parameter in needed):
         raise SpecError(f"{place_of(function)}: takes any arguments: name them, or put functools.wraps over it")
     return [parameter.name if parameter.kind is parameter.KEYWORD_ONLY else None for parameter in needed]
@@ -242,10 +242,10 @@ def expand_parameters(body: list[ast.stmt], signature: ast.arguments, extra: Seq
     for call in call_nodes:
         arguments: list[ast.expr] = []
         for argument in call.args:
-            star = isinstance(argument, ast.Starred) and is_name(argument.value, rest)
-            arguments += (
-                [ast.copy_location(ast.Name(name, ast.Load()), argument) for name in extra] if star else [argument]
-            )
+            if isinstance(argument, ast.Starred) and is_name(argument.value, rest):
+                arguments += [ast.copy_location(ast.Name(name, ast.Load()), argument) for name in extra]
+            else:
+                arguments.append(argument)
         call.args = arguments
         call.keywords = [
             keyword for keyword in call.keywords if keyword.arg is not None or not is_name(keyword.value, named)

@@ -60,9 +60,8 @@ def counters_in(nodes: Sequence[ast.AST]) -> set[str]:
     counting = [loop.target for loop in loops if counts_from_zero(loop.iter)]
     known = {id(target) for target in counting}
     stored = [node for node in nodes if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store)]
-    return {loop.id for loop in counting if isinstance(loop, ast.Name)} - {
-        node.id for node in stored if id(node) not in known
-    }
+    assigned_elsewhere = {node.id for node in stored if id(node) not in known}
+    return {target.id for target in counting if isinstance(target, ast.Name)} - assigned_elsewhere
 
 
 def counts_from_zero(iterable: ast.expr) -> bool:
