@@ -39,12 +39,13 @@ def _groups(instance: Instance, fair: Fairness) -> Iterator[Group]:
     sources = [replaced.get(function, function) for function in fair.actions]
     actions = [action for action in instance.actions if action.source in sources]
     steps = [(action, binding) for action in actions for binding in action.bindings()]
-    together: dict[tuple[object, ...], list[tuple[BoundAction, tuple[int, ...]]]] = {}
+    steps_by_key: dict[tuple[object, ...], list[tuple[BoundAction, tuple[int, ...]]]] = {}
     for action, binding in steps:
-        together.setdefault(fairness_group_key(fair, instance.step(action, binding)), []).append((action, binding))
-    for group in together.values():
+        steps_by_key.setdefault(fairness_group_key(fair, instance.step(action, binding)), []).append((action, binding))
+    for group in steps_by_key.values():
         names = " or ".join(dict.fromkeys(action.name for action, _ in group))
-        yield str(instance.step(*group[0])) if fair.each and len(group) == 1 else names, group
+        name = str(instance.step(*group[0])) if fair.each and len(group) == 1 else names
+        yield name, group
 
 
 def fairness_group_key(fair: Fairness, step: Step) -> tuple[object, ...]:
@@ -66,7 +67,8 @@ def _is_fair(
 ) -> bool:
     enabled: list[bool] = []
     for index, state in enumerate(cycle[:-1] if len(cycle) > 1 else cycle):
-        reached = [after for after in (instance.fire(state, *step) for step in steps) if after not in (None, state)]
+        results = (instance.fire(state, *step) for step in steps)
+        reached = [after for after in results if after not in (None, state)]
         if len(cycle) > 1 and cycle[index + 1] in reached:
             return True
         enabled.append(bool(reached))

@@ -47,13 +47,17 @@ def migrate_step(step: RecordedStep, state: Mapping[str, int], min_insync_replic
     parameters = dict(step.parameters)
     paths = (path.rpartition(".") for path in step.changed if path.startswith("fetches["))
     for fetch in dict.fromkeys(fetch for fetch, _, field in paths if field in ("id", "epoch")):
-        record, epoch = (changed.pop(path, (state.get(path, NONE),) * 2) for path in (f"{fetch}.id", f"{fetch}.epoch"))
-        changed |= changes(*(fields_of_fetch(fetch, record[moment], epoch[moment]) for moment in (0, 1)))
+        old_paths = f"{fetch}.id", f"{fetch}.epoch"
+        # A field that the step leaves alone has the same value before and after it.
+        records, epochs = (changed.pop(path, (state.get(path, NONE),) * 2) for path in old_paths)
+        before, after = (fields_of_fetch(fetch, record, epoch) for record, epoch in zip(records, epochs, strict=True))
+        changed |= changes(before, after)
     broker = parameters.get("replica", parameters.get("leader"))
-    read = state.get(f"replicas[{broker}].partition_epoch", 0)
+    known_epoch = state.get(f"replicas[{broker}].partition_epoch", 0)
     if step.action == "broker_read_metadata":
-        parameters["partition_epoch"] = read + 1
-    if step.action == "leader_append" and state.get(f"metadata[{read}].isr", 0).bit_count() < min_insync_replicas:
+        parameters["partition_epoch"] = known_epoch + 1
+    isr = state.get(f"metadata[{known_epoch}].isr", 0)
+    if step.action == "leader_append" and isr.bit_count() < min_insync_replicas:
         return RecordedStep(APPEND_BELOW_MIN_ISR, parameters, changed)
     return RecordedStep(step.action, parameters, changed)
 

@@ -70,7 +70,8 @@ def _replay_steps(instance: Instance, trace: Trace) -> Stale | None:
     if not instance.is_initial(trace.initial):
         return Stale(0, f"is not an initial state of {instance.spec.name}: {instance.struct.show(trace.initial)}")
     state = trace.initial
-    for number, entry in enumerate(trace.steps[:-1] if trace.fault is not None else trace.steps, 1):
+    completed_steps = trace.steps if trace.fault is None else trace.steps[:-1]
+    for number, entry in enumerate(completed_steps, 1):
         try:
             after = instance.take(state, entry.step)
         except FAULT_ERRORS as error:
@@ -94,8 +95,8 @@ def _describe_enabled(instance: Instance, state: Record) -> str:
 
 
 def _describe_difference(instance: Instance, claimed: Record, state: Record) -> str:
-    differ = changes(fields_of(instance, claimed), fields_of(instance, state))
-    return ", ".join(f"{path} is {now}, not {then}" for path, (then, now) in differ.items())
+    differences = changes(fields_of(instance, claimed), fields_of(instance, state))
+    return ", ".join(f"{path} is {actual}, not {recorded}" for path, (recorded, actual) in differences.items())
 
 
 # -------------------------------------------------------------------------------------------------------- the property
@@ -106,8 +107,8 @@ def _check_violation(instance: Instance, violated: Violated) -> Stale | None:
     if trace.fault is not None and violated.broken not in FAULTS:
         return Stale(trace.depth, f"a fault can't violate {violated.broken}")
     if violated.broken in FAULTS:
-        meets = _check_step_fault if trace.fault is not None else _check_property_fault
-        return meets(instance, violated.broken, trace)
+        check_fault = _check_step_fault if trace.fault is not None else _check_property_fault
+        return check_fault(instance, violated.broken, trace)
     if violated.broken == DEADLOCK:
         return _check_deadlock(instance, trace)
     promises = properties(instance.spec)
@@ -130,12 +131,14 @@ def _check_step_fault(instance: Instance, broken: str, trace: Trace) -> Stale | 
     try:
         after = instance.take(before, last)
     except FAULT_ERRORS as error:
-        met = fault_of(error)
-        return None if met == broken else Stale(trace.depth, f"{last} meets {met}, not {broken}: {message_of(error)}")
-    enabled = (
+        fault = fault_of(error)
+        if fault == broken:
+            return None
+        return Stale(trace.depth, f"{last} meets {fault}, not {broken}: {message_of(error)}")
+    outcome = (
         "is taken without a fault" if after is not None else f"is not enabled: {_describe_enabled(instance, before)}"
     )
-    return Stale(trace.depth, f"{last} {enabled}")
+    return Stale(trace.depth, f"{last} {outcome}")
 
 
 def _check_property_fault(instance: Instance, broken: str, trace: Trace) -> Stale | None:
@@ -160,16 +163,19 @@ def _check_deadlock(instance: Instance, trace: Trace) -> Stale | None:
         enabled = next(instance.steps(trace.states[-1]), None)
     except FAULT_ERRORS as error:
         return Stale(trace.depth, f"is not a deadlock: a step fails: {message_of(error)}")
-    return enabled and Stale(trace.depth, f"is not a deadlock: {enabled[0]} is enabled")
+    if enabled is None:
+        return None
+    step, _ = enabled
+    return Stale(trace.depth, f"is not a deadlock: {step} is enabled")
 
 
 def _check_fails_only_at_end(name: str, held: Sequence[bool], first: int) -> Stale | None:
     """Check that a property fails only at the end. `held[0]` is its value after step `first`."""
     last = first + len(held) - 1
-    early = next((number for number, holds in enumerate(held, first) if not holds), None)
-    if early is None:
+    first_failure = next((number for number, holds in enumerate(held, first) if not holds), None)
+    if first_failure is None:
         return Stale(max(last, 0), f"{name} holds")
-    return None if early == last else Stale(early, f"{name} fails already here")
+    return None if first_failure == last else Stale(first_failure, f"{name} fails already here")
 
 
 def _check_invariant(instance: Instance, promise: Property, trace: Trace) -> Stale | None:
@@ -200,9 +206,9 @@ def _check_liveness(instance: Instance, promise: Property, trace: Trace) -> Stal
     if states[-1] != states[trace.loop]:
         difference = _describe_difference(instance, states[trace.loop], states[-1])
         return Stale(trace.depth, f"the loop does not close: against step {trace.loop}, {difference}")
-    kept = [_why_promise_holds(promise, states, trace.loop) for promise in promises_of(instance, eventually)]
-    if None not in kept:
-        return kept[0]
+    reasons = [_why_promise_holds(promise, states, trace.loop) for promise in promises_of(instance, eventually)]
+    if None not in reasons:
+        return reasons[0]
     unmet = unmet_fairness(instance, eventually.fairness, states[trace.loop :])
     return Stale(trace.depth, f"{promise.name}: the loop is not fair: {unmet}") if unmet else None
 
@@ -214,11 +220,12 @@ def _why_promise_holds(promise: Promise, states: Sequence[Record], loop: int) ->
         return (
             Stale(loop, f"{name}: the goal holds in the whole loop") if all(map(promise.goal, states[loop:])) else None
         )
-    pending = next((number for number in reversed(range(len(states))) if promise.goal(states[number])), -1) + 1
+    last_met = next((number for number in reversed(range(len(states))) if promise.goal(states[number])), -1)
+    pending = last_met + 1
     if pending > loop:
-        return Stale(pending - 1, f"{name}: the goal is met in the loop")
+        return Stale(last_met, f"{name}: the goal is met in the loop")
     if promise.property.once and promise.trigger is None and pending > 0:
-        return Stale(pending - 1, f"{name}: the goal is met once")
+        return Stale(last_met, f"{name}: the goal is met once")
     if promise.trigger is not None and not any(map(promise.trigger, states[pending:])):
         return Stale(len(states) - 1, f"{name}: the goal is met after every trigger")
     return None

@@ -55,17 +55,17 @@ def steps_of(trace: Trace) -> Sequence[Step]:
 
 def violating_prefix(instance: Instance, initial: Record, property: str, steps: Sequence[Step]) -> Trace | None:  # noqa: A002
     """Take the steps until the property fails. Returns None if it never does, or if a step is not enabled."""
-    broken = violation_test(instance, property)
+    violates = violation_test(instance, property)
     state = initial
     taken = list[TraceStep]()
-    if property not in FAULTS and broken(None, initial):
+    if property not in FAULTS and violates(None, initial):
         return Trace(initial, ())
     for step in steps:
         try:
             after = instance.take(state, step)
             if after is None:
                 return None
-            violated = broken(state, after)
+            violated = violates(state, after)
         except FAULT_ERRORS as error:
             if fault_of(error) != property or full_container(error):
                 return None

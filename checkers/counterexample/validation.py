@@ -40,9 +40,9 @@ def violation_of(counterexample: Counterexample, instance: Instance) -> Violated
     broken = current_property(counterexample.broken, properties(instance.spec))
     counterexample = replace(migrate(counterexample), broken=broken)
     _check_property(counterexample, instance)
-    claim = TraceBuilder(counterexample.file, instance)
-    initial = claim.initial(counterexample.initial)
-    steps = tuple(claim.entry(f"steps[{index}]", step) for index, step in enumerate(counterexample.steps))
+    builder = TraceBuilder(counterexample.file, instance)
+    initial = builder.initial(counterexample.initial)
+    steps = tuple(builder.entry(f"steps[{index}]", step) for index, step in enumerate(counterexample.steps))
     trace = Trace(initial, steps, counterexample.loop, counterexample.fault)
     return Violated(counterexample.broken, trace, counterexample.detail)
 
@@ -53,8 +53,8 @@ def _check_property(counterexample: Counterexample, instance: Instance) -> None:
     if counterexample.broken not in known:
         requirement = f"{instance.spec.name} has no such property; there are {', '.join(known)}"
         raise UserError(f"{counterexample.file}: property = {counterexample.broken!r}: {requirement}")
-    lives = counterexample.broken in promises and promises[counterexample.broken].kind == "liveness"
-    if lives != (counterexample.loop is not None):
+    is_liveness = counterexample.broken in promises and promises[counterexample.broken].kind == "liveness"
+    if is_liveness != (counterexample.loop is not None):
         requirement = "a loop is there if, and only if, the property is a liveness property"
         raise UserError(f"{counterexample.file}: loop = {counterexample.loop}: {requirement}")
 
@@ -77,7 +77,7 @@ class TraceBuilder:
         where = f'{place}["{path}"]'
         if path not in self.leaves:
             self._refuse(where, value, f"{self.instance.spec.name} has no such field at these bounds")
-        scalar = self.leaves[path][1]
+        _, scalar = self.leaves[path]
         if not scalar.allows(value):
             self._refuse(where, value, f"must be {scalar.range_text}")
         self.current[path] = value
