@@ -61,9 +61,8 @@ def shortest_cover(graph: Graph) -> Cover:
     surplus = np.bincount(graph.targets, times, graph.nodes) - np.bincount(sources, times, graph.nodes)
     ends = np.maximum(surplus, 0).astype(np.int64)
     starts = np.maximum(-surplus[graph.initial], 0).astype(np.int64)
-    closed = (
-        surplus[graph.initial] == 0
-    )  # a walk from here returns, so that only this pair of edges joins it to the hub
+    # A walk from such an initial state returns to it, so only this pair of edges joins it to the hub.
+    closed = surplus[graph.initial] == 0
     starts[closed] = 1
     ends[graph.initial[closed]] = 1
     hub = graph.nodes
@@ -106,9 +105,9 @@ def split_at_hub(circuit: Array, edges: int) -> Cover:
 def euler_circuit(indptr: Array, heads: Array, start: int, times: Array) -> Array:
     """A circuit that takes each edge a given number of times. It must exist. Returns the numbers of the edges."""
     circuit = np.empty(int(times.sum()), np.int64)
-    _take_edges(
-        (indptr[:-1].copy(), indptr, heads, times.copy()), start, circuit, np.empty((2, len(circuit) + 1), np.int64)
-    )
+    next_edges = indptr[:-1].copy()
+    stack = np.empty((2, len(circuit) + 1), np.int64)
+    _take_edges((next_edges, indptr, heads, times.copy()), start, circuit, stack)
     return circuit
 
 

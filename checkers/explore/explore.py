@@ -50,7 +50,8 @@ class IdsToldApart(Exception):
 
 def explore(instance: Instance, options: SearchOptions | None = None) -> Exploration:
     """Search all reachable states, or up to the first violation. Raises UserError for an unknown property."""
-    return run_search(instance, options or SearchOptions())[1]
+    _, exploration = run_search(instance, options or SearchOptions())
+    return exploration
 
 
 def run_search(instance: Instance, options: SearchOptions) -> tuple[Search, Exploration]:
@@ -125,7 +126,8 @@ def refuse_conflicts(options: SearchOptions) -> None:
         elsewhere = "--spill"
     if elsewhere and options.hash_bits:
         raise UserError(f"--compact {options.hash_bits}: {elsewhere} needs the states themselves; remove one of them")
-    if options.coverage and (other := elsewhere or (options.checkpoint and "--checkpoint")):
+    if options.coverage and (elsewhere or options.checkpoint):
+        other = elsewhere or "--checkpoint"
         raise UserError(f"--coverage: needs one search in memory from the start; remove {other}")
 
 
@@ -171,7 +173,8 @@ def counterexample_of(search: Search, result: Found | ViolatingState) -> Verdict
     from logproof.checkers.explore.search.backward import chain_by_search
     from logproof.checkers.explore.search.trace import EnginesDisagree, parent_chain, violation
 
-    if (result[0] if isinstance(result, tuple) else result).which == TOLD_APART:
+    violating_state = result[0] if isinstance(result, tuple) else result
+    if violating_state.which == TOLD_APART:
         raise IdsToldApart
     if isinstance(result, tuple):
         result, chain_of_words = result

@@ -116,7 +116,7 @@ class Walker:
         self.initial = np.unique(np.concatenate(list(initial_rows(instance))), axis=0)
         self.path = np.zeros(depth + 1, np.int32)
         self.fired = np.zeros(len(self.compiled.generator.actions), np.int64)
-        self.report = np.zeros(5, np.int64)
+        self.report = np.zeros(transitions.STEPS + 1, np.int64)
         self.states, self.scratch = self.compiled.workspace()
         self.after: Array = np.zeros(self.compiled.generator.successors_max() + 1, self.compiled.dtype)
         self.room = np.zeros((1, instance.packing.words), np.uint64), np.zeros((len(self.after), 2), np.int32)
@@ -194,11 +194,9 @@ class Walker:
 
     def trace(self) -> Trace:
         """The trace of the current walk, repeated in plain Python."""
-        state = initial = self.instance.packing.decode(tuple(int(word) for word in self.initial[self.path[0]]))
-        steps: list[TraceStep] = []
-        for step, after in self.replay_steps(state):
-            steps.append(TraceStep(step, after))
-        return Trace(initial, tuple(steps))
+        initial = self.instance.packing.decode(tuple(int(word) for word in self.initial[self.path[0]]))
+        steps = tuple(TraceStep(step, after) for step, after in self.replay_steps(initial))
+        return Trace(initial, steps)
 
     def replay_steps(self, state: Record) -> Iterator[tuple[Step, Record]]:
         """Repeat the steps of the current walk, with the state after each."""

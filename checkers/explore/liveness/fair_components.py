@@ -60,7 +60,7 @@ class Graph:
         return self.distances(self.initial, np.zeros(len(self.initial), np.int32), np.ones(self.nodes, np.bool_))
 
     def distances(self, sources: Array, levels: Array, within: Array) -> ShortestPaths:
-        """See graph_algorithms.distances."""
+        """The shortest paths through the nodes `within`, from sources that each start at their own level."""
         return graph_algorithms.distances(self.indptr, self.targets, sources.astype(np.int32), levels, within)
 
     def source(self, edge: int) -> int:

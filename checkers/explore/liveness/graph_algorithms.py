@@ -206,7 +206,9 @@ def classify_components(graph: Any, fairness: Any, label: Array, count: int, ali
     of fair components are removed too, since they need no further work. `graph` is (indptr, targets, labels).
     `fairness` has the groups of each label, the groups enabled in each node, and the strong groups.
     """
-    words = len(fairness[2])
+    _, _, strong = fairness
+    words = len(strong)
+    # The groups that are taken in each component, enabled in some of its states, and enabled in all of them.
     tallies = tuple(np.full((count, words), start, np.uint64) for start in (0, 0, (1 << 64) - 1))
     fair = np.ones(count, np.bool_)
     hopeless = np.zeros(count, np.bool_)

@@ -64,7 +64,7 @@ class LassoSearch:
 
     def prefix(self, node: int, *, triggered: bool) -> tuple[int, list[int]]:
         """The shortest path to a node."""
-        start, edges = self.graph.path(node, self.ways(triggered=triggered)[1])
+        start, edges = self.graph.path(node, self.ways(triggered=triggered).via)
         if not triggered:
             return start, edges
         start, before = self.graph.path(start, self.graph.depths.via)
@@ -75,15 +75,15 @@ def shortest_lasso(search: LassoSearch) -> Lasso:
     """The shortest lasso through one of the components. There must be a component."""
     best = best_stutter(search)
     parts = ComponentNodes(search)
-    insides: dict[int, ComponentCycles] = {}
+    cycles_by_component: dict[int, ComponentCycles] = {}
     for distance, node, triggered in entries(search, parts):
         limit = NO_LIMIT if best is None else best.length - distance - 1
-        if limit < 2:
+        if limit < 2:  # no edge leads back to its own node, so no cycle is shorter
             break
         component = int(search.components[node])
-        if component not in insides:
-            insides[component] = ComponentCycles(parts, component)
-        cycle = insides[component].cycle(node, limit, triggered=triggered)
+        if component not in cycles_by_component:
+            cycles_by_component[component] = ComponentCycles(parts, component)
+        cycle = cycles_by_component[component].cycle(node, limit, triggered=triggered)
         if cycle is not None:
             start, prefix = search.prefix(node, triggered=triggered)
             best = Lasso(start, tuple(prefix), tuple(cycle))
@@ -110,7 +110,7 @@ def entries(search: LassoSearch, parts: ComponentNodes) -> Iterator[tuple[int, i
     """
     members = np.flatnonzero(search.components >= 0)
     members = members[np.diff(parts.starts)[search.components[members]] > 1]
-    near = search.ways(triggered=False)[0][members]
+    near = search.ways(triggered=False).distance[members]
     far = search.reached.distance[members]
     sooner = near < far
     distances = np.concatenate([far, near[sooner]])
@@ -162,7 +162,9 @@ class ComponentCycles:
         trigger = not triggered
         weak = self.weak
         strong = self.strong
-        if len(self.nodes) << (len(weak) + 2 * len(strong) + trigger) <= STATES_MAX:
+        trigger_bits = 1 if trigger else 0
+        demand_bits = len(weak) + 2 * len(strong) + trigger_bits
+        if len(self.nodes) << demand_bits <= STATES_MAX:
             edges = self.leg(Demands(self, weak, strong, trigger=trigger), start, start, limit)
         else:
             edges = self.long_cycle(start, limit, trigger=trigger)
@@ -181,12 +183,14 @@ class ComponentCycles:
             weak = [group for group in unmet if group in self.weak]
             must = [group for group in unmet if group in self.strong]
             demands = Demands(self, weak, [], must=must, trigger=trigger and not edges)
-            home = not unmet and (bool(edges) or not trigger)
-            if home and edges and node == start:
+            is_last_leg = not unmet and (bool(edges) or not trigger)
+            if is_last_leg and edges and node == start:
                 return edges
-            leg = self.leg(demands, node, start if home else -1, limit - len(edges))
-            if leg is None or home:
-                return None if leg is None else edges + leg
+            leg = self.leg(demands, node, start if is_last_leg else -1, limit - len(edges))
+            if leg is None:
+                return None
+            if is_last_leg:
+                return edges + leg
             edges += leg
 
     def unmet_groups(self, edges: list[int], node: int) -> list[int]:
@@ -232,14 +236,15 @@ class Demands:
         nodes = inside.nodes
         must = must or []
         bits = [*weak, *must, *strong]
-        self.weak = len(weak) + len(must) + trigger
+        trigger_bits = 1 if trigger else 0
+        self.weak = len(weak) + len(must) + trigger_bits
         self.strong = len(strong)
         of_label = np.zeros(graph.label_count, np.int64)
         self.off = np.zeros(len(nodes), np.int64)
         self.on = np.zeros(len(nodes), np.int64)
         if trigger and inside.search.trigger is not None:
             self.off |= inside.search.trigger[nodes].astype(np.int64)
-        for k, group in enumerate(bits, int(trigger)):
+        for k, group in enumerate(bits, trigger_bits):
             of_label[list(fairness.groups[group].labels)] |= 1 << k
             enabled = fairness.is_enabled(nodes, group).astype(np.int64)
             if group in strong:
@@ -254,12 +259,12 @@ def inner_edges(
     indptr: Array, targets: Array, nodes: Array, place: Array, components: Array
 ) -> tuple[Array, Array, Array]:
     """The edges within a component, in CSR form over the indexes of its nodes, with their original numbers."""
-    inner = np.zeros(len(nodes) + 1, np.int64)
-    _count_inner(indptr, targets, nodes, components, inner)
-    to = np.empty(inner[-1], np.int32)
-    names = np.empty(inner[-1], np.int64)
-    _list_inner(indptr, targets, nodes, (place, components), (to, names))
-    return inner, to, names
+    inner_indptr = np.zeros(len(nodes) + 1, np.int64)
+    _count_inner(indptr, targets, nodes, components, inner_indptr)
+    inner_targets = np.empty(inner_indptr[-1], np.int32)
+    original_edges = np.empty(inner_indptr[-1], np.int64)
+    _list_inner(indptr, targets, nodes, (place, components), (inner_targets, original_edges))
+    return inner_indptr, inner_targets, original_edges
 
 
 @machine_code
@@ -304,16 +309,19 @@ def tour(graph: Any, bits: tuple[int, int], start: int, end: int, limit: int) ->
     This is a breadth-first search over nodes and the demands met so far. Additional bits tell which strong groups were
     enabled. A strong group is satisfied if it was taken or never enabled.
     """
-    states = (len(graph[0]) - 1) << (bits[0] + 2 * bits[1])
+    indptr, *_ = graph
+    weak, strong = bits
+    states = (len(indptr) - 1) << (weak + 2 * strong)
     queue = reserve_array((states + 2, 3), np.int64)
     length = int(_tour(graph, bits, (start, end, limit), np.zeros(states, np.bool_), queue))
     if length < 0:
         return np.full(1, -1, np.int64)
-    way = np.empty(length, np.int64)
-    at = int(queue[-1, 0])
+    edges = np.empty(length, np.int64)
+    row = int(queue[-1, 0])
     for k in range(length - 1, -1, -1):
-        way[k], at = queue[at, EDGE], queue[at, PARENT]
-    return way
+        edges[k] = queue[row, EDGE]
+        row = queue[row, PARENT]
+    return edges
 
 
 @machine_code

@@ -102,12 +102,12 @@ def check_liveness(
     graph = state_graph(search, predicates_of(promises))
     verdicts = verdicts_on(graph, properties)
     if search.counters.outside:
-        partly = (
+        partly_examined = (
             eventually.name
             for eventually in properties
             if eventually.trigger is not None and isinstance(verdicts[eventually.name], Holds)
         )
-        exploration = replace(exploration, notes=(*exploration.notes, *map(WITHIN_CONSTRAINTS.format, partly)))
+        exploration = replace(exploration, notes=(*exploration.notes, *map(WITHIN_CONSTRAINTS.format, partly_examined)))
     return LivenessResult(
         verdicts, exploration, graph.graph.nodes, graph.graph.edges, now() - started, peak_rss_bytes()
     )
@@ -197,7 +197,8 @@ def verdict_on(graph: StateGraph, promise: Promise, held: HoldingStates) -> Verd
     fairness = Fairness(graph.graph, groups_of(graph, promise.property))
     components, count = fair_components(graph.graph, fairness, pending & ~held.outside)
     if not count:
-        return verdict_without_lasso(graph, promise, held.outside & (pending if once or trigger is not None else True))
+        undecided = held.outside & pending if once or trigger is not None else held.outside
+        return verdict_without_lasso(graph, promise, undecided)
     lasso = shortest_lasso(LassoSearch(graph.graph, fairness, components, trigger, reached))
     return Violated(promise.property.name, trace_of(graph, lasso), explanation(promise, lasso))
 
@@ -251,10 +252,10 @@ def groups_of(graph: StateGraph, promise: Eventually) -> list[Group]:
     """The fairness conditions of a property."""
     groups: list[Group] = []
     for fair in promise.fairness:
-        together: dict[tuple[object, ...], list[int]] = {}
+        labels_by_key: dict[tuple[object, ...], list[int]] = {}
         for label in labels_of(graph, fair.actions):
-            together.setdefault(fairness_group_key(fair, graph.steps[label]), []).append(label)
-        groups += [Group(tuple(labels), fair.strong) for labels in together.values()]
+            labels_by_key.setdefault(fairness_group_key(fair, graph.steps[label]), []).append(label)
+        groups += [Group(tuple(labels), fair.strong) for labels in labels_by_key.values()]
     return groups
 
 

@@ -110,6 +110,7 @@ def graph_bytes(search: Search) -> int:
     """The maximum memory for building the graph, in addition to the search."""
     states = search.store.count
     edges = int(search.counters.fired.sum())
+    # A state takes 12 bytes in the hash table and 8 in `indptr`. An edge takes at most 8.
     return states * (8 * search.store.words + 20) + edges * 8
 
 
@@ -142,24 +143,29 @@ class _Builder:
         """The arrays indptr, targets and labels. There are at most `most` edges."""
         indptr = np.zeros(len(self.states) + 1, np.int64)
         targets = np.empty(most, np.int32)
-        names = np.empty(most, np.uint16 if labels <= 1 << 16 else np.uint32)
+        edge_labels = np.empty(most, np.uint16 if labels <= 1 << 16 else np.uint32)
         low = edges = 0
         with ThreadPoolExecutor(workers) as pool:
-            for degrees, to, by in pool.map(self.expand_chunk, range(0, len(self.states), CHUNK_SIZE)):
+            starts = range(0, len(self.states), CHUNK_SIZE)
+            for degrees, chunk_targets, chunk_labels in pool.map(self.expand_chunk, starts):
                 indptr[low + 1 : low + 1 + len(degrees)] = degrees
-                targets[edges : edges + len(to)] = to
-                names[edges : edges + len(to)] = by
+                targets[edges : edges + len(chunk_targets)] = chunk_targets
+                edge_labels[edges : edges + len(chunk_targets)] = chunk_labels
                 low += len(degrees)
-                edges += len(to)
+                edges += len(chunk_targets)
         np.cumsum(indptr, out=indptr)
-        return indptr, targets[:edges], names[:edges]
+        return indptr, targets[:edges], edge_labels[:edges]
 
     def expand_chunk(self, low: int) -> tuple[Array, Array, Array]:
         """For a chunk of states: the number of edges of each, their targets, and their labels."""
         high = min(low + CHUNK_SIZE, len(self.states))
         degrees = np.zeros(high - low, np.int32)
         expanded = list(self.expand(low, high, degrees))
-        return degrees, np.concatenate([to for to, _ in expanded]), np.concatenate([by for _, by in expanded])
+        return (
+            degrees,
+            np.concatenate([targets for targets, _ in expanded]),
+            np.concatenate([labels for _, labels in expanded]),
+        )
 
     def expand(self, low: int, high: int, degrees: Array) -> Iterator[tuple[Array, Array]]:
         """The targets and labels of the edges of some states, one buffer at a time."""

@@ -35,7 +35,8 @@ def predecessor(search: Search, words: Words, level: int) -> Words:
     def look(task: Task) -> None:
         parent = task.parent_of(words) if search.counters.depth == level else None
         if parent is not None:
-            rows = search.store.partitions[task.chunk[0]].rows()
+            partition, _, _ = task.chunk
+            rows = search.store.partitions[partition].rows()
             raise _PredecessorFound(tuple(int(word) for word in rows[parent]))
 
     search.on_expanded = look

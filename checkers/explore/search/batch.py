@@ -46,6 +46,7 @@ Chunk = tuple[int, int, int]
 def buffer_rows(program: Program, *, is_collapsed: bool) -> int:
     """How many successors a task can hold for one partition."""
     size_bytes = COLLAPSED_BYTES_MAX if is_collapsed else BUFFER_BYTES_MAX
+    # A row has the words of a state, its hash and its parent.
     return min(CHUNK_SIZE, size_bytes // (8 * (program.words + 2))) + program.successors_max
 
 
@@ -82,7 +83,7 @@ class Task:
         self._prepared_for: tuple[object, ...] = ()
 
     def arguments(self, rows: Array, control: Array, piece: Chunk, pool: Pool = NO_POOL) -> tuple[Any, ...]:
-        """See `Generator.expand`."""
+        """The arguments of the compiled `expand`, which `Generator.expand` describes."""
         partition, low, high = piece
         buffers = (self.out.reshape(-1), self.filled, *self.workspace)
         return rows, low, high, PARTITIONS, partition, *buffers, control, self.report, self.whole, pool
@@ -92,7 +93,7 @@ class Task:
         return self.expand.prepare(*self.arguments(rows, control, piece, pool))
 
     def run(self, rows: Array, control: Array, piece: Chunk, pool: Pool = NO_POOL) -> None:
-        """Expand a piece of some rows; the buffers then hold what came of it."""
+        """Expand a piece of some rows. The buffers then hold the successors and the report."""
         if self._call is None or any(map(is_not, self._prepared_for, (self.expand, control, pool))):
             self._call = self.prepare(rows, control, piece, pool)
             self._prepared_for = (self.expand, control, pool)

@@ -105,7 +105,9 @@ class Counters:
     @property
     def depth_inside(self) -> int:
         """The depth of the last level that has a state inside the constraints."""
-        return self.depth - (0 < self.last_level == self.outside - int(self.before_level[-1]))
+        outside_in_level = self.outside - int(self.before_level[-1])
+        is_level_outside = self.last_level > 0 and outside_in_level == self.last_level
+        return self.depth - 1 if is_level_outside else self.depth
 
 
 class Search:
@@ -124,7 +126,8 @@ class Search:
         self.buffers = new_buffers()
         self.limit_bytes = limit = options.memory_bytes if options.memory_bytes is not None else usable_bytes()
         self.works_ahead = options.workers > 1 and not options.coverage and self.buffers.bytes * SPARE_SHARE <= limit
-        limit -= self.buffers.bytes * (1 + self.works_ahead)
+        buffer_sets = 2 if self.works_ahead else 1
+        limit -= self.buffers.bytes * buffer_sets
         self.store = Store(words, max(limit, 0), hash_words, self.buffers.states_max)
         self.spare = new_buffers() if self.works_ahead else self.buffers
         self.is_ahead = False
@@ -212,9 +215,9 @@ class Search:
         self.counters.last_level = size
         self.counters.before_level[:] = self.counters.counts
         partitions = list(enumerate(self.store.partitions))
-        for done in range(0, max(partition.end - partition.begin for _, partition in partitions), CHUNK_SIZE):
+        for offset in range(0, max(partition.end - partition.begin for _, partition in partitions), CHUNK_SIZE):
             pieces = (
-                (number, partition.begin + done, min(partition.begin + done + CHUNK_SIZE, partition.end))
+                (number, partition.begin + offset, min(partition.begin + offset + CHUNK_SIZE, partition.end))
                 for number, partition in partitions
             )
             self.chunks.extend((partition, low, high) for partition, low, high in pieces if low < high)
@@ -245,9 +248,9 @@ class Search:
         tasks = self.tasks[: len(self.chunks)]
         for _ in tasks:
             self.chunks.popleft()
-        broken = self.collect_results(tasks)
-        if broken is not None:
-            return broken
+        violation = self.collect_results(tasks)
+        if violation is not None:
+            return violation
         if self.on_expanded is not None:
             for task in tasks:
                 self.on_expanded(task)
@@ -283,7 +286,7 @@ class Search:
 
     def collect_results(self, tasks: Sequence[Task]) -> ViolatingState | None:
         """Add up the results of the tasks. Returns the first violated property of a state."""
-        rest: list[Chunk] = []
+        unfinished: list[Chunk] = []
         first: ViolatingState | None = None
         reports = self.buffers.reports[: len(tasks), : len(tasks[0].report)]
         self.counters.counts += reports[:, successors.COUNTS :].sum(axis=0)
@@ -297,15 +300,15 @@ class Search:
             elif reason in STEP_VIOLATIONS:
                 self.step_violation = self.step_violation or self.violation_in(task)
                 check_no_steps(self.control)
-                rest.append((partition, task.stopped + 1, high))
+                unfinished.append((partition, task.stopped + 1, high))
             elif task.stopped < high:
-                rest.append((partition, task.stopped, high))
-        self.chunks.extendleft(reversed([(partition, low, high) for partition, low, high in rest if low < high]))
+                unfinished.append((partition, task.stopped, high))
+        self.chunks.extendleft(reversed([(partition, low, high) for partition, low, high in unfinished if low < high]))
         return first
 
     def violation_in(self, task: Task) -> ViolatingState:
         """The violation at which a task has stopped."""
-        partition = task.chunk[0]
+        partition, _, _ = task.chunk
         words = tuple(self.store.partitions[partition].read(task.stopped, task.stopped + 1)[0].tolist())
         number = state_id(partition, task.stopped)
         return ViolatingState(

@@ -155,7 +155,9 @@ class Checkpoint:
         with self.opened() as (header, file):
             if header["version"] == 1:
                 self.begin_validation(header, file)
-            elif changed := self.outdated_part(saved := CacheKey(dict(header["question"]))):
+                return
+            saved = CacheKey(dict(header["question"]))
+            if changed := self.outdated_part(saved):
                 self.is_outdated = True
                 reason = f"the {changed} has changed since {self.path} was saved"
                 advice = "the file is kept, so name another one to save this search"
@@ -219,7 +221,7 @@ class Checkpoint:
             for number, levels in enumerate(header["levels"]):
                 restore_partition(search.store, file, number, levels)
         except OutOfMemory:
-            count = sum(level[2] for level in header["levels"])
+            count = sum(known for _, _, known, _ in header["levels"])
             raise self.refusal(f"its {count:,} states need more memory than there is; raise --max-memory") from None
         search.counters.depth = header["depth"]
         search.counters.last_level = header["last_level"]
@@ -276,7 +278,7 @@ class Checkpoint:
 
 
 def cache_key_of_search(search: Search) -> CacheKey:
-    """What a search asks. It does not depend on limits, on the number of workers, or on where the states are."""
+    """The key of a search. It does not depend on limits, on the number of workers, or on where the states are."""
     form = search.compiled.generator.options
     parts = {SYMMETRY: ", ".join(kind for kind, _ in form.symmetry.kinds)}
     if form.doubted:
@@ -326,9 +328,9 @@ def write_partition(archive: zipfile.ZipFile, number: int, partition: Partition 
         return
     write_array(archive, f"parents{number}", partition.parents[: partition.known])
     with archive.open(f"states{number}.npy", "w", force_zip64=True) as member:
-        none = partition.read(0, 0)
-        header = np.lib.format.header_data_from_array_1_0(none)
-        np.lib.format.write_array_header_1_0(member, header | {"shape": (partition.known, none.shape[1])})
+        no_states = partition.read(0, 0)
+        header = np.lib.format.header_data_from_array_1_0(no_states)
+        np.lib.format.write_array_header_1_0(member, header | {"shape": (partition.known, no_states.shape[1])})
         for states in partition.pieces(0, partition.known):
             member.write(states.tobytes())
 

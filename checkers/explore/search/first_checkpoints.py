@@ -22,4 +22,5 @@ def current_header(header: Mapping[str, Any], known: Collection[str]) -> dict[st
 def has_earlier_state(header: Mapping[str, Any], spec: str, known: Collection[str]) -> bool:
     """Whether a checkpoint of version 1 is of a built-in spec whose state has got more fields since its release."""
     has_changed = spec == "transactions" or (spec == "replication_messages" and "switched_off" in header)
-    return has_changed and set() < set(header["properties"]) <= set(known)
+    saved_properties = set(header["properties"])
+    return has_changed and bool(saved_properties) and saved_properties <= set(known)

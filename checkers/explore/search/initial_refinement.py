@@ -34,10 +34,10 @@ DETAIL = "an initial state maps to no initial state"
 def initial_refinement(properties: Properties) -> Violated | Unknown | None:
     """The first initial state that is not mapped to an initial state of an upper spec."""
     instance = properties.instance
-    many = properties.refinements and compiled_initial(instance) is not None
+    has_many_states = properties.refinements and compiled_initial(instance) is not None
     for index, refinement in enumerate(instance.spec.refines):
         if refinement.name in properties.refinements:
-            result = check_compiled(instance, index) if many else check_in_python(instance, refinement)
+            result = check_compiled(instance, index) if has_many_states else check_in_python(instance, refinement)
             if result is not None:
                 return lack_of_room(instance, refinement, result.trace) or result
     return None

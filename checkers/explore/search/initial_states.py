@@ -62,20 +62,22 @@ def compiled_rows(instance: Instance, compiled: CompiledSpec) -> Iterator[Array]
     states, scratch = compiled.workspace()
     control = np.array(Properties(instance, (), (), ()).control(deadlock=False), np.int64)
     cursor = np.zeros(1, np.int64)
-    given = np.zeros(1, [(name, dtype_of(shape, instance.storage_bits)) for name, shape in instance.initial.shapes])
-    there_is_one = False
+    array_arguments = np.zeros(
+        1, [(name, dtype_of(shape, instance.storage_bits)) for name, shape in instance.initial.shapes]
+    )
+    has_state = False
     bindings = binding_count(instance.initial)
     for first in range(0, bindings, CHUNK_SIZE):
         rows = np.zeros((CHUNK_SIZE, instance.packing.words), np.uint64)
         last = min(first + CHUNK_SIZE, bindings)
         try:
-            count = compiled.module.initial(first, last, rows, states, scratch, control, cursor, given)
+            count = compiled.module.initial(first, last, rows, states, scratch, control, cursor, array_arguments)
         except FAULTS as error:
             raise failure(instance, int(cursor[0])) from error
         if count:
-            there_is_one = True
+            has_state = True
             yield rows[:count]
-    if not there_is_one:
+    if not has_state:
         raise instance.without_initial_state()
 
 
@@ -89,13 +91,8 @@ def failure(instance: Instance, number: int) -> SpecError:
     except SpecError as error:
         return error
     step = instance.step(instance.initial, binding)
-    place = overflow_of(
-        partial(
-            Replica(instance).function(instance.initial.source),
-            instance.struct.default(),
-            *instance.initial.arguments(binding),
-        )
-    )
+    initial = Replica(instance).function(instance.initial.source)
+    place = overflow_of(partial(initial, instance.struct.default(), *instance.initial.arguments(binding)))
     return SpecError(f"{place or instance.spec.name}, where plain Python would go on: keep numbers smaller; in {step}")
 
 
@@ -140,14 +137,15 @@ def initial_source(generator: Generator) -> str:
     """
     action = generator.instance.initial
     words = generator.pack.word_names()
-    numbers = []
+    assignments = []
     places = {name: f"p_{name}" if isinstance(shape, Scalar) else f"given[0].{name}" for name, shape in action.shapes}
     for parameter, scalar in reversed(action.parameters):
         size = value_count(scalar)
         name, bracket, indexes = parameter.partition("[")
         value = value_text(scalar, f"rest % {size}")
-        value = f"_fit{generator.storage_bits}({value})" if bracket else value
-        numbers += [f"        {places[name]}{bracket}{indexes} = {value}", f"        rest //= {size}"]
+        if bracket:
+            value = f"_fit{generator.storage_bits}({value})"
+        assignments += [f"        {places[name]}{bracket}{indexes} = {value}", f"        rest //= {size}"]
     arguments = "".join(f"{place}, " for place in places.values())
     return "\n".join([
         "def initial(first, last, rows, states, scratch, control, at, given):",
@@ -157,7 +155,7 @@ def initial_source(generator: Generator) -> str:
         "    for i in range(first, last):",
         "        at[0] = i",
         "        rest = i",
-        *numbers,
+        *assignments,
         f"        states[{CURRENT}] = states[{BLANK}]",
         f"        if accepts(s, {arguments}_flags):",
         f"            {', '.join(words)}, = {generator.pack.call_pack('s')}",

@@ -31,7 +31,7 @@ KEEP_FREE = 0.15
 def peak_rss_bytes() -> int:
     """The maximum memory that this process has used so far."""
     peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
-    return peak if sys.platform == "darwin" else peak * 1024
+    return peak if sys.platform == "darwin" else peak * 1024  # macOS counts bytes, and Linux KiB
 
 
 def usable_bytes() -> int:
@@ -62,7 +62,8 @@ def _address_space() -> list[int]:
     path = Path("/proc/self/statm")
     if limit == resource.RLIM_INFINITY or not path.exists():
         return []
-    return [max(limit - int(path.read_text(encoding="ascii").split()[0]) * mmap.PAGESIZE, 0)]
+    used_pages = int(path.read_text(encoding="ascii").split()[0])
+    return [max(limit - used_pages * mmap.PAGESIZE, 0)]
 
 
 def reserve_array(shape: tuple[int, ...], dtype: type[np.generic], small_bytes: int = 1 << 20) -> np.ndarray[Any, Any]:

@@ -49,7 +49,8 @@ class Optimiser:
 
     def start(self) -> None:
         """Count the time of this thread from now on."""
-        self._started, self._earlier = thread_seconds(), _quick_seconds.get(self.module, 0.0)
+        self._started = thread_seconds()
+        self._earlier = _quick_seconds.get(self.module, 0.0)
 
     def best(self, expanded_share: Callable[[], float], helpers: Executor | None) -> Entry:
         """The code for the next round. If there are other threads, one compiles while the search goes on."""
@@ -71,8 +72,8 @@ class Optimiser:
         if self.expand.optimisation != "quick":
             return "usual"
         _quick_seconds[self.module] = self._earlier + seconds
-        foreseen = self._earlier + seconds / max(expanded_share(), 0.25)
-        return "usual" if foreseen > USUAL_SECONDS_PER_BYTE * len(self.module.text) else "quick"
+        expected_seconds = self._earlier + seconds / max(expanded_share(), 0.25)
+        return "usual" if expected_seconds > USUAL_SECONDS_PER_BYTE * len(self.module.text) else "quick"
 
     def _compile(self, optimisation: Optimisation) -> Entry:
         expand = self.module.entry("expand", optimisation)

@@ -38,7 +38,7 @@ class Properties:
             bit_mask(predicate.__name__ in self.step_properties for predicate in spec.step_properties),
             bit_mask(True for _ in instance.reachable),
             bit_mask(refinement.name in self.refinements for refinement in spec.refines),
-            1,
+            1,  # EXPAND
             int(deadlock),
         ]
 
@@ -61,7 +61,7 @@ def refuse_ambiguous(spec: Spec) -> None:
     for kind, members in named.items():
         if len(members) > MASK_BITS:
             raise SpecError(f"{spec.name} has {len(members)} {kind}; a search takes {MASK_BITS} at most")
-    properties(spec)
+    properties(spec)  # raises for two properties of one name
 
 
 def choose_properties(instance: Instance, names: tuple[str, ...] | None) -> Properties:

@@ -75,10 +75,7 @@ class BlockPool:
     """The distinct blocks of all collapsed states, and of the successors in the buffers."""
 
     def __init__(self, words: int, blocks: int, states: int) -> None:
-        """`words` is the length of a packed state.
-
-        It has addresses for this many blocks, and room for this many states.
-        """
+        """Reserve addresses for `blocks` blocks, and a table for `states` packed states of `words` words each."""
         self.words = words
         self.per_state = -(-words // BLOCK_WORDS)
         room = reserve_array((min(blocks, NO_PARENT // 2), BLOCK_WORDS), np.uint64)
@@ -100,9 +97,11 @@ class BlockPool:
     def make_room(self, states: int, free_bytes: int) -> None:
         """Make room for this many states, while no other thread uses the pool. Raises OutOfMemory."""
         table, blocks, count = self.arrays
-        if (needed := int(count[0]) + states * self.per_state) > len(blocks):
+        needed = int(count[0]) + states * self.per_state
+        if needed > len(blocks):
             raise OutOfMemory
-        if (length := grown_length(len(table), needed)) > len(table):
+        length = grown_length(len(table), needed)
+        if length > len(table):
             if 8 * length > free_bytes:
                 raise OutOfMemory
             self.arrays = larger_table(table, length, are_whole=False), blocks, count
@@ -137,7 +136,8 @@ class Partition:
         if self.pool is None:
             return self.states[low:high]
         states = np.empty((high - low, self.pool.words), np.uint64)
-        collapse.restore_states(self.states[low:high], self.pool.arrays[1], states)
+        _, blocks, _ = self.pool.arrays
+        collapse.restore_states(self.states[low:high], blocks, states)
         return states
 
     def pieces(self, low: int, high: int) -> Iterator[Array]:
@@ -269,7 +269,8 @@ class Store:
         for _ in range(PARTITIONS):
             parents = reserve_array((rows,), np.uint32)
             states = reserve_array((rows, self.row_bytes // 8), np.uint64)
-            self.unused_bytes += unused_bytes_max(parents) + unused_bytes_max(states) * (1 + bool(self.hash_words))
+            state_arrays = 2 if self.hash_words else 1  # a compact partition has two frontiers
+            self.unused_bytes += unused_bytes_max(parents) + unused_bytes_max(states) * state_arrays
             if self.hash_words:
                 table = np.zeros((FIRST_LENGTH, self.hash_words), np.uint64)
                 self.partitions.append(CompactPartition(states, reserve_array(states.shape, np.uint64), parents, table))
@@ -297,12 +298,12 @@ class Store:
     @property
     def bytes(self) -> int:
         """The memory that the states, their parents and the hash tables take."""
-        held = sum(
+        rows = sum(
             partition.known if not self.hash_words else 2 * (partition.end + partition.filled)
             for partition in self.partitions
         )
         tables = sum(partition.table.nbytes for partition in self.partitions)
-        return int(held * self.row_bytes + self.unused_bytes + tables + (self.pool.bytes if self.pool else 0))
+        return int(rows * self.row_bytes + self.unused_bytes + tables + (self.pool.bytes if self.pool else 0))
 
     def make_room(self, incoming: list[int]) -> None:
         """Raise OutOfMemory unless each partition can grow, and take this many rows."""
@@ -310,9 +311,9 @@ class Store:
             (partition.length_for(count), len(partition.table))
             for partition, count in zip(self.partitions, incoming, strict=True)
         ]
-        extra = sum(8 * new * max(self.hash_words, 1) for new, old in lengths if new > old)
-        arriving = sum(incoming) * self.row_bytes
-        if self.bytes + extra + arriving > self.limit_bytes or self.count + sum(incoming) >= NO_PARENT:
+        new_table_bytes = sum(8 * new * max(self.hash_words, 1) for new, old in lengths if new > old)
+        incoming_bytes = sum(incoming) * self.row_bytes
+        if self.bytes + new_table_bytes + incoming_bytes > self.limit_bytes or self.count + sum(incoming) >= NO_PARENT:
             raise OutOfMemory
         if not all(partition.has_room(count) for partition, count in zip(self.partitions, incoming, strict=True)):
             raise OutOfMemory
@@ -363,7 +364,8 @@ class Store:
         share = (self.limit_bytes - self.bytes) // (PARTITIONS * (8 * self.words + 4))
         if self.pool is not None:
             share = min(share, (self.pool.room - self.round_max) // PARTITIONS)
-        return min(min(int(MAX_LOAD * len(partition.table)), len(partition.states)) - partition.known, share)
+        capacity = min(int(MAX_LOAD * len(partition.table)), len(partition.states))
+        return min(capacity - partition.known, share)
 
     def check_room(self, sizes: list[tuple[int, int]]) -> None:
         """Raise OutOfMemory unless each partition can hold this many states, and so many of them in one level."""

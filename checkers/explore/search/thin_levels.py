@@ -19,7 +19,7 @@ from logproof.checkers.explore.search.batch import HIGH, LOW, Buffers
 from logproof.checkers.explore.search.state_store import Array, Store
 
 BEGIN, END, KNOWN, KNOWN_MAX = range(4)
-"""What is known of a partition."""
+"""The columns of `places`, which has a row for each partition."""
 STATUS = 0xFFFFFFFF
 """The bits that a compiled function returns."""
 
@@ -36,7 +36,9 @@ def search_thin_levels(
     pool = store.pool_for_round()
     expanding = [task.prepare(partition.rows(), control, (number, 0, 0), pool) for number, partition in partitions]
     inserting = [partition.prepare_insert((buffers.out, buffers.filled, 1, number)) for number, partition in partitions]
-    calls = tuple((phase[0].address, np.array([c.words for c in phase], np.uint64)) for phase in (expanding, inserting))
+    calls = tuple(
+        (phase[0].address, np.array([call.words for call in phase], np.uint64)) for phase in (expanding, inserting)
+    )
     places = np.array(
         [
             (partition.begin, partition.end, partition.known, partition.known + store.room_in(partition))

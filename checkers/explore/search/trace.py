@@ -92,8 +92,8 @@ def initial_of_form(instance: Instance, form: Words, canonical: Canonical) -> Re
     """An initial state with a given canonical form. It is usually the canonical form itself."""
     if any((rows == np.array(form, np.uint64)).all(axis=1).any() for rows in initial_rows(instance)):
         return instance.packing.decode(form)
-    every = (tuple(int(word) for word in row) for rows in initial_rows(instance) for row in rows)
-    fitting = (words for words in every if canonical(words) == form)
+    initial_states = (tuple(int(word) for word in row) for rows in initial_rows(instance) for row in rows)
+    fitting = (words for words in initial_states if canonical(words) == form)
     return instance.packing.decode(confirm(fitting, f"the initial state {instance.packing.decode(form)}"))
 
 
@@ -147,10 +147,10 @@ def property_violation(instance: Instance, name: str, trace: Trace) -> Violated:
     """The violation of an invariant or step property at the end of a trace, with the parameters for which it fails."""
     properties: tuple[Callable[..., bool], ...] = (*instance.spec.invariants, *instance.spec.step_properties)
     named = next(predicate for predicate in properties if predicate.__name__ == name)
-    ends = trace.states[-1:] if named in instance.spec.invariants else trace.states[-2:]
-    if instance.predicate(named)(*ends):
-        raise EnginesDisagree(f"that {name} is false of {' and '.join(map(str, ends))}")
-    return Violated(name, trace, instance.predicate(named).failing(*ends))
+    last_states = trace.states[-1:] if named in instance.spec.invariants else trace.states[-2:]
+    if instance.predicate(named)(*last_states):
+        raise EnginesDisagree(f"that {name} is false of {' and '.join(map(str, last_states))}")
+    return Violated(name, trace, instance.predicate(named).failing(*last_states))
 
 
 def fault_violation(instance: Instance, trace: Trace, checked: tuple[str, ...] | None = None) -> Violated | Unknown:

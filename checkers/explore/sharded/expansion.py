@@ -34,7 +34,7 @@ class Findings:
     """What the expansion of some states has shown."""
 
     counts: Array
-    """See `Counters.counts`."""
+    """How often each action was taken, and then how many states were outside the constraints."""
     met: int = 0
     """A bit for each `reachable` predicate that was met."""
     violations: list[ViolatingState] = field(default_factory=list)

@@ -99,7 +99,8 @@ class Journal:
 
     def rows_in(self, name: str) -> int:
         """How many states a file has."""
-        return self.files.get(name, (0, 0))[0] // (8 * self.words)
+        length, _ = self.files.get(name, (0, 0))
+        return length // (8 * self.words)
 
     def remove(self, name: str) -> None:
         """Remove a file, if it exists."""
@@ -111,7 +112,8 @@ class Journal:
     @property
     def levels(self) -> int:
         """How many levels are complete."""
-        return self.files.get(LEVELS, (0, 0))[0] // (8 * SHARDS)
+        length, _ = self.files.get(LEVELS, (0, 0))
+        return length // (8 * SHARDS)
 
     def ends(self, level: int) -> list[int]:
         """How many states each shard has up to the end of a level."""
@@ -139,18 +141,19 @@ class Journal:
         manifest = self.read_manifest() if self.manifest.exists() else None
         self.files = {} if manifest is None else dict(manifest.files)
         if verify:
-            for name, expected in self.files.items():
-                if checksum_of(self.folder / name, expected[0]) != expected:
+            for name, (length, checksum) in self.files.items():
+                if checksum_of(self.folder / name, length) != (length, checksum):
                     raise self.damage(f"{name} is cut off or changed")
         for path in self.folder.iterdir():
             if path.name in self.files:
-                os.truncate(path, self.files[path.name][0])
+                length, _ = self.files[path.name]
+                os.truncate(path, length)
             elif path != self.manifest:
                 path.unlink()
         return None if manifest is None else manifest.counters
 
     def read_manifest(self) -> Manifest:
-        """Raises UserError if the manifest is damaged, or belongs to another search."""
+        """The manifest of the last commit. Raises UserError if it is damaged, or belongs to another search."""
         try:
             manifest = msgspec.json.decode(self.manifest.read_bytes(), type=Manifest)
         except msgspec.MsgspecError as error:
@@ -182,9 +185,9 @@ def checksum_of(path: Path, length: int) -> tuple[int, int] | None:
     """The length and CRC-32 of the beginning of a file, or None if it does not exist."""
     if not path.is_file():
         return None
-    done = checksum = 0
+    bytes_read = checksum = 0
     with path.open("rb") as file:
-        while block := file.read(min(BLOCK_BYTES, length - done)):
-            done += len(block)
+        while block := file.read(min(BLOCK_BYTES, length - bytes_read)):
+            bytes_read += len(block)
             checksum = zlib.crc32(block, checksum)
-    return done, checksum
+    return bytes_read, checksum

@@ -38,8 +38,9 @@ from logproof.checkers.explore.search.state_store import Array
 from logproof.checkers.explore.sharded.expansion import SHARDS, Buckets, Expander, Findings
 from logproof.checkers.explore.sharded.journal import Journal, shard_file
 
-BUCKETS_SHARE, SIEVE_SHARE = 0.7, 0.2
-"""How the memory is divided."""
+# How the memory of a thread is divided.
+BUCKETS_SHARE = 0.7
+SIEVE_SHARE = 0.2
 FILTER_BITS = 32
 """For each state in a sieve. Of the states that are not in it, one in this many passes the filter."""
 
@@ -112,7 +113,9 @@ class Sieve:
     """Finds out which of many states are new, as many at a time as fit its memory."""
 
     def __init__(self, words: int, size_bytes: int) -> None:
-        self.room = max(size_bytes // (16 * words + 16 + 2 * FILTER_BITS // 8 + 1), 1)
+        # A state and its copy in the result, two slots, a filter that is rounded up to twice its size, and a flag.
+        bytes_per_state = 2 * 8 * words + 2 * 8 + 2 * FILTER_BITS // 8 + 1
+        self.room = max(size_bytes // bytes_per_state, 1)
         self.states = reserve_array((self.room, words), np.uint64)
         self.table = reserve_array((2 * self.room,), np.uint64)
 

@@ -51,7 +51,7 @@ class Attempt:
 
 
 class OnWorkers:
-    """The caller's part."""
+    """The caller's side: it assigns the shards, drives the rounds, and writes the journal."""
 
     def __init__(self, program: Program, journal: Journal, cluster: DaskWorkers) -> None:
         self.program = program
@@ -84,7 +84,7 @@ class OnWorkers:
         """One attempt. Raises WorkerLost."""
         self.share_out_shards()
         self.attempts += 1
-        ends = [span[1:] for span in self.journal.spans(self.journal.levels - 1)]
+        ends = [(begin, end) for _, begin, end in self.journal.spans(self.journal.levels - 1)]
         attempt = Attempt(self.attempts, tuple(self.owners), ends, control, self.is_thorough)
         self.cluster.results(self.call_all(Holder.begin_level, attempt), self.holders)
         while True:
@@ -128,17 +128,18 @@ class OnWorkers:
         """Send some shards that their owners lack, as many as are sent in a round."""
         parts: dict[str, States] = defaultdict(dict)
         size = 0
-        none = np.zeros((0, self.program.words), np.uint64)
+        no_states = np.zeros((0, self.program.words), np.uint64)
         for shard in range(SHARDS):
             if self.loaded[shard] or size >= ROUND_BYTES:
                 continue
-            states = np.concatenate([none, *(block.copy() for block in self.journal.read(shard_file(shard)))])
+            states = np.concatenate([no_states, *(block.copy() for block in self.journal.read(shard_file(shard)))])
             parts[self.owners[shard]][shard] = states
             size += states.nbytes
-        sent = [
-            self.cluster.submit_to(to, Holder.load, self.holders[to], self.cluster.send(to, parts[to])) for to in parts
+        loads = [
+            self.cluster.submit_to(owner, Holder.load, self.holders[owner], self.cluster.send(owner, parts[owner]))
+            for owner in parts
         ]
-        self.cluster.results(sent, self.holders)
+        self.cluster.results(loads, self.holders)
         sent_shards = (shard for part in parts.values() for shard in part)
         for shard in sent_shards:
             self.loaded[shard] = True

@@ -165,18 +165,18 @@ class ShardedSearch:
             if findings.shortest is not None:
                 return replace(findings.shortest, depth=counters.depth), self.chain_to(findings.shortest.words)
             search.record_reachable(findings.met)
-            new = sum(journal.rows_in(shard_file(shard)) for shard in range(SHARDS)) - counters.states_on_disk
-            if new:
+            new_states = sum(journal.rows_in(shard_file(shard)) for shard in range(SHARDS)) - counters.states_on_disk
+            if new_states:
                 journal.end_level()
                 self.commit(counters.depth + 1, counters.counts + findings.counts)
             counters.before_level[:] = counters.counts
             counters.counts += findings.counts
-            if not new:
+            if not new_states:
                 counters.last_level = sum(end - first for _, first, end in journal.spans(journal.levels - 1))
                 return None
             counters.depth += 1
-            counters.states_on_disk += new
-            search.report_progress(new)
+            counters.states_on_disk += new_states
+            search.report_progress(new_states)
         return search.stop_at_limit()
 
     # -- counterexamples
@@ -210,12 +210,13 @@ class ShardedSearch:
         for partition in range(PARTITIONS):
             first = 0
             for states in self.journal.read(f"memory-states-{partition}"):
-                if (position := hash_table.find_row(states, len(states), np.array(words, np.uint64))) >= 0:
+                position = hash_table.find_row(states, len(states), np.array(words, np.uint64))
+                if position >= 0:
                     return state_id(partition, first + position)
                 first += len(states)
         raise self.journal.damage("a state of a counterexample is missing")
 
     def parent_in_memory(self, number: int) -> int:
-        """See `Store.parent`."""
+        """The number of the state from which one was first found in memory; NO_PARENT for an initial state."""
         path = self.journal.folder / f"memory-parents-{number % PARTITIONS}"
         return int(np.fromfile(path, np.uint32, 1, offset=4 * (number // PARTITIONS))[0])

@@ -171,5 +171,5 @@ class Flow:
 
     def narrow(self, term: Hashable, low: float, high: float) -> None:
         """Restrict the range of a term."""
-        known = self.facts.get(term, ANY)
-        self.facts[term] = (max(low, known[0]), min(high, known[1]))
+        known_low, known_high = self.facts.get(term, ANY)
+        self.facts[term] = (max(low, known_low), min(high, known_high))

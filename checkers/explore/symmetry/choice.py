@@ -79,7 +79,7 @@ def require_valid_code(instance: Instance) -> None:
 
 
 def cached_choice(instance: Instance, kinds: Sequence[str] | None, *, allows_doubts: bool) -> Choice:
-    """The result of `examine_code`, from the cache if it has been asked before."""
+    """The result of `examine_code`, from the cache if it is there."""
     cache_key = local_cache_key_of(instance).without(ABLATIONS)
     cache_key |= {"examiner": examiner_version(), "asked": f"{kinds} {allows_doubts}"}
     if kinds != () and symmetry_of(instance.struct).kinds:

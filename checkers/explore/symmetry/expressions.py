@@ -245,7 +245,8 @@ def value_boolop(walk: Walk, node: ast.BoolOp) -> Value:
         if not is_tested:
             walk.use_alike(result, outcome, node)
         result = Number(result.role, min(result.low, outcome.low), max(result.high, outcome.high), object())
-    walk.flow.facts, walk.flow.messages = facts, messages & walk.flow.messages
+    walk.flow.facts = facts
+    walk.flow.messages = messages & walk.flow.messages
     return result
 
 
@@ -262,7 +263,8 @@ def value_ifexp(walk: Walk, node: ast.IfExp) -> Value:
         unset = walk.flow.unset
         branches.append(value_of(walk, branch))
         walk.flow.unset |= unset
-    walk.flow.facts, walk.flow.messages = facts, messages & walk.flow.messages
+    walk.flow.facts = facts
+    walk.flow.messages = messages & walk.flow.messages
     return merge_values(walk, branches[0], branches[1], node)
 
 
@@ -276,14 +278,21 @@ def assume(walk: Walk, node: ast.expr, *, holds: bool) -> None:
         for operand in node.values:
             assume(walk, operand, holds=holds)
     elif isinstance(node, ast.Compare) and (holds or len(node.ops) == 1):
-        for operation, left, right in walk.compared.get(id(node), ()):
-            kind = operation if holds else NEGATED.get(operation)
-            if isinstance(left, Number) and isinstance(right, Number) and kind in MIRRORED:
-                restrict(walk, kind, left, right)
-                restrict(walk, MIRRORED[kind], right, left)
-            pair = optional_and_other(left, right) if kind is ast.NotEq else None
-            if pair and is_none(pair[1]) and None not in pair[0].path:
-                walk.flow.messages |= {((PRESENT, walk.compared_at[id(node)]), pair[0].path)}
+        assume_comparison(walk, node, holds=holds)
+
+
+def assume_comparison(walk: Walk, node: ast.Compare, *, holds: bool) -> None:
+    """Record the ranges that follow from a comparison, and which `Maybe` records it shows to be there."""
+    for operation, left, right in walk.compared.get(id(node), ()):
+        kind = operation if holds else NEGATED.get(operation)
+        if isinstance(left, Number) and isinstance(right, Number) and kind in MIRRORED:
+            restrict(walk, kind, left, right)
+            restrict(walk, MIRRORED[kind], right, left)
+        pair = optional_and_other(left, right) if kind is ast.NotEq else None
+        if pair is not None:
+            optional, other = pair
+            if is_none(other) and None not in optional.path:
+                walk.flow.messages |= {((PRESENT, walk.compared_at[id(node)]), optional.path)}
 
 
 def restrict(walk: Walk, operation: type[ast.cmpop], number: Number, other: Number) -> None:
@@ -291,12 +300,12 @@ def restrict(walk: Walk, operation: type[ast.cmpop], number: Number, other: Numb
     low = -inf
     high = inf
     if operation in (ast.Lt, ast.LtE, ast.Eq):
-        high = other.high - (operation is ast.Lt)
+        high = other.high - 1 if operation is ast.Lt else other.high
     if operation in (ast.Gt, ast.GtE, ast.Eq):
-        low = other.low + (operation is ast.Gt)
+        low = other.low + 1 if operation is ast.Gt else other.low
     if operation is ast.NotEq and other.constant is not None:
-        low = number.low + (number.low == other.constant)
-        high = number.high - (number.high == other.constant)
+        low = number.low + 1 if number.low == other.constant else number.low
+        high = number.high - 1 if number.high == other.constant else number.high
     walk.flow.narrow(number.term, low, high)
     bag = bag_counted_by(other)
     if operation is ast.Lt and bag is not None:
@@ -339,9 +348,9 @@ def value_binop(walk: Walk, node: ast.BinOp) -> Value:
         walk.use_alike(left, right, node)
         walk.use_as_bits(left, node)
         return Number(left.role, low, high, object())
-    if (kind in (ast.FloorDiv, ast.Mod) and right.low <= 0 <= right.high) or (
-        kind in (ast.LShift, ast.RShift) and right.low < 0
-    ):
+    may_divide_by_zero = kind in (ast.FloorDiv, ast.Mod) and right.low <= 0 <= right.high
+    may_shift_by_negative = kind in (ast.LShift, ast.RShift) and right.low < 0
+    if may_divide_by_zero or may_shift_by_negative:
         walk.note(node, "finding")
     if kind is ast.LShift and left.constant == 1:
         return Number(Role(Subset(right.role)), 1, bit(right.high), object())
@@ -361,7 +370,8 @@ def value_quantifier(walk: Walk, node: ast.Call, generator: ast.GeneratorExp, fu
     for clause in generator.generators:
         loop = enter_loop(walk, clause)
         loop.quantifier = function in (all, any)
-        loop.ends_at_violation = walk.frame.violating.get(node) is (function is any)
+        early_result = function is any  # `any` ends early with True, and `all` with False
+        loop.ends_at_violation = walk.frame.violating.get(node) is early_result
         starts.append((loop, len(walk.effects)))
         for condition in clause.ifs:
             condition_of(walk, condition)
@@ -483,15 +493,15 @@ def bind_counter(walk: Walk, target: ast.Name, iterable: ast.expr) -> Variable |
 
 def require_all_values(walk: Walk, variable: Variable, start: Number, end: Number, node: ast.Call) -> None:
     """Require that a loop variable takes all values if it stands for an id, a set of ids or a message."""
-    exact = start.constant is not None and end.constant is not None and len(node.args) < 3
-    counted = bag_counted_by(end)
-    if start.constant == 0 and counted is not None:
-        walk.flow.messages |= {(variable, counted)}
+    is_exact = start.constant is not None and end.constant is not None and len(node.args) < 3
+    bag = bag_counted_by(end)
+    if start.constant == 0 and bag is not None:
+        walk.flow.messages |= {(variable, bag)}
 
     def fits(meaning: Meaning) -> bool:
-        if start.constant == 0 and counted is not None and is_message(meaning, counted):
+        if start.constant == 0 and bag is not None and is_message(meaning, bag):
             return True
-        return exact and is_closed(meaning, start.low, end.low - 1)
+        return is_exact and is_closed(meaning, start.low, end.low - 1)
 
     walk.defer(
         node,

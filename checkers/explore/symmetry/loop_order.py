@@ -68,7 +68,7 @@ def order_reasons(loop: Loop) -> Iterator[str]:
     """All reasons why the order matters."""
     findings = [effect for effect in loop.effects if effect.what == "finding"]
     writes = [effect for effect in loop.effects if effect.what == "write"]
-    written = [
+    state_writes = [
         write
         for write in writes
         if not isinstance(write.path[0], Locals) and not is_new_in(write.path[0], loop.variable)
@@ -76,27 +76,26 @@ def order_reasons(loop: Loop) -> Iterator[str]:
     may_end_early = (loop.quantifier or loop.exits) and not loop.ends_at_violation
     if findings and (may_end_early or any(write.how in ("and", "or") for write in writes)):
         yield f"it may end before it reaches line {findings[0].line}, which may fail"
-    if loop.quantifier and written:
-        yield f"it changes {format_path(written[0].path)}"
+    if loop.quantifier and state_writes:
+        yield f"it changes {format_path(state_writes[0].path)}"
     if loop.exits:
         if None in loop.exits or len(set(loop.exits)) > 1:
             yield "it ends at the first id that meets a condition"
-        if written and not (loop.rolled_back and set(loop.exits) == {0}):
-            yield f"it may end before it has changed {format_path(written[0].path)} for every id"
+        if state_writes and not (loop.rolled_back and set(loop.exits) == {0}):
+            yield f"it may end before it has changed {format_path(state_writes[0].path)} for every id"
     for write in writes:
         for other in loop.effects:
             if other.what != "finding" and conflict(loop.variable, write, other):
-                does = "reads" if other.what == "read" else "changes"
-                yield f"one iteration changes {format_path(write.path)}, and another {does} it"
+                verb = "reads" if other.what == "read" else "changes"
+                yield f"one iteration changes {format_path(write.path)}, and another {verb} it"
 
 
 def conflict(variable: Variable, write: Effect, other: Effect) -> bool:
     """Whether one iteration may write what another reads, or what it writes in a way that does not commute."""
     if are_apart(write.path, other.path, variable):
         return False
-    if isinstance(
-        write.path[0], Locals
-    ):  # the value that the last iteration assigns to a local variable matters only if it is read later
+    if isinstance(write.path[0], Locals):
+        # The value that the last iteration assigns to a local variable matters only if it is read later.
         return other.what == "read" and other.since < variable.since
     return other.what == "read" or not commute(variable, write.how, other.how)
 
@@ -125,8 +124,12 @@ def is_new_in(step: Hashable, variable: Variable) -> bool:
 
 def format_path(path: Path) -> str:
     """A path in about the form that it has in code."""
-    steps = (
-        f".{step}" if isinstance(step, str) else f"[{step.name if isinstance(step, Variable) else step}]"
-        for step in path[1:]
-             if isinstance(step, str | int | Variable))  # fmt: skip
+    steps = []
+    for step in path[1:]:
+        if isinstance(step, str):
+            steps.append(f".{step}")
+        elif isinstance(step, Variable):
+            steps.append(f"[{step.name}]")
+        elif isinstance(step, int):
+            steps.append(f"[{step}]")
     return "".join(steps).removeprefix(".") or "something"

@@ -82,8 +82,9 @@ def set_and_member(walk: Walk, node: ast.Call) -> tuple[Number, Number] | None:
     operands = set_operands_of(walk, node)
     if len(operands) != 2:
         return None
-    walk.use_alike(operands[0], Number(Role(Subset(operands[1].role)), 0, 0, None), node)
-    return operands[0], operands[1]
+    members, member = operands
+    walk.use_alike(members, Number(Role(Subset(member.role)), 0, 0, None), node)
+    return members, member
 
 
 def contains(walk: Walk, node: ast.Call) -> Value:
@@ -109,9 +110,10 @@ def remove(walk: Walk, node: ast.Call) -> Value:
     operands = set_and_member(walk, node)
     if operands is None:
         return UnknownValue()
-    if operands[1].low < 0:
+    members, member = operands
+    if member.low < 0:
         walk.note(node, "finding")
-    return Number(operands[0].role, min(operands[0].low, 0), operands[0].high, object())
+    return Number(members.role, min(members.low, 0), members.high, object())
 
 
 def is_subset(walk: Walk, node: ast.Call) -> Value:
@@ -152,7 +154,8 @@ def is_full(walk: Walk, node: ast.Call) -> Value:
     """The operator `is_full`."""
     container = container_of(walk, node)
     if container is not None:
-        walk.note(node, "read", (*container[1], COUNT))
+        _, path = container
+        walk.note(node, "read", (*path, COUNT))
     return boolean()
 
 
@@ -167,7 +170,9 @@ def place_for_one(walk: Walk, struct: Struct, path: Path, node: ast.Call) -> Pat
     walk.note(node, "write", (*path, COUNT) if struct.is_bag else path, "add" if is_unordered(walk, struct) else None)
     if struct.is_optional:
         return (*path, "items", 0)
-    return (*path, MESSAGES if struct.is_bag else "items", NewMessage(walk.tick()) if struct.is_bag else object())
+    if struct.is_bag:
+        return (*path, MESSAGES, NewMessage(walk.tick()))
+    return (*path, "items", object())
 
 
 def add(walk: Walk, node: ast.Call) -> Value:
@@ -182,10 +187,11 @@ def add(walk: Walk, node: ast.Call) -> Value:
         return walk.error(
             node, f"{code(node)}: add takes only the container; for a given element, write include or append"
         )
-    new = load(walk, container[0].slots.element, place_for_one(walk, *container, node), node)
+    struct, path = container
+    new = load(walk, struct.slots.element, place_for_one(walk, struct, path, node), node)
     if isinstance(new, Place):
         note_unset_ids(walk, new, node)
-    elif isinstance(new, Number) and any(first_ids(container[0].slots.element)):
+    elif isinstance(new, Number) and any(first_ids(struct.slots.element)):
         walk.remark_asymmetry(node, f"{code(node)} adds the first id", Obstacle.UNSET, new.role.meaning)
     return new
 
@@ -196,8 +202,9 @@ def append(walk: Walk, node: ast.Call) -> Value:
     value = value_of(walk, node.args[1]) if len(node.args) == 2 else UnknownValue()
     if container is None or isinstance(value, UnknownValue):
         return Nothing()
-    path = place_for_one(walk, *container, node)
-    store_element(walk, container[0], path, value, node)
+    struct, container_path = container
+    path = place_for_one(walk, struct, container_path, node)
+    store_element(walk, struct, path, value, node)
     walk.note(node, "write", path)
     return Nothing()
 
@@ -268,7 +275,7 @@ def take(walk: Walk, node: ast.Call) -> Value:
 def note_removal(walk: Walk, path: Path, index: Hashable) -> None:
     """Forget what is known of the places of a container's elements, which have moved."""
     walk.require_ids(path)
-    walk.flow.messages = frozenset(message for message in walk.flow.messages if message[1] != path)
+    walk.flow.messages = frozenset((term, bag) for term, bag in walk.flow.messages if bag != path)
     walk.taken.append((path, index))
     forget_taken(walk, path, index)
 
@@ -293,14 +300,15 @@ def truncate(walk: Walk, node: ast.Call) -> Value:
     container = container_of(walk, node)
     length = number_of(walk, node.args[1]) if len(node.args) == 2 else None
     if container is not None and length is not None:
+        struct, path = container
         walk.use_as_number(length, node)
-        walk.require_ids(container[1])
-        if container[0].is_bag and length.constant != 0:
+        walk.require_ids(path)
+        if struct.is_bag and length.constant != 0:
             walk.remark(node, f"{code(node)} keeps the first messages", walk.kinds, Obstacle.BAG_ORDER)
         walk.note(node, "finding")
-        walk.note(node, "write", container[1])
-        note_moves(walk, *container)
-        walk.flow.messages = frozenset(message for message in walk.flow.messages if message[1] != container[1])
+        walk.note(node, "write", path)
+        note_moves(walk, struct, path)
+        walk.flow.messages = frozenset((term, bag) for term, bag in walk.flow.messages if bag != path)
     return Nothing()
 
 

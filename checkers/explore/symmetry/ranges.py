@@ -33,18 +33,20 @@ def constant_result(kind: type[ast.operator], left: int, right: int) -> int | No
 
 def result_range(kind: type[ast.operator], left: Range, right: Range) -> Range:
     """The range of the result of an operation."""
+    left_low, left_high = left
+    right_low, right_high = right
     result = ANY
     if kind is ast.Add:
-        result = left[0] + right[0], left[1] + right[1]
+        result = left_low + right_low, left_high + right_high
     elif kind is ast.Sub:
-        result = left[0] - right[1], left[1] - right[0]
+        result = left_low - right_high, left_high - right_low
     elif kind is ast.Mult and all(map(isfinite, (*left, *right))):
         products = [a * b for a in left for b in right]
         result = min(products), max(products)
-    elif kind is ast.Mod and right[0] > 0:
-        result = 0, right[1] - 1
-    elif kind is ast.FloorDiv and right[0] > 0 and left[0] >= 0:
-        result = 0, left[1]
+    elif kind is ast.Mod and right_low > 0:
+        result = 0, right_high - 1
+    elif kind is ast.FloorDiv and right_low > 0 and left_low >= 0:
+        result = 0, left_high
     elif kind in (ast.BitAnd, ast.BitOr, ast.BitXor):
         result = range_of_bits(kind, left, right)
     return result
@@ -52,10 +54,12 @@ def result_range(kind: type[ast.operator], left: Range, right: Range) -> Range:
 
 def range_of_bits(kind: type[ast.operator], left: Range, right: Range) -> Range:
     """The range of the result of a bitwise operation."""
-    if kind is ast.BitAnd and (left[0] >= 0 or right[0] >= 0):
+    left_low, left_high = left
+    right_low, right_high = right
+    if kind is ast.BitAnd and (left_low >= 0 or right_low >= 0):
         return 0, min(high for low, high in (left, right) if low >= 0)
-    if left[0] >= 0 and right[0] >= 0:
-        return 0, all_ones(max(left[1], right[1]))
+    if left_low >= 0 and right_low >= 0:
+        return 0, all_ones(max(left_high, right_high))
     return ANY
 
 

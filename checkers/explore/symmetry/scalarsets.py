@@ -99,16 +99,15 @@ def remarks_on_refinements(instance: Instance, kinds: Mapping[str, int]) -> set[
         upper = upper_instance(instance, refinement)
         mapping = CalledFunction(refinement.mapping, "a refinement mapping", (instance.struct, upper.struct))
         shared = {kind: count for kind, count, _ in ids_in(upper.struct) if kind in kinds}
-        remarks |= remarks_on_functions(instance, [mapping], kinds) | remarks_on_functions(
-            upper, functions_of(upper), shared
-        )
-        first = set(dict(first_ids(upper.struct)).values())
+        remarks |= remarks_on_functions(instance, [mapping], kinds)
+        remarks |= remarks_on_functions(upper, functions_of(upper), shared)
+        kinds_with_default = set(dict(first_ids(upper.struct)).values())
         name = upper.spec.name
         for kind, members in shared.items():
             if members != kinds[kind]:
                 text = f"there are {kinds[kind]} ids of kind {kind}, and {members} in {name}"
                 remarks.add(remark_at(refinement.mapping, text, (kind,), obstacle=Obstacle.UPPER_SPEC))
-            elif kind in first:
+            elif kind in kinds_with_default:
                 text = f"{kind} is also an id of {name}, where the first one may be a default"
                 remarks.add(remark_at(refinement.mapping, text, (kind,), obstacle=Obstacle.UPPER_SPEC))
     return remarks
@@ -163,10 +162,10 @@ def initial_remarks(instance: Instance, symmetry: Symmetry) -> set[Remark]:
     if len(states) > INITIAL_MAX:
         called = CalledFunction(function, "`initial`", (instance.struct,), instance.initial.shapes)
         remarks = {remark for remark in remarks_on_functions(instance, [called], dict(symmetry.kinds)) if remark.kinds}
-        first = set(dict(first_ids(instance.struct)).values()) & dict(symmetry.kinds).keys()
+        kinds_with_default = set(dict(first_ids(instance.struct)).values()) & dict(symmetry.kinds).keys()
         return remarks | {
             remark_at(function, "an id field may have the first id as its default", (kind,), obstacle=Obstacle.INITIAL)
-            for kind in first
+            for kind in kinds_with_default
         }
     known = {instance.encode(state) for state in states}
     return {
@@ -216,11 +215,11 @@ def examine(
         if sizes:
             obstacles |= initial_remarks(instance, symmetry)
         remarks = obstacles | {remark for _, remark in doubts}
-        apart = {kind for remark in (obstacles if allows_doubts else remarks) for kind in remark.kinds}
-        if not apart:
+        excluded = {kind for remark in (obstacles if allows_doubts else remarks) for kind in remark.kinds}
+        if not excluded:
             return Examination(symmetry, tuple(reasons), tuple(sorted(doubts)))
-        reasons += [(kind, remark) for kind in sorted(apart) for remark in sorted(remarks) if kind in remark.kinds]
-        sizes = {kind: size for kind, size in sizes.items() if kind not in apart}
+        reasons += [(kind, remark) for kind in sorted(excluded) for remark in sorted(remarks) if kind in remark.kinds]
+        sizes = {kind: size for kind, size in sizes.items() if kind not in excluded}
     return Examination(Symmetry(), tuple(reasons))
 
 

@@ -185,9 +185,9 @@ def direction_of(walk: Walk, target: ast.expr, expression: ast.expr) -> str | No
         return "+"
     assert isinstance(expression, ast.BinOp)
     other = expression.right if ast.unparse(expression.left) == ast.unparse(target) else expression.left
-    effects = len(walk.effects)
+    effects_before = len(walk.effects)
     change = number_of(walk, other)
-    del walk.effects[effects:]
+    del walk.effects[effects_before:]
     if change is None or change.low < 0 < change.high:
         return None
     return "up" if (change.low >= 0) == isinstance(expression.op, ast.Add) else "down"
@@ -214,10 +214,11 @@ def store(walk: Walk, target: ast.expr, value: Value, how: str | None) -> Path |
         walk.remark_unknown_code(target)
     if destination is None or isinstance(destination, UnknownValue) or isinstance(value, UnknownValue):
         return None
-    store_into(walk, destination[0], destination[1], value, target)
-    note_moves(walk, *destination)
-    walk.note(target, "write", destination[1], loop_invariant_term(value, walk.clock + 1) if how is None else how)
-    return destination[1]
+    shape, stored_path = destination
+    store_into(walk, shape, stored_path, value, target)
+    note_moves(walk, shape, stored_path)
+    walk.note(target, "write", stored_path, loop_invariant_term(value, walk.clock + 1) if how is None else how)
+    return stored_path
 
 
 def is_of_another_kind(old: Value, new: Value) -> bool:
@@ -260,11 +261,11 @@ def merge_flows(walk: Walk, flows: Sequence[Flow], node: ast.AST) -> Flow:
     result = flows[0]
     for other in flows[1:]:
         version = result.version if result.version == other.version else walk.tick()
-        facts = {
-            term: (min(known[0], other.facts[term][0]), max(known[1], other.facts[term][1]))
-            for term, known in result.facts.items()
-            if term in other.facts
-        }
+        facts = {}
+        for term, (low, high) in result.facts.items():
+            if term in other.facts:
+                other_low, other_high = other.facts[term]
+                facts[term] = min(low, other_low), max(high, other_high)
         names = other.names | result.names
         for name in result.names.keys() & other.names.keys():
             names[name] = merge_bindings(walk, result.names[name], other.names[name], node)
@@ -290,24 +291,26 @@ def do_for(walk: Walk, node: ast.For) -> None:
     """A loop. It is followed until nothing new is known at its start."""
     start = walk.flow
     for turn in range(1, TURNS_MAX + 1):
-        effects = len(walk.effects)
+        effects_before = len(walk.effects)
         walk.flow = start.copy()
         walk.reachable = True
         loop = enter_loop(walk, node)
-        head, begun = walk.flow.copy(), len(walk.effects)  # what it goes over is computed before the first iteration
+        head = walk.flow.copy()
+        body_start = len(walk.effects)  # what it goes over is computed before the first iteration
         end = follow_turn(walk, loop, node)
-        loop.effects = [*loop.effects, *walk.effects[begun:]]
+        loop.effects = [*loop.effects, *walk.effects[body_start:]]
         merged = head if end is None else merge_flows(walk, [head, end], node)
         if turn == TURNS_MAX or is_stable(head, merged, first=turn == 1):
             break
-        del walk.effects[effects:]
+        del walk.effects[effects_before:]
         start = widen(head, merged) if turn == TURNS_MAX - 1 else merged
     loop.ends_at_violation = walk.frame.is_verdict and set(loop.exits) == {0}
     walk.defer_order_check(loop, node)
     walk.flow = merged
     walk.reachable = True
     leave_loop(walk, loop)
-    if (form := loop_head(walk, node)) and form.kind != "range":
+    form = loop_head(walk, node)
+    if form is not None and form.kind != "range":
         for name in form.names:  # the translator refuses to read them from here on
             walk.flow.names.pop(name, None)
 
@@ -317,7 +320,9 @@ def follow_turn(walk: Walk, loop: Loop, node: ast.For) -> Flow | None:
     walk.frame.loops.append(loop)
     follow_block(walk, node.body)
     walk.frame.loops.pop()
-    ends = [*loop.ends, *([walk.flow] if walk.reachable else [])]
+    ends = list(loop.ends)
+    if walk.reachable:
+        ends.append(walk.flow)
     if loop.container is not None and any((loop.variable, loop.container) not in end.messages for end in ends):
         walk.error(node, f"the loop goes on after it has removed from {code(node.iter)}: loop over its copy_of(...)")
     ends += loop.breaks
@@ -358,9 +363,9 @@ def is_stable(head: Flow, merged: Flow, *, first: bool) -> bool:
     """Whether an iteration adds nothing to what is known at the start of the loop."""
     same_state = head.version == merged.version or not first
     same_facts = (head.messages, head.wide) == (merged.messages, merged.wide)
-    return same_state and same_facts and head.names.keys() == merged.names.keys() and all(
-        is_same(binding, merged.names[name]) for name, binding in head.names.items()
-    )  # fmt: skip
+    if not (same_state and same_facts and head.names.keys() == merged.names.keys()):
+        return False
+    return all(is_same(binding, merged.names[name]) for name, binding in head.names.items())
 
 
 def is_same(one: Binding, other: Binding) -> bool:

@@ -118,12 +118,12 @@ def follow(walk: Walk, source: Source, arguments: Sequence[Value], *, is_verdict
         name: Binding(argument, now) for name, argument in zip(source.parameters, arguments, strict=True)
     }
     frame = Frame(source, Locals(now), rolled_back=not walk.frames, is_verdict=is_verdict)
-    before = len(walk.taken)
+    taken_before = len(walk.taken)
     moves_before = len(walk.moved)
     walk.frames.append(frame)
     walk_body(walk, source)
     walk.flow = outer
-    for path, index in walk.taken[before:]:
+    for path, index in walk.taken[taken_before:]:
         forget_taken(walk, path, index)
     for place in walk.moved[moves_before:]:
         mark_moved(walk, place)
@@ -132,11 +132,16 @@ def follow(walk: Walk, source: Source, arguments: Sequence[Value], *, is_verdict
     walk.frames.pop()
     if not isinstance(result, Number) or outer.version != version:
         return result
-    known = tuple(
-        argument.path if isinstance(argument, Place) else argument.term if isinstance(argument, Number) else argument
-        for argument in arguments
-    )
-    return walk.narrow(replace(result, term=(source.function, source.parameters, known, version)))
+    # A call that changes nothing has the same result for the same arguments and state, so it gets the same term.
+    terms = tuple(map(term_of, arguments))
+    return walk.narrow(replace(result, term=(source.function, source.parameters, terms, version)))
+
+
+def term_of(argument: Value) -> object:
+    """What identifies an argument: the path of a place, the term of a number, or else the value itself."""
+    if isinstance(argument, Place):
+        return argument.path
+    return argument.term if isinstance(argument, Number) else argument
 
 
 def call_result(walk: Walk, frame: Frame) -> Value:

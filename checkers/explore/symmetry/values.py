@@ -101,9 +101,9 @@ def table_entry(walk: Walk, table: Table, index: Number, node: ast.expr) -> Valu
         walk.note(node, "finding")
     if index.constant is not None and 0 <= index.constant < len(table.items):
         return table.items[index.constant]
-    return (
-        reduce(lambda one, other: merge_values(walk, one, other, node), table.items) if table.items else UnknownValue()
-    )
+    if not table.items:
+        return UnknownValue()
+    return reduce(lambda one, other: merge_values(walk, one, other, node), table.items)
 
 
 def load(walk: Walk, shape: Shape, path: Path, node: ast.expr) -> Value:
@@ -142,9 +142,9 @@ def store_into(walk: Walk, shape: Shape, path: Path, value: Value, node: ast.exp
 def merge_values(walk: Walk, one: Value, other: Value, node: ast.expr) -> Value:
     """The value of an expression that has one of two values."""
     merged = either(walk, one, other, node)
-    return (
-        walk.error(node, f"{code(node)} {merged.text}") if isinstance(merged, UnknownValue) and merged.text else merged
-    )
+    if isinstance(merged, UnknownValue) and merged.text:
+        return walk.error(node, f"{code(node)} {merged.text}")
+    return merged
 
 
 def either(walk: Walk, one: Value, other: Value, node: ast.AST) -> Value:
@@ -248,9 +248,10 @@ def compare(walk: Walk, operation: type[ast.cmpop], left: Value, right: Value, n
         for item in items_of(walk, right, node):
             compare(walk, ast.Eq, left, item, node)
     elif operation in (ast.Eq, ast.NotEq) and (pair := optional_and_other(left, right)):
-        walk.note(node, "read", pair[0].path)
-        if not is_none(pair[1]):
-            compare(walk, operation, record_in(pair[0]), pair[1], node)
+        optional, other = pair
+        walk.note(node, "read", optional.path)
+        if not is_none(other):
+            compare(walk, operation, record_in(optional), other, node)
     elif isinstance(left, Number) and isinstance(right, Number) and operation in MIRRORED:
         compare_numbers(walk, operation, left, right, node)
     elif isinstance(left, Table) and isinstance(right, Table) and len(left.items) == len(right.items):
