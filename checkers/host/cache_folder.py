@@ -10,7 +10,7 @@ import tempfile
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
-from stat import S_ISDIR
+from stat import S_ISDIR, S_IWGRP, S_IWOTH
 
 from logproof.checkers.host.cache_key import CacheKey, digest_of
 from logproof.checkers.host.files.atomic_write import write_atomically
@@ -44,17 +44,15 @@ def cache_folder() -> Path:
     """The folder of the compiled specs."""
     chosen = os.environ.get("LOGPROOF_CACHE")
     home = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
-    for folder in [Path(chosen)] if chosen else [home / "logproof"]:
-        try:
-            folder.mkdir(parents=True, exist_ok=True)
-        except OSError:
-            continue
+    folder = Path(chosen) if chosen else home / "logproof"
+    with suppress(OSError):
+        folder.mkdir(parents=True, exist_ok=True)
         if os.access(folder, os.W_OK):
             return folder
     folder = Path(tempfile.gettempdir()) / f"logproof-{os.getuid()}"
     folder.mkdir(mode=0o700, exist_ok=True)
     status = folder.lstat()
-    if not S_ISDIR(status.st_mode) or status.st_uid != os.getuid() or status.st_mode & 0o022:
+    if not S_ISDIR(status.st_mode) or status.st_uid != os.getuid() or status.st_mode & (S_IWGRP | S_IWOTH):
         raise UserError(
             f"{folder}: belongs to others or can be written by them, so code cached there can't be trusted: "
             "set LOGPROOF_CACHE to a directory of your own"

@@ -74,7 +74,8 @@ class DaskWorkers(Executor):
     def check_code_of(self, address: str, module: str) -> None:
         """Raise UserError unless a worker has the same code for a module and all it imports. Raises WorkerLost."""
         task = self.submit_to(address, run_task, partial(import_by_name, module))
-        self._refuse_other_code(self.results([task], [address])[0][1])
+        [(_, worker_key)] = self.results([task], [address])
+        self._refuse_other_code(worker_key)
 
     def submit_to(self, address: str, function: Callable[..., object], *arguments: object) -> Any:
         """Dask's own future of a task on one worker. Such futures among the arguments stand for their results."""
@@ -115,12 +116,12 @@ class DaskWorkers(Executor):
                 future.set_result(result)
 
     def _refuse_other_code(self, worker_key: CacheKey) -> None:
-        other = self._code.cache_key(worker_key.parts).differences(worker_key)
-        if other:
-            more = f" and {len(other) - 1} more" if len(other) > 1 else ""
+        differences = self._code.cache_key(worker_key.parts).differences(worker_key)
+        if differences:
+            more = f" and {len(differences) - 1} more" if len(differences) > 1 else ""
             raise UserError(
-                f"--executor {self._address}: a worker has another version of {other[0]}{more} than this process; "
-                "install the same logproof on all workers, and restart them"
+                f"--executor {self._address}: a worker has another version of {differences[0]}{more} "
+                "than this process; install the same logproof on all workers, and restart them"
             )
 
     def _watch_workers(self) -> None:

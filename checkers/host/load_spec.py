@@ -43,10 +43,10 @@ def relative_subject(folder: Path, subject: str) -> str:
     path, _, name = subject.rpartition(":")
     if not path:
         return subject
-    whole = Path(path).resolve()
+    absolute_path = Path(path).resolve()
     start = folder.resolve()
-    shared = Path(os.path.commonpath([whole, start]))
-    place = whole if shared == Path(whole.anchor) else Path(os.path.relpath(whole, start))
+    shared = Path(os.path.commonpath([absolute_path, start]))
+    place = absolute_path if shared == Path(absolute_path.anchor) else Path(os.path.relpath(absolute_path, start))
     return f"{place.as_posix()}:{name}"
 
 
@@ -61,8 +61,10 @@ def resolve_subject(file: str, subject: str) -> str:
     places = list(dict.fromkeys((Path(file).resolve().parent / path, Path.cwd() / path)))
     existing = next((place for place in places if place.is_file()), None)
     if existing is None:
-        looked = " and ".join(os.path.normpath(place) for place in places)
-        raise UserError(f"the spec's file {path} is not there: looked for {looked}; --spec says where it is now")
+        searched_paths = " and ".join(os.path.normpath(place) for place in places)
+        raise UserError(
+            f"the spec's file {path} is not there: looked for {searched_paths}; --spec says where it is now"
+        )
     return f"{os.path.normpath(existing)}:{name}"
 
 
@@ -104,8 +106,8 @@ def instantiate(spec: Spec, bounds: Mapping[str, int], variant: str = FIXED, abl
         raise UserError(str(error)) from error
     if not further:
         return instance
-    every = (*instance.variant.ablations, *(cast("bool", flags[name]) for name in further))
-    return Instance(spec, instance.bounds, replace(instance.variant, ablations=every))
+    all_ablations = (*instance.variant.ablations, *(cast("bool", flags[name]) for name in further))
+    return Instance(spec, instance.bounds, replace(instance.variant, ablations=all_ablations))
 
 
 def further_ablations(instance: Instance) -> tuple[str, ...]:

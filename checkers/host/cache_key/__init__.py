@@ -1,7 +1,7 @@
 """Cache keys, which identify a computation. What is remembered, or computed elsewhere, counts only for the same one.
 
-Caches, checkpoints, cached results and workers all compare its `CacheKey`. `specs` gives the parts of a cache key
-about a spec, and `code` those of a cache key that logproof's own code asks.
+Caches, checkpoints, cached results and workers all compare its `CacheKey`. `checkers.compiler.specs.cache_key` gives
+the parts that describe a spec, and `code` those that describe logproof's own code.
 """
 
 from __future__ import annotations
@@ -38,12 +38,12 @@ class CacheKey:
 
 def digest_of(pieces: Iterable[str | bytes]) -> str:
     """A digest of some pieces, which also shows where each one ends."""
-    whole = hashlib.sha256()
+    hasher = hashlib.sha256()
     for piece in pieces:
         data = piece.encode(errors="backslashreplace") if isinstance(piece, str) else piece
-        whole.update(len(data).to_bytes(8))
-        whole.update(data)
-    return whole.hexdigest()[:24]
+        hasher.update(len(data).to_bytes(8))
+        hasher.update(data)
+    return hasher.hexdigest()[:24]
 
 
 def digest_of_modules(*folders: Path) -> str:

@@ -1,4 +1,4 @@
-"""The parts of a cache key that logproof's own code asks: its modules, their data, Python and the libraries.
+"""The parts of a cache key that describe logproof's own code: its modules, their data, Python and the libraries.
 
 A process depends on the modules that it has imported. These are more than one task needs, but never fewer. A module
 that looks for its own folder also depends on the data files there.
@@ -98,7 +98,7 @@ def folders() -> Mapping[str, Path]:
 
 @cache
 def files_of(module: str) -> tuple[Path, ...]:
-    """The file of a module, and the data files beside it if it looks for its own folder. None if it does not exist."""
+    """The file of a module, and the data files beside it if it looks for its own folder. Empty if it does not exist."""
     steps = module.split(".")
     part = ".".join(steps[:2])
     place = folders()[part].joinpath(*steps[2:]) if part in folders() else folders()[PACKAGE].joinpath(*steps[1:])

@@ -33,7 +33,7 @@ def write_atomically(path: Path, data: bytes, *, is_durable: bool = True) -> Non
 def refuse_unwritable(path: Path | None) -> None:
     """Raise UserError if a file could not be written later, so that nobody waits for a result that can't be saved.
 
-    It tries: permissions don't tell of a read-only file system, or of a name that is too long. Nothing is left behind.
+    It creates a file and removes it, since permissions don't show a read-only file system or a name that is too long.
     """
     if path is None:
         return

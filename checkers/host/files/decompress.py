@@ -33,7 +33,8 @@ UNPACKED_BYTES_MAX = 8 << 30
 """The default limit for a file. Ten million operations of `logproof record` with transactions have about 4.9 GB."""
 GZIP_RATIO_MAX = 1032
 """How many bytes one byte of gzip can stand for."""
-SAMPLE_BYTES, RATIO_MAX = 1 << 27, 200
+SAMPLE_BYTES = 1 << 27
+RATIO_MAX = 200
 """gzip unpacks slowly. So a file whose start is packed more tightly than any history is measured by this ratio."""
 ENCODINGS = (
     (codecs.BOM_UTF32_LE, "utf-32"),
@@ -56,7 +57,7 @@ def read_chunks(
 ) -> Iterator[bytes]:
     """The text of a file, or of stdin for "-", in chunks of any size.
 
-    `progress` is told after each chunk which share of the file has been read, or None if its size is not known. Raises
+    `progress` gets after each chunk the share of the file that has been read, or None if its size is not known. Raises
     UserError if the file can't be read or decompressed, or has more than `bytes_max` bytes when it is unpacked.
     """
     name = str(path)
@@ -138,7 +139,10 @@ def _zstd(file: BufferedReader) -> Iterator[bytes]:
             frame = frame or decompressor.decompressobj()
             data = frame.decompress(packed)
             yield from (data[start : start + BLOCK_BYTES] for start in range(0, len(data), BLOCK_BYTES))
-            packed, frame = (frame.unused_data, None) if frame.eof else (b"", frame)
+            if not frame.eof:
+                break
+            packed = frame.unused_data  # the next frame begins there
+            frame = None
     if frame is not None:
         message = "the file ends within a frame of zstd"
         raise EOFError(message)
@@ -212,7 +216,8 @@ def counted_lines(chunks: Iterable[bytes], name: str) -> Iterator[tuple[bytes, i
         if size > EVENT_BYTES_MAX:
             raise UserError(f"{name}, line {lines + 1}: is longer than the limit of {EVENT_BYTES_MAX >> 20} MiB")
     if block := b"".join(parts):
-        yield block, count_lines(block) + (not block.endswith(b"\n"))
+        unterminated_lines = 0 if block.endswith(b"\n") else 1
+        yield block, count_lines(block) + unterminated_lines
 
 
 def count_lines(block: bytes) -> int:

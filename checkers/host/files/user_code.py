@@ -25,16 +25,16 @@ def run_file(path: Path, what: str) -> ModuleType:
         raise UserError(f"{path}: a {what} is read from a Python file, whose name ends in .py")
     if not path.is_file():
         raise UserError(f"{path}: there is no such file")
-    whole = path.resolve()
-    root = package_root(whole.parent)
-    name = ".".join((*whole.parent.relative_to(root).parts, f"logproof_own_{path.stem.replace('.', '_')}"))
-    loader = _SourceLoader(name, str(whole))
-    module_spec = importlib.util.spec_from_file_location(name, whole, loader=loader)
+    absolute_path = path.resolve()
+    root = package_root(absolute_path.parent)
+    name = ".".join((*absolute_path.parent.relative_to(root).parts, f"logproof_own_{path.stem.replace('.', '_')}"))
+    loader = _SourceLoader(name, str(absolute_path))
+    module_spec = importlib.util.spec_from_file_location(name, absolute_path, loader=loader)
     assert module_spec is not None
     module = sys.modules[name] = importlib.util.module_from_spec(module_spec)
-    _user_files.add(str(whole))
+    _user_files.add(str(absolute_path))
     try:
-        with _importing_from(whole.parent, root):
+        with _importing_from(absolute_path.parent, root):
             loader.exec_module(module)
     except (Exception, SystemExit, GeneratorExit) as error:
         del sys.modules[name]
@@ -61,7 +61,10 @@ class _NeighbourFinder:
         module_spec = PathFinder.find_spec(name, path, target)
         if module_spec is None or module_spec.origin is None or not isinstance(module_spec.loader, SourceFileLoader):
             return None
-        top = Path(module_spec.origin).parents[name.count(".") + (module_spec.submodule_search_locations is not None)]
+        depth = name.count(".")
+        if module_spec.submodule_search_locations is not None:  # a package, whose __init__.py lies one folder deeper
+            depth += 1
+        top = Path(module_spec.origin).parents[depth]
         if top not in self.folders or name.partition(".")[0] == __name__.partition(".")[0]:
             return None
         module_spec.loader = _SourceLoader(name, module_spec.origin)
@@ -102,9 +105,10 @@ def user_code_location(error: BaseException) -> str | None:
     """The place in a user's file where their code failed, as "path, line 7, in step"; None if it failed elsewhere."""
     frames = traceback.extract_tb(error.__traceback__)
     user_frames = [frame for frame in frames if frame.filename in _user_files]
-    return (
-        f"{user_frames[-1].filename}, line {user_frames[-1].lineno}, in {user_frames[-1].name}" if user_frames else None
-    )
+    if not user_frames:
+        return None
+    innermost = user_frames[-1]
+    return f"{innermost.filename}, line {innermost.lineno}, in {innermost.name}"
 
 
 def line_in(path: Path, error: BaseException) -> str:
