@@ -52,4 +52,6 @@ def find_proofs(names: list[str], *, deep: bool) -> list[Proof]:
         if name not in known:
             hint = hint_for(name, known, f"choose from {', '.join(known)}")
             raise UserError(f"unknown proof {name!r}; {hint} (a spec needs --max-steps N)")
-    return [proof for proof in known.values() if (proof.name in names if names else deep or not proof.deep_only)]
+    if names:
+        return [proof for proof in known.values() if proof.name in names]
+    return [proof for proof in known.values() if deep or not proof.deep_only]

@@ -101,7 +101,7 @@ def check_claim(claim: Claim) -> ClaimResult:
         return ClaimResult(claim.name, "unknown", 0, paths.paths_run, "the assumptions allow no path")
     for number, (condition, goal) in enumerate(goals):
         if z3.is_true(goal):
-            continue  # as it is wherever the code itself found out, by taking other paths for other outcomes
+            continue  # the code has decided it on this path; other outcomes have paths of their own
         query = solver_with((*claim.assumptions, *condition, z3.Not(goal)))
         result = query.check()
         if result == z3.sat:

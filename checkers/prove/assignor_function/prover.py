@@ -176,7 +176,9 @@ class FunctionProver:
         """Whether each open rule that applies is kept."""
         rebalance = Rebalance(self._plain, group, is_cooperative=self._is_cooperative)
         violations = {name: RULES[name](rebalance) for name in self._open}
-        if self._plain(group) != rebalance.rounds[0][1]:
+        result_again = self._plain(group)
+        _, first_result = rebalance.rounds[0]
+        if result_again != first_result:
             self._attempt.sizes.clear()
             raise Unsupported("the function gives different results for the same group")
         return {name: not problem for name, problem in violations.items() if problem is not None}

@@ -183,18 +183,20 @@ class Unrolling:
     def step(self, number: int) -> z3.BoolRef:
         """The condition that an action leads from the state after `number` steps to the next one."""
         here = replacements(self.state, [cell.value for cell in self.state_after(number).cells])
-        ways = []
+        alternatives = []
         for step in self.steps:
             cells = zip(self.state_after(number + 1).cells, step.after, strict=True)
-            kept = [old == new for cell, value in cells for old, new in matching_terms(cell.value, value)]
-            names = [
+            equalities = [old == new for cell, value in cells for old, new in matching_terms(cell.value, value)]
+            renamed_parameters = [
                 (old, z3.Const(f"{old}@{number}", old.sort()))
                 for _, value in step.parameters
                 for old, _ in matching_terms(value, value)
             ]
             inside = self.symbolic.ranges(self.state, step.after)
-            ways.append(z3.substitute(z3.And(*step.in_range, step.enabled, inside, *kept), *here, *names))
-        return z3.And(*self.state_after(number + 1).in_range, z3.Or(*ways))
+            alternatives.append(
+                z3.substitute(z3.And(*step.in_range, step.enabled, inside, *equalities), *here, *renamed_parameters)
+            )
+        return z3.And(*self.state_after(number + 1).in_range, z3.Or(*alternatives))
 
     def follows(self, inductive: z3.Solver, number: int) -> bool:
         """Add one more good state, and say whether the next state, unlike all before, is good, too."""
@@ -259,8 +261,8 @@ class Unrolling:
                     return Violated(invariant.__name__, trace, predicate.failing(last))
             except FAULT_ERRORS as error:
                 return verdict_on_fault(error, trace, invariant.__name__)
-        every = ((action, binding) for action in self.instance.actions for binding in action.bindings())
-        violation = next(filter(None, (self.broken_step(trace, last, *candidate) for candidate in every)), None)
+        candidates = ((action, binding) for action in self.instance.actions for binding in action.bindings())
+        violation = next(filter(None, (self.broken_step(trace, last, *candidate) for candidate in candidates)), None)
         if violation is None:
             raise Disagreement(f"all properties hold in plain Python: {last}")
         return violation

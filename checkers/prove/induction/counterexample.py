@@ -73,9 +73,10 @@ class CounterexampleToInduction:
             return {}
         changed = {}
         for path, _ in self.instance.struct.leaves():
-            pair = int(value_at(self.before, path)), int(value_at(self.after, path))
-            if pair[0] != pair[1]:
-                changed[show_path(path)] = pair
+            old = int(value_at(self.before, path))
+            new = int(value_at(self.after, path))
+            if old != new:
+                changed[show_path(path)] = old, new
         return changed
 
     def __str__(self) -> str:
@@ -96,7 +97,8 @@ def find_counterexample(
     constants: list[z3.ArithRef] = []
     goal = skolemize(obligation.goal, constants)
     known = (*obligation.known, *conjuncts.values())
-    for size in SIZES if symbolic.opened else SIZES[:1]:
+    sizes = SIZES if symbolic.opened else SIZES[:1]
+    for size in sizes:
         query = solver(RLIMIT, symbolic.numbers)
         values = [*constants, *(z3.IntVal(value) for value in range(size + 2))]
         query.add(*ground(known), *instances(known, values), z3.Not(goal))
@@ -116,7 +118,7 @@ def replay_model(
     """The counterexample of a model, after plain Python has confirmed it."""
     instance = plain_instance(model, symbolic)
     before = plain_state(model, state, instance)
-    instance.encode(before)
+    instance.encode(before)  # which checks the ranges
     for conjunct in conjuncts:
         if not is_met(instance, conjunct, before):
             raise Disagreement(f"{obligation.section}: {conjunct.__name__} does not hold in plain Python: {before}")

@@ -142,7 +142,7 @@ class Induction:
         """
         failures: list[Failure] = []
         obligations = 0
-        before = self.symbolic.paths_run
+        paths_before = self.symbolic.paths_run
         try:
             for obligation in self.obligations(name):
                 if goals and obligation.name not in goals:
@@ -155,7 +155,7 @@ class Induction:
                         break
         except TooManyPaths as error:
             failures.append(Failure(name, error.function, "unknown", reason=str(error)))
-        return SectionResult(name, obligations, self.symbolic.paths_run - before, tuple(failures))
+        return SectionResult(name, obligations, self.symbolic.paths_run - paths_before, tuple(failures))
 
     # ------------------------------------------------------------------------------------------------ queries
 
@@ -249,7 +249,8 @@ class Induction:
             for predicate, conjunct in self.conjuncts.items()
             if predicate is obligation.predicate and predicate not in self.short_conjuncts
         )
-        if self._shared[1].entail(obligation.goal, *own):
+        _, hypotheses = self._shared
+        if hypotheses.entail(obligation.goal, *own):
             return z3.unsat, ""
         return check_entailment((*obligation.known, *self.conjuncts.values()), obligation.goal, self.rlimit, numbers)
 

@@ -107,8 +107,8 @@ def summarise(
     summaries: Iterable[SectionSummary], controls: tuple[NegativeControl, ...], started: float
 ) -> ProofResult:
     """The result of a proof, from the results of its sections."""
-    done = list(summaries)
-    failures = "\n".join(text for summary in done for _, _, text in summary.failures)
-    obligations = sum(section.obligations for section in done)
-    paths = sum(section.paths for section in done)
-    return ProofResult(verdict_of(done), obligations, paths, now() - started, controls, failures)
+    sections = list(summaries)
+    failures = "\n".join(text for summary in sections for _, _, text in summary.failures)
+    obligations = sum(section.obligations for section in sections)
+    paths = sum(section.paths for section in sections)
+    return ProofResult(verdict_of(sections), obligations, paths, now() - started, controls, failures)

@@ -123,7 +123,7 @@ def round_robin_for_any_size(turn: Turn) -> dict[str, Claim]:
     """
     members = SymbolicInt(DIVISOR)
     turns = SymbolicInt(REMAINDER)
-    nobody = SymbolicInt(z3.IntVal(0))
+    zero = SymbolicInt(z3.IntVal(0))
     position = z3.Int("position")
     inside = (*IN_RANGE, position >= 0, position < DIVISOR)
 
@@ -131,14 +131,14 @@ def round_robin_for_any_size(turn: Turn) -> dict[str, Claim]:
         return turn(turns, members, Everyone())
 
     def load_follows() -> SymbolicBool:
-        more = z3.If((next_owner() == SymbolicInt(position)).term, 1, 0)
-        around = REMAINDER + 1 == DIVISOR
-        quota = z3.If(around, QUOTIENT + 1, QUOTIENT)
-        longer = z3.If(around, 0, REMAINDER + 1)
-        return SymbolicBool(load(position, QUOTIENT, REMAINDER) + more == load(position, quota, longer))
+        gain = z3.If((next_owner() == SymbolicInt(position)).term, 1, 0)
+        wraps_around = REMAINDER + 1 == DIVISOR
+        quota = z3.If(wraps_around, QUOTIENT + 1, QUOTIENT)
+        longer = z3.If(wraps_around, 0, REMAINDER + 1)
+        return SymbolicBool(load(position, QUOTIENT, REMAINDER) + gain == load(position, quota, longer))
 
     claims = (
-        Claim("the first turn is that of the first member", lambda: turn(nobody, members, Everyone()) == 0, IN_RANGE),
+        Claim("the first turn is that of the first member", lambda: turn(zero, members, Everyone()) == 0, IN_RANGE),
         Claim(
             "after the last member it is the turn of the first",
             lambda: turn(members, members, Everyone()) == 0,
@@ -194,10 +194,10 @@ def range_of_few_members(ranges: Ranges, members: int, topics: Sequence[str]) ->
         group = symbolic_members(ids, topics)
         holds: list[SymbolicBool] = []
         for topic, size in zip(topics, sizes, strict=True):
-            wanting = [member for member in group if topic in member.topics]
-            if wanting:
-                holds.append(topic_is_right(ranges(wanting, size), size, partition))
-                holds.append(same_ranges(ranges(wanting, size), ranges(wanting[::-1], size)))
+            subscribers = [member for member in group if topic in member.topics]
+            if subscribers:
+                holds.append(topic_is_right(ranges(subscribers, size), size, partition))
+                holds.append(same_ranges(ranges(subscribers, size), ranges(subscribers[::-1], size)))
         return all_of(holds)
 
     distinct = z3.Distinct(*(name.term for name in ids))
@@ -222,8 +222,10 @@ def topic_is_right(
 
 def same_ranges(ranges: Sequence[tuple[Member, Any, Any]], others: Sequence[tuple[Member, Any, Any]]) -> SymbolicBool:
     """Every member has the same range in both assignments."""
-    of = {id(member): (first, count) for member, first, count in others}
-    return all_of((first == of[id(member)][0]) & (count == of[id(member)][1]) for member, first, count in ranges)
+    range_of = {id(member): (first, count) for member, first, count in others}
+    return all_of(
+        (first == range_of[id(member)][0]) & (count == range_of[id(member)][1]) for member, first, count in ranges
+    )
 
 
 def ranges_as_they_come(subscribers: Sequence[Member], partitions: Any) -> list[tuple[Member, Any, Any]]:
@@ -236,18 +238,18 @@ def round_robin_of_few_members(turn: Turn, members: int) -> Claim:
 
     Each partition continues where the previous one ended. So this covers every step of every assignment.
     """
-    wanted = [unknown_bool(f"member {number} subscribes") for number in range(members)]
+    subscribes = [unknown_bool(f"member {number} subscribes") for number in range(members)]
     start = SymbolicInt(z3.Int("start"))
 
     def next_subscriber() -> SymbolicBool:
-        owner = turn(start, members, wanted)
-        holds = [any_of((owner == number) & wanted[number] for number in range(members))]
+        owner = turn(start, members, subscribes)
+        holds = [any_of((owner == number) & subscribes[number] for number in range(members))]
         for index in range(members):
-            passed = wanted[index] & ((index - start) % members < (owner - start) % members)
-            holds.append(negation(passed))
+            is_skipped = subscribes[index] & ((index - start) % members < (owner - start) % members)
+            holds.append(negation(is_skipped))
         return all_of(holds)
 
-    somebody = z3.Or(*(w.term for w in wanted))
+    somebody = z3.Or(*(subscription.term for subscription in subscribes))
     return Claim(
         f"the turn goes to the next of {members} members that subscribes", next_subscriber, (start.term >= 0, somebody)
     )

@@ -48,7 +48,8 @@ class Part:
     promises: tuple[str, ...] = ()
 
     def __str__(self) -> str:
-        return f"{self.groups}{' (' if self.promises else ''}{', '.join(self.promises)}{')' if self.promises else ''}"
+        promises = f" ({', '.join(self.promises)})" if self.promises else ""
+        return f"{self.groups}{promises}"
 
     def claim(self, name: str) -> Claim:
         """The claim that an assignor keeps the promises for every such group."""
@@ -61,7 +62,7 @@ def assign_by(assignor: catalogue.Assignor, group: Group) -> Assignment:
 
 
 def everything_to_everyone(_assignor: catalogue.Assignor, group: Group) -> Assignment:
-    """What no assignor may do."""
+    """Broken on purpose: every member gets every partition."""
     everything = [partition for topic in group.topics for partition in topic.each_partition()]
     return Assignment.of({member.id: everything for member in group.members})
 
@@ -71,8 +72,8 @@ def keeps_promises(name: str, part: Part) -> bool:
     group = part.groups.group()
     assignor = catalogue.ASSIGNORS[name]
     assignment = assign_by(assignor, group)
-    kept = [PROMISES[name][promise] for promise in part.promises or PROMISES[name]]
-    return not any(promise(assignor, group, assignment) for promise in kept)
+    promises = [PROMISES[name][promise] for promise in part.promises or PROMISES[name]]
+    return not any(promise(assignor, group, assignment) for promise in promises)
 
 
 def broken_claim(bug: InjectedBug) -> Claim:

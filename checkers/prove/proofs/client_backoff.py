@@ -47,9 +47,13 @@ def assumption_terms(*conditions: object) -> tuple[z3.BoolRef, ...]:
 
 def first_interval_claim() -> Claim:
     """After the first failure, the interval is the first one times 2^0."""
-    first = unknown("first_ms")
-    most = unknown("max_ms")
-    return Claim("the first interval", lambda: is_doubled(first, first, most), assumption_terms(first >= 0, most >= 0))
+    first_ms = unknown("first_ms")
+    max_ms = unknown("max_ms")
+    return Claim(
+        "the first interval",
+        lambda: is_doubled(first_ms, first_ms, max_ms),
+        assumption_terms(first_ms >= 0, max_ms >= 0),
+    )
 
 
 def is_doubled(interval: Any, power: Any, most: Any) -> object:
@@ -61,25 +65,27 @@ def next_interval_claim(next_interval: NextInterval) -> Claim:
     """The induction step: if the formula of the interval holds after some failures, it holds after one more."""
     interval = unknown("interval_ms")
     power = unknown("power")
-    most = unknown("max_ms")
-    assumptions = assumption_terms(interval >= 0, power >= 0, most >= 0, is_doubled(interval, power, most))
-    return Claim("one more failure", lambda: is_doubled(next_interval(interval, most), 2 * power, most), assumptions)
+    max_ms = unknown("max_ms")
+    assumptions = assumption_terms(interval >= 0, power >= 0, max_ms >= 0, is_doubled(interval, power, max_ms))
+    return Claim(
+        "one more failure", lambda: is_doubled(next_interval(interval, max_ms), 2 * power, max_ms), assumptions
+    )
 
 
 def jitter_claim(with_jitter: WithJitter) -> Claim:
     """The wait is within a fifth of the interval, and not above the maximum. It is rounded down to whole ms."""
     interval = unknown("interval_ms")
     power = unknown("power")
-    most = unknown("max_ms")
+    max_ms = unknown("max_ms")
     draw = unknown("draw")
 
     def check() -> object:
-        wait = with_jitter(interval, most, draw)
-        usual = min(power, most)
-        return all_of([wait <= most, 5 * (wait + 1) > 4 * usual, 5 * wait <= 6 * usual])
+        wait = with_jitter(interval, max_ms, draw)
+        without_jitter = min(power, max_ms)
+        return all_of([wait <= max_ms, 5 * (wait + 1) > 4 * without_jitter, 5 * wait <= 6 * without_jitter])
 
     assumptions = assumption_terms(
-        interval >= 0, power >= 0, most >= 0, draw >= 0, draw < DRAWS, is_doubled(interval, power, most)
+        interval >= 0, power >= 0, max_ms >= 0, draw >= 0, draw < DRAWS, is_doubled(interval, power, max_ms)
     )
     return Claim("the jitter", check, assumptions)
 

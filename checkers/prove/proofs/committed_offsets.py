@@ -16,8 +16,9 @@ from logproof.specs.committed_offsets import protocol as offsets
 from logproof.specs.committed_offsets.inductive_invariant import CONJUNCTS, SAFETY, UNBOUNDED
 from logproof.specs.language.instance import FIXED, at
 
-SIZE, SIZE_DEEP = 2, 3
+SIZE = 2
 """The number of members and of brokers."""
+SIZE_DEEP = 3
 BREAKS = {
     "unfenced_commit": ("take_commit", "fenced_commits_change_nothing"),
     "late_unload": ("unload", "coordinator_knows_the_log"),
@@ -43,10 +44,10 @@ def prove_committed_offsets(*, deep: bool) -> ProofResult:
     build = partial(committed_offsets_invariant, FIXED, SIZE_DEEP if deep else SIZE)
     tasks = [Task(build, section) for section in build().sections]
     ablations = [*BREAKS] if deep else ["unfenced_commit", "expiry_while_rebalancing", "late_unload"]
-    controls = [
-        Task(partial(committed_offsets_invariant, ablation, SIZE), BREAKS[ablation][0], (BREAKS[ablation][1],))
-        for ablation in ablations
-    ]
+    controls = []
+    for ablation in ablations:
+        section, goal = BREAKS[ablation]
+        controls.append(Task(partial(committed_offsets_invariant, ablation, SIZE), section, (goal,)))
     summaries = run_sections([*tasks, *controls])
     control_results = tuple(
         control_of(ablation, summary) for ablation, summary in zip(ablations, summaries[len(tasks) :], strict=True)

@@ -172,17 +172,17 @@ def _step(search: _Search, steps: Steps) -> Iterable[Obligation]:
     ]
     inside = z3.And(middle.value > search.low, middle.value <= search.high)
     yield prove("the middle is from low + 1 to high", loop, inside)
-    ways = (
+    branches = (
         ("not past the target", _slots(steps.from_middle(middle, high)), search.key(middle.value) <= search.target),
         ("past the target", _slots(steps.below_middle(low, middle)), search.key(middle.value) > search.target),
     )
-    for name, (new_low, new_high), condition in ways:
-        given = [*loop, inside, condition, *search.rises(search.low, middle.value, search.slot)]
+    for name, (new_low, new_high), condition in branches:
+        assumptions = [*loop, inside, condition, *search.rises(search.low, middle.value, search.slot)]
         where = f"if the key in the middle is {name}"
         kept = z3.And(search.bounds(new_low.value, new_high.value), search.keys(new_low.value, new_high.value))
-        yield prove(f"{where}, the invariant is kept", given, kept)
+        yield prove(f"{where}, the invariant is kept", assumptions, kept)
         halved = 2 * (new_high.value - new_low.value) <= search.high - search.low
-        yield prove(f"{where}, the distance is halved", given, halved)
+        yield prove(f"{where}, the distance is halved", assumptions, halved)
     within = z3.And(*(z3.And(result >= INT32_MIN, result <= INT32_MAX) for result in results))
     yield prove("no result leaves 32 bits", loop, within)
 
@@ -234,22 +234,17 @@ def prove_index_search(*, deep: bool) -> ProofResult:
     started = now()
     try:
         obligations = prove_search().obligations
-        controls = tuple(
-            NegativeControl(
-                name,
-                claim
-                in [obligation.claim for obligation in prove_search(steps).obligations if not obligation.is_proved],
-                claim,
-            )
-            for name, (steps, claim) in BROKEN.items()
-        )
+        controls = []
+        for name, (steps, claim) in BROKEN.items():
+            refuted = [obligation.claim for obligation in prove_search(steps).obligations if not obligation.is_proved]
+            controls.append(NegativeControl(name, claim in refuted, claim))
     except Unproved as error:
         return ProofResult("unknown", 0, 0, now() - started, (), str(error))
-    false = [
+    failures = [
         f"{obligation.claim}: {obligation.counterexample}" for obligation in obligations if not obligation.is_proved
     ]
     return ProofResult(
-        "violated" if false else "holds", len(obligations), 1, now() - started, controls, "\n".join(false)
+        "violated" if failures else "holds", len(obligations), 1, now() - started, tuple(controls), "\n".join(failures)
     )
 
 

@@ -67,15 +67,15 @@ def jump_increases(*, whole_numbers_stay: bool = True) -> Claim:
     one = z3.RealVal(1)
     exact = z3.RealVal(hashing.DRAWS) / z3.ToReal(drawn.term + 1)
     product = start * ROUNDED(exact)
-    kept = [z3.Implies(a >= b, ROUNDED(a) >= ROUNDED(b)) for a, b in ((exact, one), (product, start))]
-    whole = [ROUNDED(one) == 1, ROUNDED(start) == start] if whole_numbers_stay else []
+    order_is_kept = [z3.Implies(a >= b, ROUNDED(a) >= ROUNDED(b)) for a, b in ((exact, one), (product, start))]
+    whole_numbers_are_exact = [ROUNDED(one) == 1, ROUNDED(start) == start] if whole_numbers_stay else []
     limits = (*between(0, [drawn], hashing.DRAWS - 1), *between(0, [bucket], (1 << 53) - 2))
 
     def check() -> SymbolicBool:
         jump: Any = hashing.next_jump(bucket, drawn)  # type: ignore[arg-type]
         return SymbolicBool(bool_term(jump > bucket))
 
-    return Claim("jumps increase", check, (*limits, *kept, *whole))
+    return Claim("jumps increase", check, (*limits, *order_is_kept, *whole_numbers_are_exact))
 
 
 class AnyJump:

@@ -39,10 +39,10 @@ def prove_owners(*, deep: bool) -> ProofResult:
     build = partial(ownership_invariant, FIXED, MEMBERS, PARTITIONS)
     tasks = [Task(build, section) for section in build().sections]
     ablations = [*BREAKS] if deep else ["untaken_partitions_not_named", "old_assignment_applied"]
-    controls = [
-        Task(partial(ownership_invariant, ablation, 2, 1), BREAKS[ablation][0], (BREAKS[ablation][1],))
-        for ablation in ablations
-    ]
+    controls = []
+    for ablation in ablations:
+        section, goal = BREAKS[ablation]
+        controls.append(Task(partial(ownership_invariant, ablation, 2, 1), section, (goal,)))
     summaries = run_sections([*tasks, *controls])
     control_results = tuple(
         control_of(ablation, summary) for ablation, summary in zip(ablations, summaries[len(tasks) :], strict=True)

@@ -27,6 +27,7 @@ from logproof.model.theory import consistent_hashing as hashing
 # ----------------------------------------------------------------------------------------------------------- rendezvous
 
 Scored = tuple[Any, Any]
+"""A hash, and the node that it belongs to."""
 Choice = Callable[[Scored, Scored], Scored]
 
 
@@ -139,32 +140,32 @@ def bounded_loads_step(
     node and the first; another place makes no difference.
     """
     loads = numbers("load", nodes)
-    grown = numbers("grown", nodes + 1)
+    new_loads = numbers("grown", nodes + 1)
     capacity = SymbolicInt(z3.Int("capacity"))
-    around = [(home + k) % (nodes + 1) for k in range(nodes + 1)]
-    assumed = (
-        *between(0, [*loads, *grown], capacity),
-        *(bool_term(g <= old) for g, old in zip(grown, loads, strict=False)),
+    probe_order = [(home + k) % (nodes + 1) for k in range(nodes + 1)]
+    assumptions = (
+        *between(0, [*loads, *new_loads], capacity),
+        *(bool_term(new <= old) for new, old in zip(new_loads, loads, strict=False)),
         bool_term(any_of([load < capacity for load in loads])),
     )
 
     def check() -> Any:
         placed: Callable[..., Any] = place or hashing.first_with_room
-        before = placed([n for n in around if n != nodes], loads, capacity)
-        after = placed(around, grown, capacity)
+        before = placed([node for node in probe_order if node != nodes], loads, capacity)
+        after = placed(probe_order, new_loads, capacity)
         if only_to_new:
             return after in (before, nodes)
         first = [
             loads[before] < capacity,
-            *(loads[n] >= capacity for n in around[: around.index(before)] if n != nodes),
+            *(loads[node] >= capacity for node in probe_order[: probe_order.index(before)] if node != nodes),
         ]
         kept = [
             *first,
-            *(grown[number] + (number == after) <= loads[number] + (number == before) for number in range(nodes)),
+            *(new_loads[number] + (number == after) <= loads[number] + (number == before) for number in range(nodes)),
         ]
-        return around.index(after) <= around.index(before) and all_of(kept)
+        return probe_order.index(after) <= probe_order.index(before) and all_of(kept)
 
-    return Claim(f"{nodes} nodes, from {home}", check, assumed)
+    return Claim(f"{nodes} nodes, from {home}", check, assumptions)
 
 
 def bounded_loads_run(keys: int, nodes: int) -> Claim:
@@ -179,12 +180,18 @@ def bounded_loads_run(keys: int, nodes: int) -> Claim:
 
     def check() -> bool:
         probed = [orders[0], *(orders[int(number)] for number in drawn[1:])]
-        grown = [(*order[: int(at)], nodes, *order[int(at) :]) for order, at in zip(probed, places, strict=True)]
+        grown = [
+            (*order[: int(position)], nodes, *order[int(position) :])
+            for order, position in zip(probed, places, strict=True)
+        ]
         before = hashing.assign_with_bounded_loads(probed, capacity)  # type: ignore[arg-type]
         after = hashing.assign_with_bounded_loads(grown, capacity)  # type: ignore[arg-type]
-        nearer = all(g.index(b) <= g.index(a) for g, a, b in zip(grown, before, after, strict=True))
-        full = all(after.count(node) <= before.count(node) for node in range(nodes))
-        return nearer and full and all_of(before.count(node) <= capacity for node in range(nodes))  # type: ignore[return-value]
+        is_no_further = all(
+            grown_order.index(new_node) <= grown_order.index(old_node)
+            for grown_order, old_node, new_node in zip(grown, before, after, strict=True)
+        )
+        no_load_grows = all(after.count(node) <= before.count(node) for node in range(nodes))
+        return is_no_further and no_load_grows and all_of(before.count(node) <= capacity for node in range(nodes))  # type: ignore[return-value]
 
     limits = (*between(0, drawn, len(orders) - 1), *between(0, places, nodes), bool_term(capacity * nodes >= keys))
     return Claim(f"{keys} keys on {nodes} nodes", check, limits)
@@ -207,8 +214,10 @@ def prove_bounded_loads(*, deep: bool) -> ProofResult:
 
 # --------------------------------------------------------------------------------------------------------- sticky turns
 
-NOW, NEXT = 0, 1
-"""The current partition, and the one that is drawn next."""
+NOW = 0
+"""The current partition."""
+NEXT = 1
+"""The partition that is drawn next."""
 
 
 def sticky_claims() -> list[Claim]:
@@ -223,20 +232,22 @@ def sticky_claims() -> list[Claim]:
     def append_record(may_switch: Any) -> tuple[bool, SymbolicBool]:
         sticky: Any = StickyBytes(batch, NOW, turn)  # type: ignore[arg-type]
         after = sticky.after_append(size, [NEXT], lambda: 0, may_switch=may_switch)
-        over = after.partition == NEXT
-        return over, all_of([after.produced_bytes == (0 if over else turn + size), after.batch_bytes == batch])
+        has_switched = after.partition == NEXT
+        return has_switched, all_of(
+            [after.produced_bytes == (0 if has_switched else turn + size), after.batch_bytes == batch]
+        )
 
     def check() -> SymbolicBool:
-        over, is_correct = append_record(switch)
+        has_switched, is_correct = append_record(switch)
         bytes_so_far = turn + size
-        if over:
+        if has_switched:
             return all_of([is_correct, bytes_so_far >= batch, bytes_so_far <= 2 * batch - 1 + largest])
         return all_of([is_correct, bytes_so_far < 2 * batch])
 
     def check_without_delay() -> SymbolicBool:
-        over, is_correct = append_record(may_switch=True)
+        has_switched, is_correct = append_record(may_switch=True)
         bytes_so_far = turn + size
-        if over:
+        if has_switched:
             return all_of([is_correct, bytes_so_far >= batch, bytes_so_far < batch + largest])
         return all_of([is_correct, bytes_so_far < batch])
 

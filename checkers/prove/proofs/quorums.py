@@ -192,9 +192,9 @@ class Election:
         elected = z3.ForAll([v], z3.Implies(self.member(v, quorum), self.vote(v, epoch, candidate)))
         here = z3.And(e == epoch, c == candidate)
         leads = z3.ForAll([e, c], self.leads_after(e, c) == z3.Or(self.leads(e, c), here))
-        by = self.elected_by_after(e, c) == z3.If(here, quorum, self.elected_by(e, c))
-        kept = z3.ForAll([v, e, c], self.vote_after(v, e, c) == self.vote(v, e, c))
-        return z3.And(elected, leads, z3.ForAll([e, c], by), kept)
+        quorum_is_recorded = self.elected_by_after(e, c) == z3.If(here, quorum, self.elected_by(e, c))
+        same_votes = z3.ForAll([v, e, c], self.vote_after(v, e, c) == self.vote(v, e, c))
+        return z3.And(elected, leads, z3.ForAll([e, c], quorum_is_recorded), same_votes)
 
     def same_quorum(self, epoch: z3.ExprRef, candidate: z3.ExprRef) -> z3.BoolRef:
         """The quorum that has elected a leader does not change."""
@@ -255,11 +255,11 @@ def prove_queries(
     results = run_solver(queries)
     failing = [f"{name}: {result}" for name, result in results if result != z3.unsat]
     verdict = worst("violated" if result == z3.sat else "unknown" for _, result in results if result != z3.unsat)
-    checked = []
+    control_results = []
     for broken, broken_queries in controls:
         sat = [name for name, result in run_solver(broken_queries) if result == z3.sat]
-        checked.append(NegativeControl(broken, bool(sat), ", ".join(sat)))
-    return ProofResult(verdict, len(results), 0, now() - started, tuple(checked), "; ".join(failing))
+        control_results.append(NegativeControl(broken, bool(sat), ", ".join(sat)))
+    return ProofResult(verdict, len(results), 0, now() - started, tuple(control_results), "; ".join(failing))
 
 
 def prove_intersection(*, deep: bool) -> ProofResult:

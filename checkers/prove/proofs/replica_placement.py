@@ -62,10 +62,18 @@ def index_claims(brokers: int, index: Index) -> list[Claim]:
         here, there = (index(PARTITION + k, 0, brokers, rounds) for k in (one, other))
         return SymbolicBool(bool_term(here != there))
 
-    two = (*between(0, [one, other], brokers - 1), bool_term(one < other))
+    distinct_numbers = (*between(0, [one, other], brokers - 1), bool_term(one < other))
     return [
-        Claim(f"no broker twice, {brokers} brokers", no_broker_twice, (*start_and_shift_bounds(brokers), *two)),
-        Claim(f"leaders in turn, {brokers} brokers", leaders_in_turn, (*start_and_shift_bounds(brokers), *two)),
+        Claim(
+            f"no broker twice, {brokers} brokers",
+            no_broker_twice,
+            (*start_and_shift_bounds(brokers), *distinct_numbers),
+        ),
+        Claim(
+            f"leaders in turn, {brokers} brokers",
+            leaders_in_turn,
+            (*start_and_shift_bounds(brokers), *distinct_numbers),
+        ),
     ]
 
 
@@ -83,9 +91,9 @@ def rounds_claim(brokers: int) -> Claim:
         for first in range(2):
             rounds: Any = Rounds(START, SHIFT, first)  # type: ignore[arg-type]
             lists = replica_placement.place_in_rounds(names, brokers + 1, brokers, rounds)
-            if not all(sorted(replicas) == names for replicas in lists) or not differ_by_one_at_most(
-                leaders_of(lists, names)
-            ):
+            if not all(sorted(replicas) == names for replicas in lists):
+                return False
+            if not differ_by_one_at_most(leaders_of(lists, names)):
                 return False
         return True
 
@@ -123,37 +131,36 @@ def any_partition(brokers: int) -> tuple[SymbolicInt, tuple[z3.BoolRef, ...]]:
 
 def partition_over_racks(racks: Racks) -> Claim:
     """One partition of `place_one_over_racks`, with any number, start, shift and replication factor."""
-    known = racks_of(racks)
-    partition, divided = any_partition(len(known))
+    rack_of = racks_of(racks)
+    partition, divided = any_partition(len(rack_of))
     placement: Any = (partition, Rounds(START, SHIFT))  # type: ignore[arg-type]
 
     def check() -> bool:
-        brokers = replica_placement.alternate_racks(known)
-        if sorted(brokers) != sorted(known):
+        brokers = replica_placement.alternate_racks(rack_of)
+        if sorted(brokers) != sorted(rack_of):
             return False
-        for factor in range(1, len(known) + 1):
-            replicas = replica_placement.place_one_over_racks(brokers, known, factor, placement)
-            if len(replicas) != factor or not is_spread_over_racks(replicas, known):
+        for factor in range(1, len(rack_of) + 1):
+            replicas = replica_placement.place_one_over_racks(brokers, rack_of, factor, placement)
+            if len(replicas) != factor or not is_spread_over_racks(replicas, rack_of):
                 return False
         return True
 
-    return Claim(f"a partition over racks of {racks}", check, (*divided, *between(0, [START, SHIFT], len(known) - 1)))
+    return Claim(f"a partition over racks of {racks}", check, (*divided, *between(0, [START, SHIFT], len(rack_of) - 1)))
 
 
 def all_over_racks(racks: Racks) -> Claim:
     """Complete lists of `place_over_racks`: each as above, and leaders differ by one at most."""
-    known = racks_of(racks)
+    rack_of = racks_of(racks)
 
     def check() -> bool:
         rounds: Any = Rounds(START, SHIFT, 0)  # type: ignore[arg-type]
-        if sorted(replica_placement.alternate_racks(known)) != sorted(known):
+        if sorted(replica_placement.alternate_racks(rack_of)) != sorted(rack_of):
             return False
-        lists = replica_placement.place_over_racks(known, len(known) + 1, 2, rounds)
-        return all(is_spread_over_racks(replicas, known) for replicas in lists) and differ_by_one_at_most(
-            leaders_of(lists, list(known))
-        )
+        lists = replica_placement.place_over_racks(rack_of, len(rack_of) + 1, 2, rounds)
+        are_spread = all(is_spread_over_racks(replicas, rack_of) for replicas in lists)
+        return are_spread and differ_by_one_at_most(leaders_of(lists, list(rack_of)))
 
-    return Claim(f"partitions over racks of {racks}", check, between(0, [START, SHIFT], len(known) - 1))
+    return Claim(f"partitions over racks of {racks}", check, between(0, [START, SHIFT], len(rack_of) - 1))
 
 
 def over_racks_without_regard(brokers: Any, _racks: Any, factor: int, placement: Any) -> list[int]:
@@ -179,25 +186,25 @@ def striped_claim(racks: Racks, partitions: int, fenced: int = 0) -> Claim:
     No list has a broker twice or a fenced leader, and racks of equal size have equal numbers of replicas, or one more.
     With one rack, the leaders also differ by one at most after any number of partitions.
     """
-    known = racks_of(racks)
-    brokers = [UsableBroker(broker, rack, i < fenced) for i, (broker, rack) in enumerate(known.items())]
-    leading = [broker.id for broker in brokers if not broker.fenced]
+    rack_of = racks_of(racks)
+    brokers = [UsableBroker(broker, rack, i < fenced) for i, (broker, rack) in enumerate(rack_of.items())]
+    unfenced = [broker.id for broker in brokers if not broker.fenced]
 
     def is_right(replicas: list[int], factor: int) -> bool:
-        used = Counter(dict.fromkeys(known.values(), 0))
-        used.update(known[broker] for broker in replicas)
+        used = Counter(dict.fromkeys(rack_of.values(), 0))
+        used.update(rack_of[broker] for broker in replicas)
         even = fenced > 0 or len(set(racks)) > 1 or differ_by_one_at_most(list(used.values()))
-        return len(set(replicas)) == len(replicas) == factor and replicas[0] in leading and even
+        return len(set(replicas)) == len(replicas) == factor and replicas[0] in unfenced and even
 
     def check() -> bool:
-        for factor in range(1, len(known) + 1):
+        for factor in range(1, len(rack_of) + 1):
             placer = StripedPlacer.over(brokers, unknown_draws())
             lists = list[list[int]]()
             for _ in range(partitions):
                 lists.append(placer.place(factor))
-                if not is_right(lists[-1], factor) or (
-                    len(racks) == 1 and not differ_by_one_at_most(leaders_of(lists, leading))
-                ):
+                if not is_right(lists[-1], factor):
+                    return False
+                if len(racks) == 1 and not differ_by_one_at_most(leaders_of(lists, unfenced)):
                     return False
         return True
 

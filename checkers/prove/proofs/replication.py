@@ -70,7 +70,10 @@ FIRST_DESIGN_ADVANCES = {first_design.leader_advance_high_watermark: first_desig
 
 def with_history(version: Variant) -> Variant:
     """A historic version, adapted to the spec with the history variable."""
-    replaces = ((ADVANCES.get(a, a), FIRST_DESIGN_ADVANCES.get(b, b)) for a, b in version.replaces)
+    replaces = (
+        (ADVANCES.get(original, original), FIRST_DESIGN_ADVANCES.get(replacement, replacement))
+        for original, replacement in version.replaces
+    )
     return replace(version, replaces=tuple(replaces), expects=())
 
 

@@ -88,8 +88,10 @@ class UnknownGroup:
 
     def assumptions(self) -> tuple[z3.BoolRef, ...]:
         """The assumptions about everything unknown."""
-        wanting = [z3.Or(*(self.wish(member, topic).term for topic in self.topics)) for member in range(self.members)]
-        return (*([] if self.idle else wanting), *self._former_assumptions())
+        has_a_topic = [
+            z3.Or(*(self.wish(member, topic).term for topic in self.topics)) for member in range(self.members)
+        ]
+        return (*([] if self.idle else has_a_topic), *self._former_assumptions())
 
     def _former_assumptions(self) -> list[z3.BoolRef]:
         everyone = range(self.members)
@@ -98,20 +100,20 @@ class UnknownGroup:
             return []
         if self.former is FormerOwners.ONE:
             return list(between(-1, [owner(partition) for partition in everything], self.members - 1))
-        known = [generation.term >= NO_GENERATION for generation in self.generations]
+        facts = [generation.term >= NO_GENERATION for generation in self.generations]
         if self.former is FormerOwners.ORDERLY:
-            known += [
+            facts += [
                 z3.Implies(claim(member, partition).term, self.wish(member, partition.topic).term)
                 for member in everyone
                 for partition in everything
             ]
-            for m, other in combinations(everyone, 2):
-                alike = (self.generations[m] == self.generations[other]).term
-                known += [
-                    z3.Not(z3.And(claim(m, partition).term, claim(other, partition).term, alike))
+            for one, other in combinations(everyone, 2):
+                same_generation = (self.generations[one] == self.generations[other]).term
+                facts += [
+                    z3.Not(z3.And(claim(one, partition).term, claim(other, partition).term, same_generation))
                     for partition in everything
                 ]
-        return known
+        return facts
 
     def group(self) -> Group:
         """The group for one path. Each unknown value is chosen once."""
@@ -123,25 +125,23 @@ class UnknownGroup:
         return Group(tuple(self._member(member, owner_of) for member in range(self.members)), topics)
 
     def _racks_of(self, topic: str, count: int) -> tuple[tuple[str, ...], ...]:
-        return (
-            tuple(RACKS[choose_below(f"racks of {topic}-{partition}", 3)] for partition in range(count))
-            if self.racks
-            else ()
-        )
+        if not self.racks:
+            return ()
+        return tuple(RACKS[choose_below(f"racks of {topic}-{partition}", len(RACKS))] for partition in range(count))
 
     def _member(self, member: int, owner_of: Callable[[TopicPartition], int | None]) -> Member:
-        says: dict[FormerOwners, Callable[[TopicPartition], bool]] = {
+        ownership_tests: dict[FormerOwners, Callable[[TopicPartition], bool]] = {
             FormerOwners.NOTHING: lambda _: False,
             FormerOwners.ONE: lambda partition: owner_of(partition) == member,
         }
         owned: Any = SymbolicSubset(
-            self.all_partitions, says.get(self.former, lambda partition: bool(claim(member, partition)))
+            self.all_partitions, ownership_tests.get(self.former, lambda partition: bool(claim(member, partition)))
         )
-        wishes: Any = SymbolicSubset(self.topics, lambda topic: bool(self.wish(member, topic)))
-        generation: Any = 1 if self.former in says else self.generations[member]
+        subscriptions: Any = SymbolicSubset(self.topics, lambda topic: bool(self.wish(member, topic)))
+        generation: Any = 1 if self.former in ownership_tests else self.generations[member]
         instance = LETTERS[-1 - member] if self.instances and unknown_bool(f"{LETTERS[member]} is static") else None
         rack = ("x", "y", None)[choose_below(f"rack of {LETTERS[member]}", 3)] if self.racks else None
-        return Member(LETTERS[member], wishes, owned, generation, instance, rack)
+        return Member(LETTERS[member], subscriptions, owned, generation, instance, rack)
 
 
 @cache

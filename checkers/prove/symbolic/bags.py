@@ -46,14 +46,14 @@ def canonical_conditions(record: SymbolicRecord, bags: Sequence[BagSlots]) -> It
     for bag in bags:
         yield from (not_(is_out_of_order(*pair)) for pair in neighbours(record, bag))
         yield from (not_(are_equal(*pair)) for pair in neighbours(record, bag) if is_set(record, bag))
-    for past, cell in slots_beyond_count(record):
-        yield from (z3.Implies(past, a == b) for a, b in matching_terms(cell.value, cell.scalar.default()))
+    for is_unused, cell in slots_beyond_count(record):
+        yield from (z3.Implies(is_unused, a == b) for a, b in matching_terms(cell.value, cell.scalar.default()))
 
 
 def make_blank(record: SymbolicRecord) -> None:
     """Blank the unused slots, as the library does after every step."""
-    for past, cell in list(slots_beyond_count(record)):
-        cell.value = if_then_else(past, cell.scalar.default(), cell.value)
+    for is_unused, cell in list(slots_beyond_count(record)):
+        cell.value = if_then_else(is_unused, cell.scalar.default(), cell.value)
 
 
 Neighbours = tuple[z3.BoolRef, list[Cell], list[Cell]]

@@ -152,7 +152,7 @@ class SymbolicInstance:
         function = by_positions(self.rebind(action.source), self._copy_of)
         with arithmetic.using_sort(self.numbers):
             outcomes = self._run(paths, function, state.record, *(value for _, value in parameters))
-            fired = [done for outcome in outcomes for done in paths_that_return(outcome)]
+            fired = [path for outcome in outcomes for path in paths_that_return(outcome)]
             enabled = simplify(or_(*(and_(*outcome.condition) for outcome in fired)))
             unchanged = tuple(cell.value for cell in state.cells)
             after = canonical_values(state, Paths.merge(fired).written, self._bags) if fired else unchanged
@@ -196,9 +196,9 @@ class SymbolicInstance:
                 for cell, value in zip(state.cells, before, strict=True):
                     cell.value = value
             completed = [
-                done
+                path
                 for outcome in outcomes
-                for done in ((outcome,) if outcome.returned is None else paths_that_return(outcome))
+                for path in ((outcome,) if outcome.returned is None else paths_that_return(outcome))
             ]
             accepted = simplify(or_(*(and_(*outcome.condition) for outcome in completed)))
             if not paths.faults:
@@ -230,8 +230,8 @@ class SymbolicInstance:
         each.
         """
         refuse_open_domains(predicate, self.bounds)
-        every = self.instance.predicate(predicate).members
-        return simplify(and_(*(self.member_holds(member, *states) for member in every)))
+        members = self.instance.predicate(predicate).members
+        return simplify(and_(*(self.member_holds(member, *states) for member in members)))
 
     def member_holds(self, member: Member, *states: SymbolicState) -> z3.BoolRef:
         """A predicate as a term, for one of the values for which it is declared."""
@@ -267,11 +267,11 @@ class SymbolicInstance:
             rebind_names(function, self._rebound, self._replace_value)
             scope = self._rebound[function].__globals__
             builtin = {
-                function.__name__: instead
-                for function, instead in self._replacements.items()
+                function.__name__: replacement
+                for function, replacement in self._replacements.items()
                 if function.__module__ == "builtins"
             }
-            scope |= {name: instead for name, instead in builtin.items() if name not in function.__globals__}
+            scope |= {name: replacement for name, replacement in builtin.items() if name not in function.__globals__}
         return self._rebound[function]
 
     @cached_property
@@ -331,10 +331,10 @@ class SymbolicInstance:
     def _enabled(self, action: Callable[..., Any], state: Any, *parameters: Any) -> SymbolicBool:
         """Whether an action is enabled for some values of its other parameters. The state does not change."""
         assert self._paths is not None
-        taken = action_parameters(action, self.instance.bounds, self.instance.spec.name)[len(parameters) :]
-        free = itertools.product(*(scalar.values for _, scalar in taken))
+        free_parameters = action_parameters(action, self.instance.bounds, self.instance.spec.name)[len(parameters) :]
+        free_bindings = itertools.product(*(scalar.values for _, scalar in free_parameters))
         take_step = by_positions(action, self._copy_of)
-        return self._any(self._attempt(take_step, state, *parameters, *others) for others in tuple(free))
+        return self._any(self._attempt(take_step, state, *parameters, *others) for others in tuple(free_bindings))
 
     def _attempt(self, action: Callable[..., Any], *arguments: Any) -> Any:
         assert self._paths is not None

@@ -174,7 +174,8 @@ class Paths:
         cells = len(self.cells)
         if place == len(self._script):
             self._script.append(None)
-        if (done := self._next_entry()) is None:
+        done = self._next_entry()
+        if done is None:
             returned = compute()
             if self._position == place + 1:  # otherwise it has decided something, and may give another result
                 self._script[place] = self._outcome(depth, cells, returned)
@@ -220,7 +221,7 @@ class Paths:
                 raise Infeasible
             return False
         if self._possible(fork.no):
-            self._enqueue([[*self._script, 0]])
+            self._enqueue([[*self._script, 0]])  # the same path up to here, and then the decision False
         return True
 
     def _enqueue(self, scripts: Iterable[list[Any]]) -> None:
@@ -233,11 +234,13 @@ class Paths:
 
     def _possible(self, condition: z3.BoolRef) -> bool:
         terms = *self._condition, condition
-        if (ids := tuple(map(identity, terms))) not in self._decisions:
+        ids = tuple(map(identity, terms))
+        if ids not in self._decisions:
             verdict = check(self._solver, terms)
             self._has_given_up |= verdict is None
             self._decisions[ids] = verdict is not False, terms
-        return self._decisions[ids][0]
+        is_possible, _ = self._decisions[ids]
+        return is_possible
 
     def _assume(self, condition: z3.BoolRef) -> None:
         self._condition.append(condition)

@@ -121,8 +121,8 @@ class SymbolicIterator:
 
     def __next__(self) -> Any:
         current = _rounds[-1] if _rounds else None
-        asker = sys._getframe(1)
-        if current is None or asker.f_code is not current.code or asker.f_lasti not in loop_offsets(asker.f_code):
+        caller = sys._getframe(1)
+        if current is None or caller.f_code is not current.code or caller.f_lasti not in loop_offsets(caller.f_code):
             return self.next_in_order()
         self.position += 1
         if self.position > 1 or (self.known is not None and len(self.known) == 0):
@@ -189,13 +189,13 @@ def quantify(paths: Paths, values: Any, *, every: bool) -> SymbolicBool:
     if not isinstance(values, GeneratorType):
         values = (value for value in values)
     expression = GeneratorExpression(paths, values)
-    before = len(paths.faults)
+    faults_before = len(paths.faults)
     deciding = [
         (outcome.returned[0], and_(*outcome.condition, not_(bool_term(value)) if every else bool_term(value)))
         for outcome in expression.outcomes()
         for value in outcome.returned[1]
     ]
-    paths.faults[before:] = expression.faults(deciding)
+    paths.faults[faults_before:] = expression.faults(deciding)
     decides = [exists(expression.rounds[number].bound, condition) for number, condition in deciding]
     return SymbolicBool(simplify(and_(*map(negate, decides)) if every else or_(*decides)))
 
@@ -211,11 +211,11 @@ def elements(paths: Paths, values: Any) -> list[tuple[z3.BoolRef, Any]]:
     if not isinstance(values, GeneratorType):
         values = (value for value in values)
     expression = GeneratorExpression(paths, values)
-    before = len(paths.faults)
+    faults_before = len(paths.faults)
     guarded = [(and_(*outcome.condition), value) for outcome in expression.outcomes() for value in outcome.returned[1]]
     if not any(iteration.bound for iteration in expression.rounds):
         return guarded
-    del paths.faults[before:]
+    del paths.faults[faults_before:]
     return [(truth(value=True), value) for value in values]
 
 
@@ -226,6 +226,7 @@ class GeneratorExpression:
         self.paths = paths
         self.code = generator.gi_code
         names = dict(generator.gi_frame.f_locals)
+        # CPython passes the iterator of the first loop to a generator expression as the argument ".0".
         outermost = names.pop(".0")
         self.outermost = outermost if isinstance(outermost, SymbolicIterator) else SymbolicIterator(tuple(outermost))
         cells = tuple(CellType(names[name]) for name in self.code.co_freevars)

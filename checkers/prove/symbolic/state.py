@@ -144,11 +144,11 @@ class SymbolicSequence(SymbolicRecord):
         self.put(index, check_index(index, self.count), copy_value(value))
 
     def at(self, index: Any, known: int | None) -> Any:
-        """See `SymbolicArray.at`."""
+        """The element at an index in range. `known` is the index if it is known."""
         return self.values["items"].at(index, known)
 
     def put(self, index: Any, known: int | None, copies: Any, condition: z3.BoolRef | None = None) -> None:
-        """See `SymbolicArray.put`."""
+        """Write the element at an index in range. With a condition, write only where that holds."""
         self.values["items"].put(index, known, copies, condition)
 
     def has_element(self, value: Any) -> z3.BoolRef:
@@ -189,13 +189,8 @@ class View(Aggregate):
 
     def __init__(self, alternatives: tuple[tuple[z3.BoolRef, Any], ...]) -> None:
         """Alternatives that are views themselves are replaced by their own alternatives."""
-        object.__setattr__(
-            self,
-            "_alternatives",
-            tuple(
-                pair for condition, alternative in alternatives for pair in flatten_alternatives(condition, alternative)
-            ),
-        )
+        flat = (pair for condition, value in alternatives for pair in flatten_alternatives(condition, value))
+        object.__setattr__(self, "_alternatives", tuple(flat))
 
     def __getattr__(self, name: str) -> Any:
         if is_of_content(self._alternatives[0][1], name):
@@ -208,11 +203,9 @@ class View(Aggregate):
             return
         copies = copy_value(value)
         for condition, record in self._alternatives:
-            write(
-                record.values[name] if name in record.values else refuse_unknown_field(record._struct, name),
-                copies,
-                condition,
-            )
+            if name not in record.values:
+                refuse_unknown_field(record._struct, name)
+            write(record.values[name], copies, condition)
 
     def __contains__(self, value: Any) -> bool:
         return bool(
@@ -271,15 +264,16 @@ def equal(left: Any, right: Any) -> z3.BoolRef:
     if isinstance(left, View) or isinstance(right, View):
         always = truth(value=True)
         pairs = [
-            (and_(c, d), a, b)
-            for c, a in flatten_alternatives(always, left)
-            for d, b in flatten_alternatives(always, right)
+            (and_(left_condition, right_condition), a, b)
+            for left_condition, a in flatten_alternatives(always, left)
+            for right_condition, b in flatten_alternatives(always, right)
         ]
         return or_(*(and_(condition, equal(a, b)) for condition, a, b in pairs))
     if not isinstance(left, Aggregate) and not isinstance(right, Aggregate):
         return bool_term(left == right)
     if isinstance(left, SymbolicMaybe) != isinstance(right, SymbolicMaybe):
-        return stands_for(*((left, right) if isinstance(left, SymbolicMaybe) else (right, left)))
+        optional, other = (left, right) if isinstance(left, SymbolicMaybe) else (right, left)
+        return stands_for(optional, other)
     if isinstance(left, Row) or isinstance(right, Row):
         left = clone(left)
         right = clone(right)
@@ -360,8 +354,9 @@ def write(node: Any, value: Any, condition: z3.BoolRef | None = None) -> None:
         write(node.values["count"], int(is_record), condition)
         return
     if isinstance(copies, MaybeValues) and not isinstance(node, SymbolicMaybe):
-        check_index(0, copies[0])
-        copies = copies[1 : 1 + len(copies) // 3]
+        check_index(0, copies[0])  # the count, so it is a fault if the record is absent
+        record_size = len(copies) // 3  # the record, the blank slot, and the one that was removed last
+        copies = copies[1 : 1 + record_size]
     for cell, copy in zip(cells, copies, strict=True):
         write(cell, copy, condition)
 

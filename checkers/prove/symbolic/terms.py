@@ -70,7 +70,8 @@ def not_(term: z3.BoolRef) -> z3.BoolRef:
 
 def compare(operator: str, left: Any, right: Any) -> z3.BoolRef:
     """Compare two integers, or two bit-vectors of one width."""
-    return _condition(COMPARISONS[operator][z3.is_bv(left)], left.ast, right.ast)
+    for_integers, for_bit_vectors = COMPARISONS[operator]
+    return _condition(for_bit_vectors if z3.is_bv(left) else for_integers, left.ast, right.ast)
 
 
 def ite(condition: z3.BoolRef, then: Any, otherwise: Any) -> Any:

@@ -231,9 +231,9 @@ class SymbolicSet:
         if isinstance(other, int) and not NONE <= other < 1 << len(self.terms):
             return SymbolicBool(truth(value=False))
         right = self.convert(other)
-        gone = [m.absent if m.absent is not None else truth(value=False) for m in (self, right)]
+        are_none = [self.is_none(), right.is_none()]
         same = and_(*(a == b for a, b in zip(self.terms, right.terms, strict=True)))
-        return SymbolicBool(simplify(or_(and_(*gone), and_(not_(or_(*gone)), same))))
+        return SymbolicBool(simplify(or_(and_(*are_none), and_(not_(or_(*are_none)), same))))
 
     def __ne__(self, other: object) -> SymbolicBool:  # type: ignore[override]
         return SymbolicBool(not_((self == other).term))

@@ -133,7 +133,7 @@ def invariant(run: Clocks, e: z3.ExprRef, f: z3.ExprRef, q: z3.ExprRef) -> Itera
 def induction_hypothesis() -> z3.BoolRef:
     """The invariant of the run so far, for the few events and processes that a step concerns."""
     events = E, F, SENDER, LATEST(HERE), LATEST(ANY), NONE
-    return z3.And(*(f for e, f, q in product(events, events, PROCESSES) for _, f in invariant(Clocks(), e, f, q)))
+    return z3.And(*(term for e, f, q in product(events, events, PROCESSES) for _, term in invariant(Clocks(), e, f, q)))
 
 
 def vector_order(run: Clocks) -> list[Query]:
