@@ -84,9 +84,12 @@ class Scope:
         for omission in sorted(self.not_examined, key=lambda omission: bool(omission.rule)):
             parts.setdefault((omission.reason, omission.rule), []).append(omission.what)
         reasons = list(parts.items())
-        for (reason, rule), names in reasons if everything else reasons[:SHOWN]:
+        shown_reasons = reasons if everything else reasons[:SHOWN]
+        for (reason, rule), names in shown_reasons:
             shown = names if everything else names[:NAMED]
-            subjects = ", ".join(shown) + (f" and {len(names) - len(shown):,} more" if shown != names else "")
+            subjects = ", ".join(shown)
+            if shown != names:
+                subjects += f" and {len(names) - len(shown):,} more"
             note = f" This does not affect the verdict: {rule.rstrip('.')}." if rule else ""
             yield f"Not examined: {subjects}: {reason.rstrip('.')}.{note}"
         if not everything and len(reasons) > SHOWN:

@@ -94,7 +94,7 @@ class CellRenderer:
 
     def whole(self, state: Record) -> list[str]:
         """Describe a whole state: first the shared cell, then one for each column."""
-        cells = [" ".join(f"{n}={self.show(self.shapes[n], state.values[n])}" for n in self.columns.shared)]
+        cells = [" ".join(f"{name}={self.show(self.shapes[name], state.values[name])}" for name in self.columns.shared)]
         for index in range(len(self.columns.titles)):
             tokens: list[str] = []
             for name in self.columns.spread:
@@ -203,11 +203,11 @@ def is_all_new(shape: Shape, before: Any, after: Any) -> bool:
 
 def _difference(messages: list[str], others: list[str]) -> list[str]:
     """The messages that are not among the others. Equal messages are counted."""
-    rest = list(others)
-    left: list[str] = []
+    unmatched_others = list(others)
+    difference: list[str] = []
     for message in messages:
-        if message in rest:
-            rest.remove(message)
+        if message in unmatched_others:
+            unmatched_others.remove(message)
         else:
-            left.append(message)
-    return left
+            difference.append(message)
+    return difference

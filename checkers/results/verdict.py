@@ -74,9 +74,8 @@ class Trace:
         actions = ["initially", *(str(entry.step) for entry in self.steps)]
         rows = zip(range(self.depth + 1), actions, describe_changes(self.states), strict=True)
         ending = self.fault or ("" if self.loop is None else f"then back to step {self.loop}")
-        return html_table(
-            "; ".join(filter(None, (quantity(self.depth, "step"), ending))), ("step", "action", "changes"), rows
-        )
+        caption = "; ".join(filter(None, (quantity(self.depth, "step"), ending)))
+        return html_table(caption, ("step", "action", "changes"), rows)
 
 
 @dataclass(frozen=True, slots=True)
