@@ -27,7 +27,8 @@ def test_every_finding_has_a_page_with_all_its_parts(finding: BugReport) -> None
     assert text.startswith(f"{finding.title}\n\nAffected: {finding.system} {finding.versions[0]}")
     assert [heading for heading in finding.sections if heading not in lines] == []
     assert finding.spec is None or finding.spec[1] in text
-    words = re.findall(r"[A-Za-z]{4,}", " ".join(finding.sections.values()))
+    without_paths = re.sub(r"\]\(\.\./\S+?\)", "", " ".join(finding.sections.values()))
+    words = re.findall(r"[A-Za-z]{4,}", without_paths)
     assert [word for word in words if word not in text] == [], "the layout has cut something off"
 
 
