@@ -130,6 +130,9 @@ def _check_step_fault(instance: Instance, broken: str, trace: Trace) -> Stale | 
         return Stale(trace.depth, f"{last} met a fault, so it leaves the state as it was")
     try:
         after = instance.take(before, last)
+        if after is not None:
+            for step_property in instance.spec.step_properties:
+                instance.predicate(step_property)(before, after)
     except FAULT_ERRORS as error:
         fault = fault_of(error)
         if fault == broken:
@@ -142,20 +145,21 @@ def _check_step_fault(instance: Instance, broken: str, trace: Trace) -> Stale | 
 
 
 def _check_property_fault(instance: Instance, broken: str, trace: Trace) -> Stale | None:
-    """Check that a predicate over one state meets a fault in the last state, and no predicate meets one before."""
-    predicates = [
-        (name_of(predicate), instance.predicate(predicate))
-        for predicate in (*instance.spec.invariants, *instance.spec.reachable)
-    ]
-    for number, state in enumerate(trace.states):
-        for name, predicate in predicates:
+    """Check that a predicate over one state meets its first fault in the last state."""
+    spec = instance.spec
+    of_liveness = [part for promise in spec.liveness for part in (promise.goal, promise.trigger) if part is not None]
+    other_fault = None
+    for predicate in (*spec.invariants, *spec.constraints, *spec.reachable, *of_liveness):
+        for number, state in enumerate(trace.states):
             try:
-                predicate(state)
+                instance.predicate(predicate)(state)
             except FAULT_ERRORS as error:
-                if number < trace.depth or fault_of(error) != broken:
-                    return Stale(number, f"{name} meets {fault_of(error)} here: {message_of(error)}")
-                return None
-    return Stale(trace.depth, f"no property meets {broken}")
+                if number == trace.depth and fault_of(error) == broken:
+                    return None
+                reason = f"{name_of(predicate)} meets {fault_of(error)} here: {message_of(error)}"
+                other_fault = other_fault or Stale(number, reason)
+                break
+    return other_fault or Stale(trace.depth, f"no property meets {broken}")
 
 
 def _check_deadlock(instance: Instance, trace: Trace) -> Stale | None:

@@ -22,7 +22,7 @@ from logproof.checkers.compiler.specs.compile import CompiledSpec
 from logproof.checkers.compiler.specs.successors import INVARIANTS
 from logproof.checkers.compiler.specs.transitions import all_steps, compile_walk
 from logproof.checkers.counterexample.faults import ASSERTION, RANGE
-from logproof.checkers.counterexample.shrink import shrink
+from logproof.checkers.counterexample.shrink import shrink, steps_of, violating_prefix
 from logproof.checkers.explore.liveness.fair_components import Array
 from logproof.checkers.explore.search.batch import FAULTS
 from logproof.checkers.explore.search.initial_states import initial_rows
@@ -91,6 +91,8 @@ def explain_no_verdict(walker: Walker) -> str:
 
 def shorten_violation(instance: Instance, violated: Violated) -> Violated:
     """Remove the unnecessary steps from the trace of a violation."""
+    if violating_prefix(instance, violated.trace.initial, violated.broken, steps_of(violated.trace)) is None:
+        return violated  # The fault is in a property, and shrinking looks only for those of actions.
     trace = shrink(instance, violated.trace, violated.broken)
     if violated.broken in (ASSERTION, RANGE):
         detail = violated.detail if trace.fault is None else f"{trace.steps[-1].step}: {trace.fault}"

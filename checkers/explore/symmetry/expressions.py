@@ -493,8 +493,9 @@ def bind_counter(walk: Walk, target: ast.Name, iterable: ast.expr) -> Variable |
 
 def require_all_values(walk: Walk, variable: Variable, start: Number, end: Number, node: ast.Call) -> None:
     """Require that a loop variable takes all values if it stands for an id, a set of ids or a message."""
-    is_exact = start.constant is not None and end.constant is not None and len(node.args) < 3
-    bag = bag_counted_by(end)
+    has_step = len(node.args) == 3
+    is_exact = start.constant is not None and end.constant is not None and not has_step
+    bag = None if has_step else bag_counted_by(end)
     if start.constant == 0 and bag is not None:
         walk.flow.messages |= {(variable, bag)}
 

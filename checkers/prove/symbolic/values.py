@@ -27,7 +27,7 @@ from logproof.checkers.prove.symbolic.arithmetic import (
 )
 from logproof.checkers.prove.symbolic.forks import decide
 from logproof.checkers.prove.symbolic.terms import and_, compare, not_, or_, simplify, truth
-from logproof.specs.language import NONE, SpecError
+from logproof.specs.language import NONE, OutOfRange, SpecError
 
 INDEX_MAX = 1 << 10
 """The limit on values that a symbolic integer may have as an index, because each needs a path."""
@@ -261,9 +261,8 @@ class SymbolicSet:
         terms = (
             (or_(self.is_none(), a), or_(right.is_none(), b)) for a, b in zip(self.terms, right.terms, strict=True)
         )
-        return SymbolicSet(
-            tuple(simplify(and_(a, b)) for a, b in terms), simplify(and_(self.is_none(), right.is_none()))
-        )
+        none = simplify(and_(self.is_none(), right.is_none()))
+        return SymbolicSet(tuple(simplify(and_(not_(none), a, b)) for a, b in terms), none)
 
     __rand__ = __and__
 
@@ -315,6 +314,8 @@ class SetComplement:
         left = self.members.convert(other)
         if not z3.is_false(simplify(self.members.is_none())):
             raise SpecError("a set that may be NONE has no complement")
+        if left.absent is not None and decide(left.absent):
+            raise OutOfRange("members are removed from NONE, which is not a set")
         terms = zip(left.terms, self.members.terms, strict=True)
         return SymbolicSet(tuple(simplify(and_(a, not_(b))) for a, b in terms))
 

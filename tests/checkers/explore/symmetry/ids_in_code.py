@@ -328,6 +328,12 @@ def takes_the_first_message(s: Town) -> bool:
     return s.mail.count > 0 and s.loads[s.mail[0].to] == 1
 
 
+@apart("node", "range(0, s.mail.count, 2) does not cover all values of i, which is the index of a message in a bag")
+def takes_every_second_message(s: Town) -> bool:
+    """Which messages these are depends on their order."""
+    return any(s.mail[i].to == s.leader for i in range(0, s.mail.count, 2))
+
+
 @apart("node", "s.mail.items[i] may be a blank slot: compare the index with the count first")
 def reads_a_blank_slot(s: Town) -> bool:
     """It names the first id."""

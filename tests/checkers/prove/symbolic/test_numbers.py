@@ -5,6 +5,7 @@ from __future__ import annotations
 import operator
 from collections.abc import Callable
 from functools import partial
+from itertools import product
 from typing import Any
 
 import pytest
@@ -23,7 +24,7 @@ from logproof.checkers.prove.symbolic.values import SymbolicBool, SymbolicInt, S
 from logproof.checkers.results.verdict import Unknown, Violated
 from logproof.specs.catalogue import find_spec
 from logproof.specs.cooperative_rebalance import protocol as cooperative_rebalance
-from logproof.specs.language import Int, Spec, SpecError
+from logproof.specs.language import Int, OutOfRange, Spec, SpecError
 from logproof.specs.language.instance import FIXED, at
 from logproof.specs.replication.properties import strong_isr
 from tests.checkers.prove import deceptive, injected
@@ -184,3 +185,20 @@ def test_no_run_of_eight_steps_of_replication_loses_what_is_committed(numbers: N
     small = at(find_spec("replication"), replicas=2, log_size=1, max_records=2, max_leader_epoch=1)
     found = k_induction(small, SafetyProperties((strong_isr,)), 8, numbers)
     assert (Unknown, 8) == (type(found.verdict), found.steps)
+
+
+@pytest.mark.parametrize("operation", [operator.and_, operator.or_])
+def test_sets_that_may_be_none_combine_as_in_plain_python(operation):
+    of_mask = SymbolicSet((z3.Bool("m0"), z3.Bool("m1"))).of_mask
+    for left, right in product(range(-1, 4), repeat=2):
+        result = operation(of_mask(left), of_mask(right))
+        expected = of_mask(operation(left, right))
+        truths = [[z3.is_true(z3.simplify(term)) for term in (*own.terms, own.is_none())] for own in (result, expected)]
+        assert truths[0] == truths[1], (left, right)
+
+
+def test_none_without_some_members_is_not_the_empty_set(monkeypatch):
+    monkeypatch.setattr("logproof.checkers.prove.symbolic.values.decide", z3.is_true)
+    of_mask = SymbolicSet((z3.Bool("m0"), z3.Bool("m1"))).of_mask
+    with pytest.raises(OutOfRange, match="removed from NONE"):
+        of_mask(-1) & ~of_mask(1)
