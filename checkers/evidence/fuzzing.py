@@ -51,11 +51,13 @@ def checks() -> Iterator[GuaranteeCheck]:
 
 def checks_of(fuzzer: ReferenceFuzzer) -> Iterator[GuaranteeCheck]:
     is_of_cluster = fuzzer.guarantees == OF_CLUSTER
+    # Results are printed when their group ends. Components take little time, so they don't wait for the cluster.
+    quick_group = "fuzz-quick-cluster" if is_of_cluster else "fuzz-quick-components"
     for effort, start, end in zip(EFFORTS, (0, *fuzzer.seeds), fuzzer.seeds, strict=False):
         size = SEEDS_OF_A_CHECK if is_of_cluster and effort != "deep" else 10 * SEEDS_OF_A_CHECK
         for first in range(start, end, size):
             check = check_of_seeds(fuzzer.name, range(first, min(first + size, end)))
-            groups = {"quick": "fuzz-quick", "deep": check.name}
+            groups = {"quick": quick_group, "deep": check.name}
             yield replace(check, group=groups.get(effort, check.group), effort=effort)
 
 

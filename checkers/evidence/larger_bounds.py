@@ -19,6 +19,7 @@ from logproof.specs.catalogue import find_spec
 
 LARGER_BOUNDS: Final[tuple[tuple[str, Mapping[str, int]], ...]] = (
     ("replication", {"log_size": 3, "max_records": 3, "max_leader_epoch": 3}),
+    ("replication_messages", {"min_insync_replicas": 2, "max_reassignments": 0}),
     ("quorum", {"max_epoch": 4}),
     ("quorum", {"max_epoch": 2, "log_size": 3, "voter_changes": 1}),
     ("quorum_voter_changes", {"voters": 5, "log_size": 3}),
