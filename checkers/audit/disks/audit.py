@@ -66,7 +66,7 @@ class PartitionAudit:
     def whole(self) -> list[Path]:
         """The copies that have all committed records, and no damage of their own."""
         sound = (audit for audit in self.audits if audit.findings.is_faithful and audit.end >= self.committed)
-        return [partition.copy.path for partition in sound if not self.diverges_early(partition)]
+        return [audit.copy.path for audit in sound if not self.diverges_early(audit)]
 
     def diverges_early(self, audit: CopyAudit) -> bool:
         """Whether the tail that a copy has to truncate begins below what is committed."""
@@ -114,7 +114,8 @@ def audit_disks(paths: Sequence[Path], options: AuditOptions) -> DiskAudit:
         os.path.lexists(directory.path / REMOTE_CACHE) for directory in directories
     )
     comparisons = [
-        Comparison([CopyAudit(copy, may_be_tiered=is_tiered) for copy in same]) for same in copies_by_partition(copies)
+        Comparison([CopyAudit(copy, may_be_tiered=is_tiered) for copy in replicas])
+        for replicas in copies_by_partition(copies)
     ]
     for comparison in comparisons:
         comparison.run(on_bytes)
@@ -140,7 +141,7 @@ def check_directory(directory: LogDirectory, copies: Sequence[Copy]) -> None:
 
 
 def conclusion_of(partitions: Sequence[PartitionAudit], others: Sequence[Findings], directories: int) -> Conclusion:
-    """The verdict with its account."""
+    """The verdict, with what was examined and what was not."""
     audits = [audit for partition in partitions for audit in partition.audits]
     unread = Findings()
     for name, count in Counter(partition.partition.directory for partition in partitions).items():
@@ -166,9 +167,9 @@ def copies_by_partition(copies: Sequence[Copy]) -> Iterator[list[Copy]]:
     by_name: dict[TopicPartition, list[Copy]] = defaultdict(list)
     for copy in copies:
         by_name[copy.partition].append(copy)
-    for _, same in sorted(by_name.items()):
-        ids = list(dict.fromkeys(copy.topic_id for copy in same if copy.topic_id is not None)) or [""]
-        yield from ([copy for copy in same if (copy.topic_id or ids[0]) == topic_id] for topic_id in ids)
+    for _, replicas in sorted(by_name.items()):
+        ids = list(dict.fromkeys(copy.topic_id for copy in replicas if copy.topic_id is not None)) or [""]
+        yield from ([copy for copy in replicas if (copy.topic_id or ids[0]) == topic_id] for topic_id in ids)
 
 
 def is_compacted(audit: CopyAudit) -> bool:
@@ -242,7 +243,8 @@ def check_commits(partitions: Sequence[PartitionAudit]) -> None:
                 is_certain = any(is_complete_at(log, commit.time_ms) for log in logs if log.end == end)
                 kind = "committed offset beyond the log" if is_certain else "not decided"
                 why = "" if is_certain else ", but its copies may be older than that commit"
-                source.findings.add(DiskFinding(kind, commit.place[0], text + why, *commit.place[1:]))
+                path, position, offset = commit.place
+                source.findings.add(DiskFinding(kind, path, text + why, position, offset))
 
 
 def is_complete_at(audit: CopyAudit, time_ms: int) -> bool:

@@ -40,22 +40,23 @@ class Commit:
     offset: int
     time_ms: int
     place: tuple[Path, int, int]
+    """The file of its record, the position of the batch, and the offset of the record."""
 
 
 def commits_in(copy: Copy) -> Iterator[Commit]:
     """The committed offsets. What can't be decoded is added to the findings of the copy."""
-    for key, (value, path, position, at) in latest_values(copy).items():
+    for key, (value, path, position, record_offset) in latest_values(copy).items():
         try:
             record = decode_record(key, value)
         except CorruptBatch as error:
-            copy.findings.add(DiskFinding("not read", path, str(error), position, at))
+            copy.findings.add(DiskFinding("not read", path, str(error), position, record_offset))
             continue
         if isinstance(record.value, dict):
             topic_id = id_text(record.value["topic_id"]) if record.value["topic_id"].int else None
             partition = TopicPartition(record.key["topic"], record.key["partition"])
             offset = record.value["offset"]
             time_ms = record.value["commit_timestamp"]
-            yield Commit(record.key["group_id"], partition, topic_id, offset, time_ms, (path, position, at))
+            yield Commit(record.key["group_id"], partition, topic_id, offset, time_ms, (path, position, record_offset))
 
 
 def latest_values(copy: Copy) -> dict[bytes, Stored]:
@@ -76,6 +77,7 @@ def latest_values(copy: Copy) -> dict[bytes, Stored]:
         try:
             for record in records(data):
                 if record.key is not None and record.key[:2] in KEY_TYPES:
+                    # Both versions of a key mean the same group and partition.
                     target[KEY_TYPES[1] + record.key[2:]] = record.value, path, row[POSITION], record.offset
         except CorruptBatch as error:
             copy.findings.add(DiskFinding("damaged batch", path, str(error), row[POSITION], row[BASE]))

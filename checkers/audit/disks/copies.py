@@ -104,7 +104,8 @@ def add_file(copy: Copy, path: Path) -> None:
     """Note one name in the directory of a copy. Raises BadFileName."""
     name = path.name
     file = None if name.startswith("._") else parse_file_name(name)  # macOS puts such files beside copies
-    copy.files += filter(None, [file])
+    if file is not None:
+        copy.files.append(file)
     if LEFTOVER.fullmatch(name):
         copy.findings.skip(path, "leftover")
     elif file is not None and file.stage == SWAP:

@@ -134,6 +134,7 @@ class CopyAudit:
         if (table[:, BASE] == expected).all() and table[0, BASE] >= base_offset:
             self.end = int(table[-1, LAST]) + 1
             return table
+        # Indexes store offsets relative to the base offset, as signed 32-bit numbers.
         is_outside = (table[:, BASE] < base_offset) | (table[:, LAST] - base_offset >= 1 << 31)
         if len(bad_rows := np.flatnonzero((table[:, BASE] < expected) | is_outside)):
             text = (
@@ -143,7 +144,7 @@ class CopyAudit:
         table = table[~is_outside]
         reached = np.maximum.accumulate(np.concatenate(([self.end], table[:, LAST] + 1)))
         gaps = np.flatnonzero(table[:, BASE] > reached[:-1])
-        for row in (*gaps[:10].tolist(), *gaps[10:][-1:].tolist()):
+        for row in (*gaps[:10].tolist(), *gaps[10:][-1:].tolist()):  # the first few to show, and `last_gap`
             if row or not is_after_break:
                 self.note_gap(
                     self.copy.file(base_offset), int(table[row, POSITION]), int(reached[row]), int(table[row, BASE])
@@ -159,7 +160,8 @@ class CopyAudit:
                 "records are missing", path, f"no batch has offsets {first} to {end - 1}", position, first
             )
             self.gaps.add(gap)
-            self.last_gap = gap if first >= self.start else self.last_gap or gap
+            if first >= self.start or self.last_gap is None:
+                self.last_gap = gap
 
     def read_epochs(self) -> Table:
         """The leader epochs that the broker has noted, each with its first offset."""
@@ -167,8 +169,11 @@ class CopyAudit:
         rows = read_checkpoint(path, self.findings, lambda data, name: parse_lines(data, name, 2)) or []
         starts = np.array([[int(word) for word in row[-2:]] for row in rows], np.int64).reshape(-1, 2)
         if len(falls := np.flatnonzero((np.diff(starts[:, 0]) <= 0) | (np.diff(starts[:, 1]) < 0))):
-            text = f"line {falls[0] + 4} has epoch {starts[falls[0] + 1, 0]}, after {starts[falls[0], 0]}"
-            self.findings.add(DiskFinding("epochs go back", path, text, None, int(starts[falls[0] + 1, 1])))
+            row = falls[0] + 1
+            epoch, start_offset = starts[row]
+            line = row + 3  # the first two lines have the version and the number of entries
+            text = f"line {line} has epoch {epoch}, after {starts[row - 1, 0]}"
+            self.findings.add(DiskFinding("epochs go back", path, text, None, int(start_offset)))
             return starts[:0]
         return starts
 
@@ -178,7 +183,8 @@ class CopyAudit:
             entries = np.searchsorted(self.epoch_starts[:, 1], table[(0, -1), BASE], side="right") - 1
             if entries[0] == entries[1] and (entries[0] < 0 or self.epoch_starts[entries[0], 0] == self.epoch):
                 return
-        table = table if table[:, EPOCH].min() >= 0 else table[table[:, EPOCH] >= 0]
+        if table[:, EPOCH].min() < 0:
+            table = table[table[:, EPOCH] >= 0]
         if not len(table):
             return
         epochs = table[:, EPOCH]
@@ -190,11 +196,11 @@ class CopyAudit:
             )
         elif len(self.epoch_starts):
             entries = np.searchsorted(self.epoch_starts[:, 1], table[:, BASE], side="right") - 1
-            noted = self.epoch_starts[entries, 0]
+            checkpoint_epochs = self.epoch_starts[entries, 0]
             is_newer = (epochs > self.epoch_starts[-1, 0]) & (not self.copy.directory.is_clean)
-            if len(bad_rows := np.flatnonzero((entries >= 0) & (noted != epochs) & ~is_newer)):
+            if len(bad_rows := np.flatnonzero((entries >= 0) & (checkpoint_epochs != epochs) & ~is_newer)):
                 epoch = epochs[bad_rows[0]]
-                other = noted[bad_rows[0]]
+                other = checkpoint_epochs[bad_rows[0]]
                 text = f"the batch has leader epoch {epoch}, but {LEADER_EPOCH_CHECKPOINT} says {other}"
                 self.report("wrong index", table, bad_rows, text)
 
@@ -204,16 +210,16 @@ class CopyAudit:
         A broker notes a log start offset below its first segment only for such a partition.
         """
         copy = self.copy
-        noted = self.copy.checkpoint(LOG_START)
+        log_start = self.copy.checkpoint(LOG_START)
         first = int(self.epoch_starts[0, 1]) if len(self.epoch_starts) else self.start
-        if copy.is_metadata or min(first, self.start if noted is None else noted) >= self.start:
+        if copy.is_metadata or min(first, self.start if log_start is None else log_start) >= self.start:
             return
-        is_tiered = noted is not None and noted < self.start and (self.may_be_tiered or noted == 0)
+        is_tiered = log_start is not None and log_start < self.start and (self.may_be_tiered or log_start == 0)
         if is_tiered or (copy.path / REMOTE_SNAPSHOT).exists():
             self.findings.skip(copy.path, "tiered")
         elif copy.directory.is_clean:
-            self.note_gap(copy.file(self.start), 0, min(first, first if noted is None else noted), self.start)
-        elif first < self.start > (noted or 0) and not any(file.stage == DELETED for file in copy.files):
+            self.note_gap(copy.file(self.start), 0, min(first, first if log_start is None else log_start), self.start)
+        elif max(first, log_start or 0) < self.start and not any(file.stage == DELETED for file in copy.files):
             text = f"its leader epochs begin at offset {first}, but no segment does; retention may just have removed it"
             self.findings.add(DiskFinding("not decided", copy.file(self.start), text, None, first))
 
@@ -222,8 +228,8 @@ class CopyAudit:
         copy = self.copy
         is_clean = self.copy.directory.is_clean
         path = copy.file(self.segments[-1]) if self.segments else copy.path
-        noted = {"high watermark": self.high_watermark, "recovery point": copy.checkpoint(RECOVERY_POINT)}
-        name, offset = max(noted.items(), key=lambda item: -1 if item[1] is None else item[1])
+        checkpoints = {"high watermark": self.high_watermark, "recovery point": copy.checkpoint(RECOVERY_POINT)}
+        name, offset = max(checkpoints.items(), key=lambda item: -1 if item[1] is None else item[1])
         snapshot = max((file.offset for file in copy.files if (file.kind, file.stage) == (SNAPSHOT, "")), default=0)
         if self.is_after_break and self.findings.has("unknown"):
             return
@@ -245,7 +251,7 @@ class CopyAudit:
             self.findings.skip(copy.path, "metadata" if copy.is_metadata else "alone")
         elif offset is None:
             self.findings.add(DiskFinding("not decided", copy.path, "no checkpoint says where its log should end"))
-        elif None in noted.values():
+        elif None in checkpoints.values():
             name = HIGH_WATERMARK if self.high_watermark is None else RECOVERY_POINT
             self.findings.skip(f"the line of {copy.path.name} in {copy.directory.path / name}", "missing")
 

@@ -152,13 +152,15 @@ class Discovery:
         """
         set_aside = {match[1] + "-" + match[2] for name in names if (match := SET_ASIDE.fullmatch(name))}
         set_aside |= {name for name in names if directory.path.resolve() / name in self._copies}
-        marks = directory.offsets[HIGH_WATERMARK] or {}
-        points = directory.offsets[RECOVERY_POINT]
-        is_stale = points is not None and not any(partition.directory in set_aside for partition in marks)
-        for partition in missing_from(set_aside, marks, points or {}):
+        high_watermarks = directory.offsets[HIGH_WATERMARK] or {}
+        recovery_points = directory.offsets[RECOVERY_POINT]
+        is_stale = recovery_points is not None and not any(
+            partition.directory in set_aside for partition in high_watermarks
+        )
+        for partition in missing_from(set_aside, high_watermarks, recovery_points or {}):
             path = directory.path / partition.directory
             offset = directory.noted(partition)
-            may_be_deleted = is_stale and partition not in (points or {})
+            may_be_deleted = is_stale and partition not in (recovery_points or {})
             if may_be_deleted and directory.is_clean:
                 directory.findings.skip(path, "deleted")
                 continue

@@ -45,8 +45,10 @@ class Index:
         self.entries = np.frombuffer(data, ENTRIES[kind], len(data) // self.size)
         self.offsets = self.entries["offset"].astype(np.int64) + (0 if kind == TRANSACTION_INDEX else base_offset)
         self.is_right = np.zeros(len(self.entries), np.bool_)
-        rising = [self.offsets, *(self.entries[name] for name in ("position", "time") if name in self.names)]
-        falls = np.flatnonzero(np.any([column[1:] <= column[:-1] for column in rising[kind == TIME_INDEX :]], axis=0))
+        rising = [self.entries[name] for name in ("position", "time") if name in self.names]
+        if kind != TIME_INDEX:  # only there may an offset repeat
+            rising.append(self.offsets)
+        falls = np.flatnonzero(np.any([column[1:] <= column[:-1] for column in rising], axis=0))
         self.is_sorted = not len(falls) and bool((np.diff(self.offsets) >= 0).all())
         if not self.is_sorted:
             slot = int(falls[0] if len(falls) else np.argmax(np.diff(self.offsets) < 0)) + 1
@@ -81,9 +83,10 @@ class Index:
 
 def without_zeros(data: bytes, entry_bytes: int) -> bytes:
     """An index without the zeros at its end, which a broker allocates in advance."""
-    words = np.frombuffer(data, np.uint8) != 0
-    used = len(data) - int(words[::-1].argmax()) if words.any() else 0
-    return data[: -(-used // entry_bytes) * entry_bytes]
+    is_nonzero = np.frombuffer(data, np.uint8) != 0
+    used_bytes = len(data) - int(is_nonzero[::-1].argmax()) if is_nonzero.any() else 0
+    entries = (used_bytes + entry_bytes - 1) // entry_bytes
+    return data[: entries * entry_bytes]
 
 
 class SearchEnd(NamedTuple):

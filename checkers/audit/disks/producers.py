@@ -113,8 +113,8 @@ class Producers:
             producer = self.ids[number]
             latest = int(self.clock[LATEST_OF_OTHERS if self.clock[LATEST_PRODUCER] == producer else LATEST])
             now = min(latest, max(self.written_ms.values()))
-            begun = min(self.written_ms[state[OPEN_SEGMENT]], now if state[OPEN_BY] < 0 else state[OPEN_BY])
-            kind, text = classify(producer, state[EPOCH_NOW], now - begun, latest - state[OPEN_TIME], timeout_ms)
+            start_ms = min(self.written_ms[state[OPEN_SEGMENT]], now if state[OPEN_BY] < 0 else state[OPEN_BY])
+            kind, text = classify(producer, state[EPOCH_NOW], now - start_ms, latest - state[OPEN_TIME], timeout_ms)
             yield DiskFinding(kind, self.copy.file(state[OPEN_SEGMENT]), text, state[OPEN_POSITION], state[OPEN_OFFSET])
 
 

@@ -49,10 +49,13 @@ class Comparison:
         streams: list[Iterator[Table] | None] = [audit.read(on_bytes) for audit in self.audits]
         tables = [np.zeros((0, COLUMNS), np.int64) for _ in streams]
         while True:
-            for k, stream in enumerate(streams):
-                if stream is not None and not len(tables[k]):
+            for replica, stream in enumerate(streams):
+                if stream is not None and not len(tables[replica]):
                     table = next(stream, None)
-                    tables[k], streams[k] = (tables[k], None) if table is None else (table, stream)
+                    if table is None:
+                        streams[replica] = None
+                    else:
+                        tables[replica] = table
             if not any(map(len, tables)):
                 return
             last = min(int(table[-1, LAST]) for table in tables if len(table))
@@ -84,7 +87,7 @@ class Comparison:
             differing = [other for first, other in faults if first == number]
             if differing:
                 offset = min(faults[number, other][0][BASE] for other in differing)
-                present = [k for k, other in enumerate(self.audits) if other.start <= offset < other.end]
+                present = [replica for replica, other in enumerate(self.audits) if other.start <= offset < other.end]
                 if 2 * len(differing) >= len(present):
                     self.add("replicas differ", (number, differing[0]), "")
             for pair in self.differences.keys() - faults.keys():

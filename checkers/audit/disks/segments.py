@@ -30,11 +30,10 @@ from logproof.model.log.records.header import (
 )
 
 Table = np.ndarray[Any, np.dtype[np.int64]]
-POSITION, BASE, LAST, EPOCH, CRC, ATTRIBUTES, TIME, PRODUCER, PRODUCER_EPOCH, SEQUENCE, COUNT, MARKER, SEGMENT = range(
-    13
-)
-"""The columns. MARKER is the type of a control record or -1, and SEGMENT the base offset of the file."""
 COLUMNS: Final = 13
+POSITION, BASE, LAST, EPOCH, CRC, ATTRIBUTES, TIME = range(7)
+PRODUCER, PRODUCER_EPOCH, SEQUENCE, COUNT, MARKER, SEGMENT = range(7, COLUMNS)
+"""The columns. MARKER is the type of a control record or -1, and SEGMENT the base offset of the file."""
 BUFFER_BYTES: Final = 1 << 20
 BATCH_BYTES_MAX: Final = 128 << 20
 TABLE_ROWS: Final = 1 << 15
@@ -164,11 +163,11 @@ class SegmentReader:
         data = self.view(gap.position)[: gap.end - gap.position]
         size = gap.end - gap.position
         length = LENGTH_END + int.from_bytes(data[LENGTH_AT:LENGTH_END].tobytes(), signed=True)
-        stored = int.from_bytes(data[CRC_AT:ATTRIBUTES_AT].tobytes())
+        stored_crc = int.from_bytes(data[CRC_AT:ATTRIBUTES_AT].tobytes())
         if is_old_message(data, length):
             kind = "not read"
             text = f"{size:,} bytes have messages of format {data[MAGIC_AT]}, from before Kafka 0.11"
-        elif size >= HEADER_BYTES and length != size and checksum(data[ATTRIBUTES_AT:]) == stored:
+        elif size >= HEADER_BYTES and length != size and checksum(data[ATTRIBUTES_AT:]) == stored_crc:
             kind = "damaged batch"
             text = f"it has {size:,} bytes, but its length says {length:,}"
         elif gap.reason == WRONG_CRC:
@@ -281,4 +280,5 @@ def control_type(data: Any, start: int, end: int) -> int:
         while start < end and data[start] & 0x80:
             start += 1
         start += 1
+    # The key has two bytes for its version, and then two for the type.
     return big_endian(data, start + 2, 2) if start + 4 <= end else -1

@@ -40,7 +40,9 @@ def check_snapshot(path: Path, findings: Findings) -> bool:
                     text = "its offsets do not follow each other"
                     findings.add(DiskFinding("damaged file", path, text, int(part[gaps[0], POSITION])))
                     return False
-                markers, end = [*(markers or part[:1, MARKER].tolist())[:1], int(part[-1, MARKER])], part[-1, LAST] + 1
+                first_marker = markers[0] if markers else int(part[0, MARKER])
+                markers = [first_marker, int(part[-1, MARKER])]
+                end = part[-1, LAST] + 1
     except OSError as error:
         if not isinstance(error, FileNotFoundError):
             findings.add(DiskFinding("not read", path, str(error.strerror)))

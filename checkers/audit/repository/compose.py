@@ -76,7 +76,7 @@ def _command(service: Properties) -> str:
 
 
 def _is_node(service: Properties, variables: Properties) -> bool:
-    """The images of brokers also run the tools that create topics."""
+    """Whether a service runs Kafka. Its image does not settle that: images of brokers also run tools."""
     if TOOL.search(_command(service)) and not SERVER.search(_command(service)):
         return False
     if any(map(OF_BROKERS.fullmatch, variables)):
@@ -91,7 +91,7 @@ def _is_node(service: Properties, variables: Properties) -> bool:
 
 
 def _prefix(service: Properties, variables: Properties) -> str:
-    """Each image ignores the variables that have the prefix of the others."""
+    """The prefix of the variables that the image of a service reads. It ignores those with another prefix."""
     image = text_in(service, "image")
     is_bitnami = "bitnami" in image
     if not re.search(r"bitnami|apache/|confluentinc/", image):
@@ -118,7 +118,8 @@ def _read_variables(path: Path) -> dict[str, Property]:
 
 def _interpolate(setting: Property, dotenv: Properties) -> Property:
     def fill(match: re.Match[str]) -> str:
-        return text_in(dotenv, match[1] or match[3]) or match[2] or match[0]
+        name_in_braces, default, bare_name = match.groups()
+        return text_in(dotenv, name_in_braces or bare_name) or default or match[0]
 
     return replace(setting, value=VARIABLE.sub(fill, setting.value))
 
@@ -128,7 +129,7 @@ def _env_files(service: Properties) -> list[Property]:
 
 
 def _environment(service: Properties, path: Path) -> Properties:
-    """A variable without a value is taken from the shell."""
+    """The environment variables of a service. One without a value is taken from the shell."""
     variables: dict[str, Property] = {}
     for file in _env_files(service):
         variables |= _read_variables(path.parent / file.value)

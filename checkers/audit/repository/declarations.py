@@ -71,7 +71,7 @@ Declaration = DeclaredCluster | DeclaredTopic | NotExamined
 
 
 def _safety(setting: Property) -> float:
-    """An unresolved value ranks behind those that are certainly unsafe, and before all others."""
+    """A rank, lowest for the least safe value. An unresolved value comes right after those that are surely unsafe."""
     ranks_of_flags = {"true": 1, "false": 2}  # unclean elections are as unsafe as one replica
     unresolved = 1.5
     return number_in(setting) or ranks_of_flags.get(setting.value.lower(), unresolved)

@@ -82,6 +82,7 @@ def _config(values: Properties, key: str) -> dict[str, Property]:
     if key not in values:
         return below(values, f"{key}.")
     file, line = split_place(values[key].place)
+    # The empty lines give each setting the line number that it has in the YAML file.
     return dict(parse_properties("\n" * line + values[key].value, file))
 
 

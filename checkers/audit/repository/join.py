@@ -46,10 +46,10 @@ def join(declarations: Sequence[Declaration]) -> tuple[ClusterFacts, Scope]:
         pairs = deployed
     counts = Counter(topic.name for topic, _ in pairs)
     facts = []
-    for topic, own in pairs:
-        places = " in ".join(dict.fromkeys([topic.place, own.place] if own else [topic.place]))
+    for topic, topic_cluster in pairs:
+        places = " in ".join(dict.fromkeys([topic.place, topic_cluster.place] if topic_cluster else [topic.place]))
         name = topic.name if counts[topic.name] == 1 else f"{topic.name} ({places})"
-        facts.append(_facts(replace(topic, name=name), own))
+        facts.append(_facts(replace(topic, name=name), topic_cluster))
     return ClusterFacts({}, facts, None, is_declared=True, notes=tuple(dict.fromkeys(notes))), Scope((), tuple(skipped))
 
 
@@ -117,11 +117,11 @@ def _own_topics(cluster: DeclaredCluster, *, has_topics: bool) -> Iterator[Decla
 def _facts(topic: DeclaredTopic, cluster: DeclaredCluster | None) -> TopicFacts:
     settings = {}
     problems = []
-    for name, of_brokers in ((REPLICAS, DEFAULT_REPLICAS), (MIN_ISR, MIN_ISR), (UNCLEAN, UNCLEAN)):
+    for name, broker_setting in ((REPLICAS, DEFAULT_REPLICAS), (MIN_ISR, MIN_ISR), (UNCLEAN, UNCLEAN)):
         setting = topic.settings.get(name)
         if setting is None or setting.value == "-1":
             assumed = Property(name, "false" if name == UNCLEAN else "", topic.place)
-            setting = cluster.setting(of_brokers) if cluster else assumed
+            setting = cluster.setting(broker_setting) if cluster else assumed
         is_resolved = setting.value.lower() in ("true", "false") if name == UNCLEAN else number_in(setting)
         if is_resolved:
             settings[name] = setting

@@ -31,7 +31,8 @@ def read_script(text: str, file: str, cluster: str | None = None) -> Iterator[De
                 name, _, assigned = value.partition("=")
                 settings[name] = Property(name, assigned, place)
             elif option == "replica-assignment":
-                settings[REPLICAS] = Property(f"--{option}", str(value.partition(",")[0].count(":") + 1), place)
+                first_replicas = value.partition(",")[0].split(":")  # as in 1:2:3,2:3:1
+                settings[REPLICAS] = Property(f"--{option}", str(len(first_replicas)), place)
             else:
                 settings[REPLICAS] = Property(f"--{option}", value, place)
         yield DeclaredTopic(topic, place, settings, cluster)

@@ -133,7 +133,7 @@ class Repository:
             )
 
     def _add_clients(self, path: Path, text: str, framework: str = "") -> bool:
-        """Returns whether the file is that of a client."""
+        """Add the clients that a file configures. Returns whether it is the file of a client."""
         try:
             clients, scope = read_client_file(path, None, self._prefix, framework)
         except UserError:
@@ -204,7 +204,7 @@ def _declarations_in(path: Path, text: str, *, is_called: bool) -> Iterator[Decl
 
 
 def _declarations_in_yaml(path: Path, text: str) -> Iterator[Declaration]:
-    """The expressions of a template become variables, which stay unresolved."""
+    """What a YAML file declares. The expressions of a template become variables, which stay unresolved."""
     text = METRICS.sub(lambda section: TEMPLATE_LINE.sub("", section[0]), text)
     plain = re.sub(
         r"\{\{(.{0,300}?)\}\}",

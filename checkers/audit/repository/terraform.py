@@ -126,21 +126,22 @@ def read_terraform(path: Path, *, is_called: bool) -> Iterator[DeclaredTopic]:
         *labels, body = block.parts()
         if len(labels) != 3 or labels[0].text != "resource" or labels[1].text not in RESOURCES:
             continue
+        _, resource_type, resource_name = labels
         entries = body.entries()
         nodes = _config(entries["config"], values) if "config" in entries else {}
         if replicas := entries.get("replication_factor") or entries.get("replication"):
             nodes[REPLICAS] = replicas
-        settings = {name: Property(name, value, block.place) for name, value in RESOURCES[labels[1].text].items()}
+        settings = {name: Property(name, value, block.place) for name, value in RESOURCES[resource_type.text].items()}
         if "dynamic.config" in entries:
             settings |= {name: Property(name, "dynamic", block.place) for name in (MIN_ISR, UNCLEAN)}
         for name in nodes.keys() & {REPLICAS, MIN_ISR, UNCLEAN}:
             value = _resolve(nodes[name], values)
             settings[name] = Property(name, value.text, value.place)
-        topic = _resolve(entries.get("name") or entries.get("topic_name") or labels[2], values).text
+        topic = _resolve(entries.get("name") or entries.get("topic_name") or resource_name, values).text
         is_plain = re.fullmatch(r"(?!(var|each|local)\.)[\w.-]+", topic)
         yield DeclaredTopic(
-            topic if is_plain else labels[2].text,
+            topic if is_plain else resource_name.text,
             block.place,
             settings,
-            None if labels[1].text == "kafka_topic" else labels[1].text,
+            None if resource_type.text == "kafka_topic" else resource_type.text,
         )

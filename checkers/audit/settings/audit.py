@@ -30,7 +30,7 @@ WRITTEN_BY_BROKERS: Final = frozenset({OFFSETS_TOPIC, TRANSACTIONS_TOPIC, "__sha
 
 
 class Assessment(NamedTuple):
-    """All that is said of a topic."""
+    """The risks of a topic with one producer, and how many failures its writes survive."""
 
     setup: Setup
     is_elr_known: bool
@@ -50,9 +50,10 @@ class Assessment(NamedTuple):
     @property
     def needs_elr(self) -> bool:
         """Whether messages can be lost, and no setting prevents that, but only KIP-966."""
-        return bool(self.failures("lost")) and not self._replace(setup=replace(self.setup, has_elr=True)).failures(
-            "lost"
-        )
+        if not self.failures("lost"):
+            return False
+        with_elr = self._replace(setup=replace(self.setup, has_elr=True))
+        return not with_elr.failures("lost")
 
     def failures(self, harm: Harm) -> list[str]:
         """The failures that do a harm."""
@@ -74,7 +75,7 @@ class Section(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class SettingsAudit:
-    """The result."""
+    """The result of an audit of settings."""
 
     cluster: ClusterFacts
     clients: Sequence[Client]
@@ -198,11 +199,11 @@ def assess_topics(
     for topic in topics:
         for assessment in assess_topic(topic, producer, cluster):
             by_assessment[assessment].append(topic.name)
-    return dict(
-        sorted(
-            by_assessment.items(), key=lambda line: ([not line[0].failures(harm) for harm in HARMS], line[0].brokers)
-        )
-    )
+
+    def rank(assessment: Assessment) -> tuple[list[bool], int]:
+        return [not assessment.failures(harm) for harm in HARMS], assessment.brokers
+
+    return {assessment: by_assessment[assessment] for assessment in sorted(by_assessment, key=rank)}
 
 
 def assess_topic(topic: TopicFacts, producer: Producer, cluster: ClusterFacts) -> Iterator[Assessment]:
@@ -211,7 +212,7 @@ def assess_topic(topic: TopicFacts, producer: Producer, cluster: ClusterFacts) -
     for partition in topic.partitions:
         by_size[len(partition.replicas)].append(partition)
     is_unclean = cluster.is_kafka and topic.config.get(UNCLEAN, "").lower() == "true"
-    min_isr = (cluster.is_kafka and min_isr_of(topic)) or 2
+    min_isr = (cluster.is_kafka and min_isr_of(topic)) or 2  # an unknown value is taken to be safe
     for replicas, partitions in sorted(by_size.items()):
         setup = Setup(replicas, min_isr, is_unclean, cluster.has_elr is not False, producer)
         needed = setup.needed_for_write

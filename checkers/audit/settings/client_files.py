@@ -56,8 +56,8 @@ def read_client_file(
     kind = f"a program with the prefix {prefix}" if has_prefix else framework or kind_of(path, documents)
     program = Program("--prefix", "", (prefix,)) if has_prefix else PROGRAMS.get(kind)
     family = read_properties(path, named)[1] if kind == PLAIN else "java"
-    built = None if named else library_beside(path, None if has_prefix else family)
-    library = built[0] if built else named
+    dependency = None if named else library_beside(path, None if has_prefix else family)
+    library, manifest = dependency or (named, None)
     if kind == PLAIN:
         clients, scope = read_own_file(path, library)
     elif library is None or library.startswith("java") or has_prefix:
@@ -66,8 +66,8 @@ def read_client_file(
         raise UserError(f"{path}: is a file of {kind}, which uses Java's client and not {named}")
     for number, client in enumerate(clients):
         notes = client.notes
-        if built:
-            notes += (f"The client of {path} is {built[0]}, by {built[1]}; name another as in --client java-2:{path}.",)
+        if manifest:
+            notes += (f"The client of {path} is {library}, by {manifest}; name another as in --client java-2:{path}.",)
         elif named is None and depends_on_version(client):
             version, other = ("2", "java") if client.library == "java-2" else ("3.2 or later", "java-2")
             notes += (f"Java's client {version} was assumed; for other defaults, use --client {other}:{path}.",)
@@ -127,13 +127,13 @@ def read_own_file(path: Path, named: str | None) -> tuple[list[Client], Scope]:
 
 def merge_profiles(path: Path, kind: str, library: str, settings: list[Settings]) -> list[Client]:
     """A client for each role, and another one for the profiles with which it has other settings."""
-    same: dict[tuple[str, tuple[tuple[str, str], ...]], list[Settings]] = {}
+    equal_variants: dict[tuple[str, tuple[tuple[str, str], ...]], list[Settings]] = {}
     for variant in settings:
         values = tuple(sorted((name, setting.value) for name, setting in variant.properties.items()))
-        same.setdefault((variant.role, values), []).append(variant)
+        equal_variants.setdefault((variant.role, values), []).append(variant)
     clients = []
-    for first, *others in same.values():
-        profiles = " or ".join(profile.profile for profile in (first, *others) if profile.profile)
+    for first, *others in equal_variants.values():
+        profiles = " or ".join(variant.profile for variant in (first, *others) if variant.profile)
         name = ", ".join(filter(None, (str(path), first.role, profiles and f"profile {profiles}")))
         client = client_of(name, library, first.properties, is_producer=first.is_producer)
         client = replace(client, framework=kind, prefix=first.prefix, notes=first.notes)

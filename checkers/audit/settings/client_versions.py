@@ -83,11 +83,12 @@ def libraries_in(manifest: Path) -> Iterator[str]:
         return
     yield from (library for pattern, library in OTHERS.items() if re.search(pattern, text))
     if match := re.search(r"kafka[-_]python(-ng)?(?:\[.*?\])?[ =~>^\"]*(<?)=?([0-9][0-9.]*)?", text):
-        version = _numbers(match[3] or "3")
-        if match[1] or version < (2, 2):
+        fork_suffix, less_than, version_text = match.groups()
+        version = _numbers(version_text or "3")
+        if fork_suffix or version < (2, 2):
             yield "kafka-python-2.1"
         else:
-            yield "kafka-python-2" if version < (3,) or match[2] else "kafka-python"
+            yield "kafka-python-2" if version < (3,) or less_than else "kafka-python"
 
 
 def library_beside(path: Path, family: str | None) -> tuple[str, str] | None:

@@ -147,7 +147,9 @@ def read_properties(path: Path, library: str | None = None) -> tuple[Properties,
         )
     library = library or next(iter(matching), None)
     is_java = library is None or library.startswith("java")
-    return properties if is_java else parse_properties(text, str(path), has_escapes=False), library
+    if not is_java:
+        properties = parse_properties(text, str(path), has_escapes=False)
+    return properties, library
 
 
 def client_of(name: str, library: str | None, properties: Properties, *, is_producer: bool | None = None) -> Client:
@@ -198,18 +200,18 @@ def audited_settings(properties: Properties, library: str) -> Properties:
 def producer_of(given: Properties, library: Library, in_flight: int) -> Producer:
     """What a library makes of settings. A conflict switches idempotence off, unless that was asked for."""
     acks = choice_of(given.get(ACKS), ACKS)
-    configured = choice_of(given.get(IDEMPOTENCE), IDEMPOTENCE)
+    idempotence = choice_of(given.get(IDEMPOTENCE), IDEMPOTENCE)
     does_retry = retries_of(given, library) > 0
     conflicts = {ACKS: acks in ("0", "1"), RETRIES: not does_retry, IN_FLIGHT: in_flight > IN_FLIGHT_MAX}
-    is_needed = configured is True or TRANSACTIONAL_ID in given
-    for name, is_conflict in (conflicts | {IDEMPOTENCE: configured is False}).items():
-        if is_needed and is_conflict:
+    needs_idempotence = idempotence is True or TRANSACTIONAL_ID in given
+    for name, is_conflict in (conflicts | {IDEMPOTENCE: idempotence is False}).items():
+        if needs_idempotence and is_conflict:
             given[name].refuse("a producer with idempotence or transactions does not start with this")
-    if conflicts[IN_FLIGHT] and configured is None and not library.gives_up_idempotence:
+    if conflicts[IN_FLIGHT] and idempotence is None and not library.gives_up_idempotence:
         given[IN_FLIGHT].refuse(
             "the producer of Kafka 4 does not start with this; for Kafka 3, use --client java-3:FILE"
         )
-    is_idempotent = is_needed or (library.is_idempotent and configured is None and not any(conflicts.values()))
+    is_idempotent = needs_idempotence or (library.is_idempotent and idempotence is None and not any(conflicts.values()))
     if not is_idempotent and IN_FLIGHT not in given:
         in_flight = library.in_flight
     is_pipelined = library.pipelines == "always" or (library.pipelines != "never" and in_flight > 1)
@@ -223,7 +225,7 @@ def producer_of(given: Properties, library: Library, in_flight: int) -> Producer
 
 
 def choice_of(setting: Property | None, name: str) -> Acks | bool | None:
-    """The value of a setting that has few."""
+    """The value of acks or enable.idempotence, or None if it is not set. Raises UserError for any not in `VALUES`."""
     if setting is not None and setting.value.lower() not in VALUES[name]:
         setting.refuse("must be all, -1, 0 or 1" if name == ACKS else "must be true or false")
     return None if setting is None else VALUES[name][setting.value.lower()]

@@ -79,25 +79,26 @@ class Reader:
         return match is not None
 
     def _add_topic(self, place: str, match: re.Match[str]) -> None:
-        config = dict(SETTING.findall(match[5] or ""))
-        config = config if not match[2] or any(name.startswith("redpanda.") for name in config) else DEFAULTS | config
-        topic = self._last = self.topics.setdefault(match[1], Described())
-        if topic.count is not None and (topic.count, topic.replicas, topic.config) != (
-            int(match[3]),
-            int(match[4]),
-            config,
-        ):
-            raise UserError(f"{place}: describes {match[1]} again, in another way; give one state of one cluster")
-        topic.count = int(match[3])
-        topic.replicas = int(match[4])
+        name, space, count, replicas, settings = match.groups()
+        config = dict(SETTING.findall(settings or ""))
+        # Versions that print no space may have left out the settings of the broker.
+        if space and not any(key.startswith("redpanda.") for key in config):
+            config = DEFAULTS | config
+        topic = self._last = self.topics.setdefault(name, Described())
+        is_same = (topic.count, topic.replicas, topic.config) == (int(count), int(replicas), config)
+        if topic.count is not None and not is_same:
+            raise UserError(f"{place}: describes {name} again, in another way; give one state of one cluster")
+        topic.count = int(count)
+        topic.replicas = int(replicas)
         topic.config = config
 
     def _add_partition(self, match: re.Match[str]) -> None:
-        others = dict(re.findall(rf"([A-Z][A-Za-z ]*): ?(N/A|true|{IDS})", match[6]))
+        topic, partition, leader, replica_ids, isr_ids, other_fields = match.groups()
+        others = dict(re.findall(rf"([A-Z][A-Za-z ]*): ?(N/A|true|{IDS})", other_fields))
         absent = ids_in(others.get("Adding Replicas", "")) + ids_in(others.get("Observers", ""))
-        replicas = tuple(broker for broker in ids_in(match[4]) if broker not in absent)
-        isr = () if match[3] in ("none", "-1") else ids_in(match[5])
-        self.topics.setdefault(match[1], Described()).partitions[int(match[2])] = Placement(replicas, isr)
+        replicas = tuple(broker for broker in ids_in(replica_ids) if broker not in absent)
+        isr = () if leader in ("none", "-1") else ids_in(isr_ids)
+        self.topics.setdefault(topic, Described()).partitions[int(partition)] = Placement(replicas, isr)
         # N/A only says that the tool has asked with Metadata, whose response has no such field.
         self.has_elr |= others.get("Elr", "") not in ("", "N/A")
 
@@ -113,7 +114,8 @@ def read_described(paths: Sequence[Path], names: Sequence[str] = ()) -> ClusterF
     for path in paths:
         lines = numbered_lines(read_chunks(path, BYTES_MAX), str(path))
         texts = ((number, data.decode("utf-8", "replace").replace("\xa0", " ").strip()) for number, data in lines)
-        if not sum(reader.add(f"{path}, line {number}", text) for number, text in texts if text):
+        understood_lines = sum(reader.add(f"{path}, line {number}", text) for number, text in texts if text)
+        if not understood_lines:
             raise UserError(
                 f"{path}: is neither a log directory nor the output of kafka-topics --describe; for the settings of a "
                 "client, use --client"

@@ -59,7 +59,7 @@ class Usage(NamedTuple):
         return may_be_offered and any(client.is_transactional for client in self.clients_of("java"))
 
     def has_transactions(self) -> bool:
-        """Whether somebody uses them."""
+        """Whether the cluster or a client shows that transactions are used."""
         return self.has_topic(TRANSACTIONS_TOPIC) or any(client.is_transactional for client in self.clients)
 
     def has_groups(self) -> bool:

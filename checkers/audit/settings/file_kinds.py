@@ -93,7 +93,7 @@ def is_of_clients(name: str) -> bool:
 
 
 def what_is_right() -> str:
-    """The end of a refusal."""
+    """The advice that ends the error for a file of the wrong kind."""
     return (
         f"--client takes a client's properties, such as acks=all, or the file of {', '.join(AUDITED_KINDS)}; "
         "for another program, say with --prefix what stands before the names"

@@ -66,9 +66,8 @@ def of_streams(settings: Properties, prefix: str = "") -> Iterator[Settings]:
 
     With exactly-once, Streams uses transactions, and ignores what contradicts that.
     """
-    producer_settings = {name: setting for name, setting in settings.items() if name in AUDITED} | below(
-        settings, "producer."
-    )
+    producer_settings = {name: setting for name, setting in settings.items() if name in AUDITED}
+    producer_settings |= below(settings, "producer.")
     if "processing.guarantee" in settings:
         guarantee = settings["processing.guarantee"]
         if not re.fullmatch(r"at_least_once|exactly_once(_v2|_beta)?", guarantee.value):

@@ -42,10 +42,10 @@ def _read_blocks(path: Path) -> tuple[dict[int, Block], str | None]:
 
 def read_logged(path: Path, named: str | None) -> tuple[list[Client], Scope] | None:
     """A client for each producer with settings of its own. None if the file is no such log. Raises UserError."""
-    blocks, logged = _read_blocks(path)
+    blocks, logged_library = _read_blocks(path)
     if not blocks:
         return None
-    library = named or logged or "java-3"
+    library = named or logged_library or "java-3"
     clients: dict[object, Client] = {}
     skipped = []
     for line, block in blocks.items():
@@ -64,7 +64,7 @@ def read_logged(path: Path, named: str | None) -> tuple[list[Client], Scope] | N
         name = block["client.id"].value if "client.id" in block else ""
         producer_name = name or f"of line {line}"
         client = client_of(f"{path}, producer {producer_name}", library, settings, is_producer=True)
-        if not (named or logged) and values.get(IDEMPOTENCE) == "true":
+        if not (named or logged_library) and values.get(IDEMPOTENCE) == "true":
             note = f"{path} was assumed not to be of Kafka 3.0.0 or 3.1.0; if it is, use --client java-3.0.0:{path}."
             client = replace(client, notes=(note,))
         clients.setdefault((client.producer, client.is_transactional, re.sub(r"[0-9]+", "", name)), client)

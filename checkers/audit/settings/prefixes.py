@@ -27,7 +27,7 @@ class Program:
     prefixes: tuple[str, ...]
     """The prefixes that apply to all producers of the framework, the weakest first."""
     own_prefix: str = "(?!)"
-    """A pattern for the prefixes of single producers."""
+    """A pattern for the prefixes of single producers. The default matches nothing."""
     defaults: Mapping[str, str] = field(default_factory=dict)
     aliases: Mapping[str, str] = field(default_factory=dict)
     """The framework's own names for settings of the producer, the weakest first. Prefixes override them."""

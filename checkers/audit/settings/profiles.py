@@ -55,8 +55,9 @@ def spring_name(name: str) -> str:
     match = OWN_NAME.fullmatch(name)
     if match is None:
         return name
-    normalized = re.sub(r"[-_]", "", match[1].lower())
-    return f"{normalized}.properties.{re.sub(r'[][]', '', match[3])}" if match[2] else normalized
+    own_name, map_suffix, key = match.groups()
+    normalized = re.sub(r"[-_]", "", own_name.lower())
+    return f"{normalized}.properties.{re.sub(r'[][]', '', key)}" if map_suffix else normalized
 
 
 def spring_profiles(path: Path) -> Iterator[tuple[str, Properties]]:
@@ -107,14 +108,21 @@ def settings_with(documents: Sequence[Document], active: Sequence[str] | None) -
 
 def is_met(condition: str, active: Collection[str]) -> bool:
     """Whether an expression such as `prod & !(eu | us)` is true. Commas separate alternatives."""
-    text = "".join(PROFILE.sub(lambda name: "01"[name[0] in active], condition).split())
+    # Each profile becomes 1 or 0, and then so does each pair of parentheses, from the inside out.
+    text = "".join(PROFILE.sub(lambda name: "1" if name[0] in active else "0", condition).split())
     while True:
         inner = re.search(r"\(([^()]*)\)", text)
         parts = re.split(r"[,|]", inner[1] if inner else text)
-        is_true = any(all(("1" in term) != term.count("!") % 2 for term in part.split("&")) for part in parts)
+        is_true = any(all(map(_is_true_term, part.split("&"))) for part in parts)
         if inner is None:
             return is_true
-        text = text[: inner.start()] + "01"[is_true] + text[inner.end() :]
+        text = text[: inner.start()] + ("1" if is_true else "0") + text[inner.end() :]
+
+
+def _is_true_term(term: str) -> bool:
+    """Whether a term such as `1` or `!0` is true."""
+    is_negated = term.count("!") % 2 == 1
+    return ("1" in term) != is_negated
 
 
 def quarkus_profiles(path: Path) -> dict[str, Properties]:
@@ -123,7 +131,11 @@ def quarkus_profiles(path: Path) -> dict[str, Properties]:
     for file in files_of(path):
         all_settings = (pair for document in read_documents(file) for pair in document.items())
         for name, setting in all_settings:
-            profiles, _, rest = name[1:].partition(".") if name.startswith("%") else (profile_of(file) or "", "", name)
+            if name.startswith("%"):
+                profiles, _, rest = name[1:].partition(".")
+            else:
+                profiles = profile_of(file) or ""
+                rest = name
             for profile in profiles.split(","):
                 layers.setdefault(profile, {})[rest.replace('"', "")] = setting
     common = layers.pop("")
@@ -139,10 +151,11 @@ def resolve(settings: Properties) -> Properties:
     """The settings with each `${NAME:DEFAULT}` replaced by the setting of that name, or else by its default."""
 
     def fill(match: re.Match[str]) -> str:
-        other = settings.get(match[1]) or settings.get(spring_name(match[1]))
+        name, default = match.groups()
+        other = settings.get(name) or settings.get(spring_name(name))
         if other is not None:
             return other.value[:200]
-        return match[0] if match[2] is None else match[2]
+        return match[0] if default is None else default
 
     def value_of(text: str) -> str:
         for _ in range(5):  # a value may refer to one that refers to another

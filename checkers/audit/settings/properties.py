@@ -84,8 +84,10 @@ def logical_lines(text: str, *, has_escapes: bool) -> Iterator[tuple[int, str]]:
         part = line.lstrip(BLANKS + "\ufeff")
         if not joined and (not part or part[0] in "#!"):
             continue
-        first = first if joined else number
-        if has_escapes and (len(part) - len(part.rstrip("\\"))) % 2:
+        if not joined:
+            first = number
+        trailing_backslashes = len(part) - len(part.rstrip("\\"))
+        if has_escapes and trailing_backslashes % 2:
             joined += part[:-1]
         else:
             yield first, joined + part
@@ -94,7 +96,12 @@ def logical_lines(text: str, *, has_escapes: bool) -> Iterator[tuple[int, str]]:
 
 def unescape(text: str) -> str:
     """What a text with Java's escapes stands for."""
-    plain = ESCAPE.sub(
-        lambda match: chr(int(match[1][1:], 16)) if match[1][1:] else CONTROLS.get(match[1], match[1]), text
-    )
+
+    def character(match: re.Match[str]) -> str:
+        escape = match[1]
+        hex_digits = escape[1:]
+        return chr(int(hex_digits, 16)) if hex_digits else CONTROLS.get(escape, escape)
+
+    plain = ESCAPE.sub(character, text)
+    # Java escapes some characters as two surrogates, which the round trip joins.
     return plain.encode("utf-16", "surrogatepass").decode("utf-16", "replace")

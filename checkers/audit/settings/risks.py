@@ -131,4 +131,5 @@ def failures_survived(places: Iterable[object], needed: int) -> int:
     `places` has the broker or the rack of each replica.
     """
     sizes = sorted(Counter(places).values(), reverse=True)
-    return sum(sum(sizes) - gone >= needed for gone in accumulate(sizes, initial=0)) - 1
+    replicas_left = [sum(sizes) - lost for lost in accumulate(sizes, initial=0)]  # after 0, 1, 2, ... failures
+    return sum(replicas >= needed for replicas in replicas_left) - 1

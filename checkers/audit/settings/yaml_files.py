@@ -26,11 +26,11 @@ TAG: Final = "tag:yaml.org,2002:"
 def parse_yaml(text: str, name: str, *, splits_lists: bool = False) -> list[Properties]:
     """The settings of each document. With `splits_lists`, each word of a list is a setting. Raises UserError."""
     documents: list[Properties] = []
-    left = NODES_MAX
+    nodes_left = NODES_MAX
     try:
         for root in yaml.compose_all(MAVEN_PLACEHOLDER.sub(r"$\1", text.replace("\xa0", " ")), yaml.SafeLoader):
-            left -= _count_nodes(root, {})
-            if left < 0:
+            nodes_left -= _count_nodes(root, {})
+            if nodes_left < 0:
                 raise UserError(f"{name}: has more than the limit of {NODES_MAX:,} settings")
             documents.append({setting.name: setting for setting in _flatten(root, "", name, splits_lists=splits_lists)})
     except yaml.MarkedYAMLError as error:
