@@ -158,9 +158,9 @@ class _RandomChoices(Choices):
         """Choose whether something rare happens: once in `once_in` times on average."""
         if not 1 < once_in <= COUNT_MAX or "\n" in what:
             return super().happens(what, once_in=once_in)
-        does = self._below(once_in) == once_in - 1
-        self._taken.append((what, 2, int(does)))
-        return does
+        does_happen = self._below(once_in) == once_in - 1
+        self._taken.append((what, 2, int(does_happen)))
+        return does_happen
 
 
 # ------------------------------------------------------------------------------------------------------------ a record

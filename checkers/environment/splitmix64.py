@@ -54,6 +54,7 @@ class SplitMix64:
                 self._make_words()
             product = self._words.pop() * count
             rest = product & WORD_MAX
+            # Lemire's rejection removes the bias. The first test only saves the division.
             if rest >= count or rest >= WORD % count:
                 return product >> WORD_BITS
 

@@ -94,7 +94,7 @@ class NameTree:
                 self._length_changes[node] = self._unflushed[-1]
 
     def commit_inode(self, node: Node, *, only_data: bool = False) -> None:
-        """Make the changes of names durable that the journal has before what the flush of an inode needs."""
+        """Commit the journal of names as far as the flush of an inode needs it."""
         last = (self._length_changes if only_data else self._inode_changes).get(node)
         if last is not None and last in self._unflushed:
             self._make_durable(self._unflushed[self._unflushed.index(last) :: -1])
@@ -116,6 +116,7 @@ class NameTree:
         self._unflushed = [change for change in self._unflushed if change not in wanted]
 
     def _before(self, change: NameChange, later: Sequence[NameChange]) -> bool:
+        """Whether a change must be durable before some later ones can be."""
         return self._medium.name_order is NameOrder.KEPT or any(other.follows(change) for other in later)
 
     def after_crash(self, choices: Choices) -> NameTree:
@@ -135,7 +136,8 @@ class NameTree:
                     fates = node.fates(may_mix=None if mixed_left is None else mixed_left > 0)
                     fate = choices.pick(fates, f"fate of {prefix}{name}")
                     survivor = node.survivor(choices, prefix + name, fate)
-                    mixed_left = None if mixed_left is None else mixed_left - (fate is Fate.MIXED)
+                    if mixed_left is not None and fate is Fate.MIXED:
+                        mixed_left -= 1
                 else:
                     assert isinstance(survivor, Directory)
                     pending.append((node, survivor, f"{prefix}{name}/"))

@@ -152,19 +152,19 @@ class SimulatedDisk:
             raise ValueError(f"{path}: writes at {position}, but the file has {size} bytes")
         fails = self._begin("write")
         room = len(data) if self.capacity is None else max(self.capacity - self._used, 0) + size - position
-        fits = min(room, len(data))
-        if fails or fits < len(data):
-            fits = self.choices.choose(fits + 1, f"written to {path} before the error")
+        length = min(room, len(data))
+        if fails or length < len(data):
+            length = self.choices.choose(length + 1, f"written to {path} before the error")
         if self.operations == self.misdirect_at:
-            misdirect_write(self._names.root, file, position, data[:fits], self.choices)
+            misdirect_write(self._names.root, file, position, data[:length], self.choices)
         else:
-            file.write(position, data[:fits])
+            file.write(position, data[:length])
         self._used += len(file.content) - size
         self._names.log_inode(file, changes_length=len(file.content) != size)
         self._end("write of {} bytes at {} to {}", len(data), position, path)
         if fails:
             raise DiskError(errno.EIO, "the write failed", path)
-        if fits < len(data):
+        if length < len(data):
             raise DiskFull(errno.ENOSPC, f"no room for {len(data)} bytes at {position}", path)
 
     def truncate(self, path: str, size: int) -> None:
@@ -234,7 +234,7 @@ class SimulatedDisk:
         self._names.flush(directory)
         self.done = self.operations
 
-    # ----------------------------------------------------------------------------------------------------- what befalls
+    # ----------------------------------------------------------------------------------------------------------- faults
 
     def crash(self, choices: Choices) -> SimulatedDisk:
         """Choose the disk that is left if power fails now. This disk does not change, so all outcomes can be tried."""
@@ -270,7 +270,7 @@ class SimulatedDisk:
             raise ValueError(f"{path}: bit {bit} of byte {position}; the file has {len(file.content)} bytes of 8 bits")
         file.rot(position, bit)
 
-    # ----------------------------------------------------------------------------------------------------------- inside
+    # -------------------------------------------------------------------------------------------------------- internals
 
     def _node(self, parts: tuple[str, ...], path: str) -> Node:
         if self._crashed:

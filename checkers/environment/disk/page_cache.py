@@ -225,8 +225,8 @@ class _Crash:
         """Choose a version of a sector, or a combination of two versions."""
         where = f"{self._name} at {start}"
         count = len(versions)
-        tears = count > 1 and self._file.medium.tears_max != 0
-        taken = self._choices.choose(count + tears, f"version of {where}")
+        may_tear = count > 1 and self._file.medium.tears_max != 0
+        taken = self._choices.choose(count + 1 if may_tear else count, f"version of {where}")
         if taken < count:
             return self._bytes(versions[taken], start)
         newer = self._choices.choose(count - 1, f"torn begin of {where}")
@@ -240,10 +240,11 @@ class _Crash:
 
 def tearing_points(begin: bytes, end: bytes, at_most: int | None) -> Sequence[int]:
     """The positions where a sector may tear between two versions, so that the result equals neither of them."""
-    differ = [position for position, (one, other) in enumerate(zip(begin, end, strict=True)) if one != other]
-    if not differ:
+    differences = [position for position, (one, other) in enumerate(zip(begin, end, strict=True)) if one != other]
+    if not differences:
         return ()
-    points = range(differ[0] + 1, differ[-1] + 1)
+    points = range(differences[0] + 1, differences[-1] + 1)
     if at_most is None or len(points) <= at_most:
         return points
+    # Take the middle of each of `at_most` equal parts.
     return [points[(2 * number + 1) * len(points) // (2 * at_most)] for number in range(at_most)]

@@ -57,7 +57,7 @@ def watching(world: World | None) -> Iterator[None]:
 
 @cache
 def install_audit_hook() -> None:
-    """Python can't remove it, so there is one for all worlds."""
+    """Install the hook that notices escapes. Python can't remove a hook, so one serves all worlds."""
 
     def audit(event: str, arguments: tuple[Any, ...]) -> None:
         if event in AUDITED and WATCHED.world is not None:
@@ -79,7 +79,7 @@ def open_sockets() -> set[int]:
 
 
 def refuse_new_sockets(world: World, known: set[int]) -> None:
-    """Libraries in C open sockets without an audit event."""
+    """End the run if a socket was opened. Libraries in C do that without an audit event."""
     if open_sockets() - known:
         world.give_up("it leaves the simulation, since it has opened a real socket, maybe in a library in C")
 

@@ -22,7 +22,7 @@ from logproof.checkers.environment.event_loop.replacements import (
 
 @contextmanager
 def replace_kept_clocks() -> Iterator[None]:
-    """Use it within `replacements`. It goes through all objects, so many runs should share it."""
+    """Replace the kept clocks, within `replacements`. This scans all objects, so many runs should share it."""
     with ExitStack() as stack:
         has_frozen_objects = gc.get_freeze_count() > 0
         gc.unfreeze()  # or they would not be found
@@ -33,7 +33,7 @@ def replace_kept_clocks() -> Iterator[None]:
 
 
 class KeptClocks:
-    """Each change is undone when the stack closes."""
+    """Finds the references to real clocks, and replaces them. Each change is undone when the stack closes."""
 
     def __init__(self, stack: ExitStack) -> None:
         self._stack = stack

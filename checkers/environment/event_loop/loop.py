@@ -76,7 +76,10 @@ class Task(asyncio.Task[Any]):
 
 
 class VirtualLoop(asyncio.BaseEventLoop):
-    """The timers of a loop that `is_punctual` are never late. That is for logproof's own code, such as brokers."""
+    """An event loop in the time of a world.
+
+    The timers of a loop that `is_punctual` are never late. That is for logproof's own code, such as brokers.
+    """
 
     _ready: deque[asyncio.Handle]
     _stopping: bool
@@ -90,6 +93,7 @@ class VirtualLoop(asyncio.BaseEventLoop):
         self.run_handle: Callable[[asyncio.Handle], None] = asyncio.Handle._run
         self._is_punctual = is_punctual
         self._timers: list[tuple[float, int, asyncio.TimerHandle]] = []
+        """A heap of (deadline, serial number, timer)."""
         self._numbers = count()
         self._busy_turns = 0
         self._pools: dict[object, Pool] = {}

@@ -23,7 +23,7 @@ RESET: Final = None
 Send = Callable[[bytes | None], None]
 """Takes data, END or RESET to the other end of a connection."""
 Accept = Callable[[Send], Send]
-"""Gets the way to a new client, and returns the way to the server."""
+"""Takes the function that sends to a new client, and returns the one that sends to the server."""
 Schedule = Callable[[float, Callable[[], None]], object]
 """Calls a function at exactly some time."""
 

@@ -103,7 +103,7 @@ def replace_attribute(stack: ExitStack, owner: object, name: str, value: object)
 
 
 def replace_in_modules(stack: ExitStack) -> None:
-    """A module that has done `from time import time` has a name of its own for the function."""
+    """Replace the functions in every module, since `from time import time` gives a module its own reference."""
     simulated = dict(SIMULATED)
     clients = ("confluent_kafka", "Producer"), ("confluent_kafka", "Consumer"), ("confluent_kafka.admin", "AdminClient")
     for module_name, name in clients:
@@ -119,8 +119,8 @@ def replace_in_modules(stack: ExitStack) -> None:
 
 
 def replace_dates(stack: ExitStack) -> None:
-    """`datetime` reads the clock in C. A subclass in its place would break libraries that compare types."""
-    (methods,) = gc.get_referents(vars(datetime))
+    """Patch `datetime`, which reads the clock in C. A subclass would break libraries that compare types."""
+    (methods,) = gc.get_referents(vars(datetime))  # the dict behind the read-only proxy
 
     def update(changes: dict[str, Any]) -> None:
         methods.update(changes)
@@ -144,7 +144,10 @@ def kept_date_methods() -> Iterator[tuple[Callable[..., Any], Callable[..., Any]
 
 
 def refuse_threads(stack: ExitStack, owner: type, name: str) -> None:
-    """Not every Python has an audit event for a new thread, and a pool may have its threads already."""
+    """Make a method that starts threads end the run.
+
+    Not every Python has an audit event for a new thread, and a pool may have its threads already.
+    """
     real = vars(owner)[name]
 
     def method(*arguments: Any, **options: Any) -> Any:

@@ -56,8 +56,8 @@ class RecordedCalls:
     def open(self, path: FileName, flags: int, mode: int = 0o777, *, dir_fd: int | None = None) -> int:
         """Open a file. It may be created or emptied."""
         with self.lock:
-            changes = flags & CHANGING and not (UNNAMED and flags & UNNAMED == UNNAMED)
-            place = self.folder.path_of(path, dir_fd) if changes else None
+            is_unnamed = UNNAMED and flags & UNNAMED == UNNAMED
+            place = self.folder.path_of(path, dir_fd) if flags & CHANGING and not is_unnamed else None
             self.folder.check(place, length=None if flags & os.O_TRUNC else 0)
             is_new = place is not None and not self.folder.exists(place)
             descriptor: int = ORIGINALS["open"](path, flags, mode, dir_fd=dir_fd)

@@ -1,7 +1,7 @@
 """A folder whose changes are recorded as operations of a simulated disk, in their order.
 
 The program works on the real folder, so all that it reads is real. After each system call that changes something,
-`RecordedFolder` is told what was done. It knows files by their inodes, so it can follow a file that is renamed while it
+`RecordedFolder` records what was done. It knows files by their inodes, so it can follow a file that is renamed while it
 is open. A file that was removed while it was open has no name, and nothing of it survives a crash.
 
 Source: the recordings of ALICE (Pillai et al., OSDI 2014) and CrashMonkey (Mohan et al., OSDI 2018).
@@ -109,9 +109,11 @@ class RecordedFolder:
         """A file that differs from what the recorded changes lead to; None if there is none."""
         on_disk = dict(read_folder(self.root))
         expected = dict(self._disk.image)
-        return next(
-            (path for path in sorted({*on_disk, *expected}) if on_disk.get(path, 0) != expected.get(path, 0)), None
-        )
+        missing = object()  # None stands for a directory
+        for path in sorted({*on_disk, *expected}):
+            if on_disk.get(path, missing) != expected.get(path, missing):
+                return path
+        return None
 
     # ------------------------------------------------------------------------------------------------------------ paths
 
@@ -224,13 +226,13 @@ def flags_of(fd: int) -> int:
 
 def files_open_for_writing() -> list[Identity]:
     """The files that this process has open for writing, as far as the operating system lists them."""
-    paths = []
+    identities = []
     for entry in Path("/dev/fd").glob("*"):
         with suppress(OSError):  # the descriptor of the listing itself is closed
             if flags_of(int(entry.name)) & (os.O_WRONLY | os.O_RDWR):
                 status = os.fstat(int(entry.name))
-                paths.append((status.st_dev, status.st_ino))
-    return paths
+                identities.append((status.st_dev, status.st_ino))
+    return identities
 
 
 def read_folder(root: Path) -> Image:
@@ -242,7 +244,10 @@ def read_folder(root: Path) -> Image:
 def write_folder(root: Path, image: Image) -> None:
     """Replace everything below a folder by the files of an image."""
     for path in sorted(root.rglob("*"), key=lambda path: path.parts, reverse=True):
-        path.rmdir() if path.is_dir() and not path.is_symlink() else path.unlink()
+        if path.is_dir() and not path.is_symlink():
+            path.rmdir()
+        else:
+            path.unlink()
     for name, content in image:
         if content is None:
             (root / name).mkdir()
