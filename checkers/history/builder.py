@@ -107,12 +107,12 @@ class HistoryBuilder:
 
     def add_row(self, kind: Kind, key: int = NONE, offset: int = NIL, value: int = NIL) -> None:
         """Add a micro-operation to the event that was begun last. `key` and `value` are codes."""
-        event, kinds, keys, offsets, values = self._row_appenders
-        event(self._count - 1)
-        kinds(kind)
-        keys(key)
-        offsets(offset)
-        values(value)
+        add_event, add_kind, add_key, add_offset, add_value = self._row_appenders
+        add_event(self._count - 1)
+        add_kind(kind)
+        add_key(key)
+        add_offset(offset)
+        add_value(value)
 
     def pair_completions(self, columns: EventColumns) -> CompletionPairs | None:
         """Match the completions among new events with their invokes. None if an event would be refused.
@@ -233,7 +233,7 @@ def int_column(numbers: Sequence[int]) -> NDArray[np.int64]:
 class CompletionPairs:
     """Which invoke each new completion belongs to, and which operations stay open."""
 
-    partner: NDArray[np.int64]  # of each
+    partner: NDArray[np.int64]  # of each new event
     earlier: list[tuple[int, int]]
     """(invoke, completion) of the operations that were invoked before the new events."""
     processes: list[int]

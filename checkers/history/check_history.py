@@ -372,7 +372,7 @@ def apply_isolation(history: History, isolation: Isolation) -> History:
     """The history as a consistency check must see it, given the isolation level of its consumers.
 
     With read_uncommitted, consumers see the records of failed transactions, so these transactions may have happened.
-    With read_committed, a consumer is told the last stable offset as the end of a log. Open transactions hold it back,
+    With read_committed, a consumer gets the last stable offset as the end of a log. Open transactions hold it back,
     so it does not say where the log ends. Such ends are ignored, unless the event says that it was asked for with
     read_uncommitted.
     """
@@ -419,8 +419,8 @@ def operation_starts(history: History) -> NDArray[np.intp]:
     """The events at which operations begin: invokes, and completions without an invoke that say what happened."""
     alone = np.flatnonzero((history.type == EventType.OK) & (history.partner == NONE))
     if len(alone):
-        kinds_seen = np.unique(history.event[history.kind != Kind.OBSERVE])
-        alone = alone[np.isin(alone, kinds_seen)]
+        with_operations = np.unique(history.event[history.kind != Kind.OBSERVE])
+        alone = alone[np.isin(alone, with_operations)]
     return np.sort(np.concatenate([np.flatnonzero(history.type == EventType.INVOKE), alone]))
 
 
@@ -453,9 +453,11 @@ def require_operations(history: History, model: str | OwnModel) -> None:
     observed = model in (LOG, OFFSETS) and any(history.functions.find(name) != NONE for name in OBSERVATIONS)
     if observed or covered_functions(history, (model,)):
         return
-    of = {name: other for other in reversed(tuple(MODELS)) for name in sorted(covered_functions(history, (other,)))}
+    model_of = {
+        name: other for other in reversed(tuple(MODELS)) for name in sorted(covered_functions(history, (other,)))
+    }
     names = [str(history.functions.names[code]) for code in np.unique(history.function[operation_starts(history)])]
-    present = ", ".join(f"{name} ({of.get(name, 'of no model')})" for name in names) or "no operations"
+    present = ", ".join(f"{name} ({model_of.get(name, 'of no model')})" for name in names) or "no operations"
     name = name_of(model)
     raise UserError(f"{history.source}: the model {name} covers none of the operations of this history: {present}")
 

@@ -183,8 +183,8 @@ def _check_family(
     _require_comparable_payloads(fates)
     order = Order(fates)
 
-    def check(each: Settings) -> CheckResult:
-        part_order = order if each is settings else Order(Fates(fates.ledger, each, fates), order)
+    def check(variant: Settings) -> CheckResult:
+        part_order = order if variant is settings else Order(Fates(fates.ledger, variant, fates), order)
         parts = [
             _check_part(history, request, _other_files(part_order, file, histories))
             for file, history in histories.items()
@@ -335,24 +335,21 @@ def _require_comparable_payloads(fates: Fates) -> None:
     messages = fates.messages
     if len({source.format for source in ledger.sources}) < 2 or np.count_nonzero(fates.is_contested) < CONFLICTS_MIN:
         return
-    tables = ((ledger.sends, messages.of_send), (ledger.deliveries, messages.of_delivery))
-    known = [
-        (rows.place[kept] >> LINE_BITS, number[kept])
-        for rows, number in tables
-        for kept in [(rows.payload != UNKNOWN) & (number != NONE)]
-    ]
-    file, message = (np.concatenate(column) for column in zip(*known, strict=True))
-    for number in np.unique(known[1][0]).tolist():
+    is_sent = (ledger.sends.payload != UNKNOWN) & (messages.of_send != NONE)
+    is_delivered = (ledger.deliveries.payload != UNKNOWN) & (messages.of_delivery != NONE)
+    reader_file = ledger.deliveries.place[is_delivered] >> LINE_BITS
+    file = np.concatenate((ledger.sends.place[is_sent] >> LINE_BITS, reader_file))
+    message = np.concatenate((messages.of_send[is_sent], messages.of_delivery[is_delivered]))
+    for number in np.unique(reader_file).tolist():
         file_messages = np.unique(message[file == number])
         if (
             np.count_nonzero(fates.is_contested[file_messages]) >= CONFLICTS_MIN
             and not np.isin(file_messages, message[file != number]).any()
         ):
             contested = int(file_messages[fates.is_contested[file_messages]][0])
-            one, other = (
-                describe(fates, message)
-                for message in (contested, fates.first_at_offset[contested] + (not messages.is_rival[contested]))
-            )
+            first = fates.first_at_offset[contested]
+            one = describe(fates, contested)
+            other = describe(fates, first if messages.is_rival[contested] else first + 1)
             raise UserError(
                 f"{ledger.sources[number].name}: no payload is the same as in the other files: at offset "
                 f"{one['offset']} of {one['key']}, {format_value(one['value'])} stands against "

@@ -97,9 +97,8 @@ def find_uncovered_operations(
         return UncoveredOperations()
     event = operations.event[wanted]
     invoke = operations.invoke[wanted]
-    matters = ~_is_note(history, event) & ~np.isin(
-        history.function[event], _function_codes(history, (*HARMLESS_FUNCTIONS, *ignored))
-    )
+    matters = ~_is_note(history, event)
+    matters &= ~np.isin(history.function[event], _function_codes(history, (*HARMLESS_FUNCTIONS, *ignored)))
     matters &= ~np.isin(event, understood_events(history))
     event = event[matters]
     invoke = invoke[matters]
@@ -158,8 +157,8 @@ def unify_register_operations(history: History) -> History:
         replacements = {Kind.GET: Kind.READ, Kind.PUT: Kind.WRITE}
     kind = history.kind.copy()
     value = history.value
-    for word, other in replacements.items():
-        kind[history.kind == word] = other
+    for old_kind, new_kind in replacements.items():
+        kind[history.kind == old_kind] = new_kind
     if Kind.GET in replacements:  # a store has the empty text where a register has nothing
         value = np.where(value == INTERNED + history.values.find(""), NIL, value)
     return replace(history, kind=kind, value=value)
@@ -167,8 +166,8 @@ def unify_register_operations(history: History) -> History:
 
 def _covers_deletes(models: Sequence[str | OwnModel], kinds: frozenset[Kind]) -> bool:
     """Whether the models that check these kinds include deletes."""
-    of_it = [MODELS[model].kinds for model in models if isinstance(model, str) and kinds & set(MODELS[model].kinds)]
-    return all(Kind.DELETE in kinds for kinds in of_it)
+    kinds_by_model = [MODELS[model].kinds for model in models if isinstance(model, str)]
+    return all(Kind.DELETE in model_kinds for model_kinds in kinds_by_model if kinds & set(model_kinds))
 
 
 def _is_note(history: History, event: Events) -> NDArray[np.bool_]:

@@ -175,6 +175,7 @@ def _layout_of_json(start: bytes, name: str) -> str:
     ):
         return "json-export"
     with suppress(UserError, StopIteration):
-        if b"\n" in next(JsonObjects(name).objects([start]))[1]:
+        _, first_object = next(JsonObjects(name).objects([start]))
+        if b"\n" in first_object:
             return "json"
     return "json" if start.lstrip().startswith(b"[") else "json-lines"

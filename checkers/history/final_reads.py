@@ -28,7 +28,8 @@ class FinalReads:
 def final_reads(history: History) -> FinalReads | None:
     """The reads with the field `final?`, or else each process's last one if it began after all adds. None if none."""
     outcome = outcomes(history)
-    (adds, added_at), (reads, read_at) = (rows_at_outcomes(history, [kind]) for kind in (Kind.ADD, Kind.READ))
+    adds, added_at = rows_at_outcomes(history, [Kind.ADD])
+    reads, read_at = rows_at_outcomes(history, [Kind.READ])
     reads = reads[outcome[read_at] == EventType.OK]
     read_at = read_at[outcome[read_at] == EventType.OK]
     marked = [event for event, fields in history.fields.items() if fields.get("final?") or fields.get("final")]
@@ -37,8 +38,8 @@ def final_reads(history: History) -> FinalReads | None:
         last = {(history.process[event], history.key[row]): event for row, event in zip(reads, read_at, strict=True)}
         is_final = np.isin(read_at, [*last.values()]) & (history.partner[read_at] > added_at.max(initial=NONE))
     finals = reads[is_final]
-    begun = history.partner[read_at[is_final]].min(initial=len(history))
-    is_certain = (outcome[added_at] == EventType.OK) & (added_at < begun)
+    first_invoke = history.partner[read_at[is_final]].min(initial=len(history))
+    is_certain = (outcome[added_at] == EventType.OK) & (added_at < first_invoke)
     is_possible = ~is_certain & (outcome[added_at] != EventType.FAIL)
     values = list[Json]()
     bad_values = list[Json]()
@@ -51,26 +52,26 @@ def final_reads(history: History) -> FinalReads | None:
         low = (history.initial if isinstance(history.initial, int) else 0) + sum(certain)
         low += sum(amount for amount in possible if amount < 0)
         sums = low, low + sum(map(abs, possible))
-        own = [history.decode_value(int(code)) for code in history.value[finals[history.key[finals] == key]]]
-        values += own
-        bad_values += unexplained_values(own, low, possible)
+        key_values = [history.decode_value(int(code)) for code in history.value[finals[history.key[finals] == key]]]
+        values += key_values
+        bad_values += unexplained_values(key_values, low, possible)
     return FinalReads(tuple(values), tuple(bad_values), sums) if values else None
 
 
 def unexplained_values(values: list[Json], low: int, possible: list[int]) -> list[Json]:
     """The values that are not the lowest sum plus the sizes of some of the possible adds."""
     span = sum(map(abs, possible))
-    reachable = 1
+    reachable = 1  # bit n is set if some of the adds sum up to n
     if span <= SUMS_MAX:
         for amount in possible:
             reachable |= reachable << abs(amount)
-    return [
-        value
-        for value in values
-        if not (
-            isinstance(value, int) and 0 <= value - low <= span and (span > SUMS_MAX or reachable >> value - low & 1)
-        )
-    ]
+
+    def is_explained(value: Json) -> bool:
+        if not isinstance(value, int) or not 0 <= value - low <= span:
+            return False
+        return span > SUMS_MAX or bool((reachable >> (value - low)) & 1)
+
+    return [value for value in values if not is_explained(value)]
 
 
 def amount_of(history: History, row: int) -> int:

@@ -57,7 +57,8 @@ def find_initial_value(history: History, result: Linearizability, steps_max: int
     failure = result.violation
     if failure is None or result.model not in INITIAL_VALUE_TYPES or history.initial is not None:
         return None
-    for value in dict.fromkeys(_candidate_values(history, failure.key, failure.unplaceable[0][0])):
+    failing_event, _ = failure.unplaceable[0]
+    for value in dict.fromkeys(_candidate_values(history, failure.key, failing_event)):
         start = history.decode_value(value)
         fits = start is not None and isinstance(start, INITIAL_VALUE_TYPES[result.model])
         if fits and verdict_of(replace(history, initial=start), result.model, steps_max=steps_max) == "holds":

@@ -1,7 +1,7 @@
 """Operations of a history as short labels: `send x 7 -> @3`, `poll x @0..@4 (5 records)`, `cas 1->2`, `get k -> "ab"`.
 
 A label has the input of an operation, its output after an arrow, and in brackets how it ended if it was not ok. Names
-and values come from strangers. So a label is a single line of bounded length, without control characters or characters
+and values are untrusted input. So a label is a single line of bounded length, without control characters or characters
 that change the direction of text.
 
 Left out: fields of events (groups, generations); times.
@@ -179,7 +179,7 @@ def _format_poll(history: History, records: list[int], *, completed: bool) -> st
     for key, group in groupby(records, key=lambda row: int(history.key[row])):
         rows = list(group)
         known = [f"@{history.offset[row]}" for row in (rows[0], rows[-1]) if history.offset[row] != NIL]
-        offsets = [known[0] if len(rows) == 1 or known[0] == known[-1] else "..".join(known)] if known else []
+        offsets = ["..".join(dict.fromkeys(known))] if known else []
         count = f"({quantity(len(rows), 'record')})"
         parts.append(" ".join([format_name(history.decode_key(key)), *offsets, count]))
     return f"poll {', '.join(_shorten(parts))}"

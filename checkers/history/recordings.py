@@ -98,11 +98,11 @@ class Recordings:
         return name, f"./{name}", str(self._paths[number]), Path(name).name
 
     def tool_files(self) -> list[tuple[int, OpenFile]]:
-        """The files that are no histories, each after its number."""
+        """The files that are no histories, each with its number."""
         return [(number, file) for number, file in enumerate(self.files) if file.format not in READERS]
 
     def histories(self) -> Iterator[tuple[int, History]]:
-        """Read and yield the histories, each after its number."""
+        """Read and yield the histories, each with its number."""
         files = sorted(enumerate(self.files), key=lambda entry: entry[1].name)  # so that their order changes nothing
         return ((number, file.read_history()) for number, file in files if file.format in READERS)
 

@@ -80,8 +80,8 @@ def join_anomalies(parts: Sequence[CheckResult]) -> tuple[dict[str, Sequence[Evi
     anomalies = dict[str, Sequence[Evidence]]()
     allowed = dict[str, str]()
     for name in dict.fromkeys(name for part in parts for name in part.anomalies):
-        having = [part for part in parts if name in part.anomalies]
-        chosen = [result for result in having if name not in result.allowed] or having
+        affected = [part for part in parts if name in part.anomalies]
+        chosen = [result for result in affected if name not in result.allowed] or affected
         anomalies[name] = chain_findings(
             [(np.arange(len(part.anomalies[name])), _Labelled(part, name)) for part in chosen]
         )
@@ -94,12 +94,12 @@ def join_anomalies(parts: Sequence[CheckResult]) -> tuple[dict[str, Sequence[Evi
 class _Labelled:
     """Gives the evidence of a result. That of one history names events by their indexes, so it gets its file."""
 
-    found: CheckResult
+    result: CheckResult
     name: str
 
     def __call__(self, row: int) -> Evidence:
-        analysis = self.found.analysis
-        evidence = self.found.anomalies[self.name][row]
+        analysis = self.result.analysis
+        evidence = self.result.anomalies[self.name][row]
         return evidence if analysis is None else {"file": analysis.history.source, **evidence}
 
 

@@ -14,21 +14,24 @@ from logproof.checkers.history.history import NIL, NONE, EventType, History, Kin
 from logproof.checkers.history.topics import CREATE, DELETE, span_of, topic_of, topic_operations
 
 MOVED_KINDS = (Kind.SEND, Kind.RECORD, Kind.ASSIGN, Kind.SUBSCRIBE, Kind.COMMIT, Kind.FETCH, Kind.END, Kind.OBSERVE)
+VALUE, OFFSET = range(2)
+"""The parts of `Mention.content`."""
 
 
 def restarts(history: History) -> dict[str, list[tuple[int, int]]]:
     """For each topic, the first and last event of each period in which it was deleted, and perhaps created again."""
-    by_key: dict[str, list[tuple[int, int]]] = {}
+    periods: dict[str, list[tuple[int, int]]] = {}
     deleted: set[str] = set()
     for operation in topic_operations(history):
         for topic in operation.topics:
             if operation.function == DELETE and topic not in deleted:
-                by_key.setdefault(topic, []).append((operation.begin, operation.end))
+                periods.setdefault(topic, []).append((operation.begin, operation.end))
                 deleted.add(topic)
             elif operation.function == CREATE and topic in deleted and operation.is_certain:
-                by_key[topic][-1] = (by_key[topic][-1][0], operation.end)
+                begin, _ = periods[topic][-1]
+                periods[topic][-1] = (begin, operation.end)
                 deleted.remove(topic)
-    return by_key
+    return periods
 
 
 def separate_restarts(history: History) -> History:
@@ -86,16 +89,15 @@ def _lifetimes(history: History, mentions: list[Mention]) -> Iterator[tuple[int,
     """The rows of one key, each with the number of deletions before it, or with None if that is not known."""
     sent: dict[tuple[int, int], list[Mention]] = {}
     for mention in mentions:
-        if mention.kind == Kind.SEND and mention.content[1] != NIL:
+        if mention.kind == Kind.SEND and mention.content[OFFSET] != NIL:
             sent.setdefault(mention.content, []).append(mention)
     placed = {send.begin for sends in sent.values() for send in sends}
     loose = [mention for mention in mentions if mention.kind == Kind.SEND and mention.begin not in placed]
-    matched = dict(_match_records(history, mentions, sent, {mention.content[0] for mention in loose}))
-    unsure = _unsure(
-        loose, [mention for mention in mentions if mention.kind == Kind.RECORD and mention.row not in matched], 0
-    )
+    matched = dict(_match_records(history, mentions, sent, {mention.content[VALUE] for mention in loose}))
+    unmatched = [mention for mention in mentions if mention.kind == Kind.RECORD and mention.row not in matched]
+    unsure = _unsure(loose, unmatched, VALUE)
     commits, fetches = ([mention for mention in mentions if mention.kind == kind] for kind in (Kind.COMMIT, Kind.FETCH))
-    unsure |= _unsure(commits, fetches, 1)
+    unsure |= _unsure(commits, fetches, OFFSET)
     return (
         (mention.row, None if mention.row in unsure else matched.get(mention.row, mention.lifetime))
         for mention in mentions
@@ -109,14 +111,14 @@ def _match_records(
 
     A record is older than its poll only if the consumer had not got that far, and no other send can have written it.
     """
-    read: dict[int, tuple[int, int]] = {}
+    positions: dict[int, tuple[int, int]] = {}
     for mention in mentions:
         if mention.kind != Kind.RECORD:
             continue
         value, offset = mention.content
         process = int(history.process[history.event[mention.row]])
         lifetimes = {send.lifetime for send in sent.get(mention.content, ()) if send.begin < mention.end}
-        position = read.get(process, (0, NONE))
+        position = positions.get(process, (0, NONE))
         lifetime = mention.lifetime
         ahead = [lifetime for lifetime in lifetimes if lifetime is not None and (lifetime, offset) > position]
         if lifetime is not None and lifetime in lifetimes:
@@ -124,7 +126,7 @@ def _match_records(
         elif ahead or None in lifetimes:
             lifetime = ahead[0] if len(lifetimes) == len(ahead) == 1 and value not in loose_values else None
             yield mention.row, lifetime
-        read[process] = position if lifetime is None else (lifetime, offset)
+        positions[process] = position if lifetime is None else (lifetime, offset)
 
 
 def _unsure(writes: list[Mention], reads: list[Mention], part: int) -> set[int]:

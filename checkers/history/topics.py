@@ -58,7 +58,7 @@ def topic_operations(history: History) -> list[TopicOperation]:
         if event != begin or outcome == EventType.FAIL:
             continue
         function = history.function_name(event)
-        events = sorted({begin, min(end, len(history) - 1) if end < len(history) else begin})
+        events = sorted({begin, end if end < len(history) else begin})
         rows = [row for event in events for row in history.rows_of(event)]
         if function in (LOG_START, DELETE_RECORDS):
             topics = []

@@ -62,7 +62,7 @@ class Account:
 
     @property
     def doubts(self) -> tuple[str, ...]:
-        """Why nothing found does not mean that nothing is wrong."""
+        """What the files leave open, so that the verdict can't be "holds" even without a finding."""
         return tuple(str(part) for part in self.unread if not part.rule)
 
     @cached_property
@@ -138,7 +138,7 @@ def account_for(fates: Fates, names: Collection[str] = tuple(FINDERS)) -> Accoun
         anomalies["duplicate_output"] = chain_findings(
             [(pipeline.repeated, pipeline.show_repeated) for pipeline in pipelines]
         )
-    sent = np.bincount(ledger.sends.status, minlength=len(Status)).tolist()
+    sends_by_status = np.bincount(ledger.sends.status, minlength=len(Status)).tolist()
     is_unread = messages.is_acknowledged & ~fates.is_read & ~fates.is_gone
     doubts = [NotExamined("a pipeline", text) for pipeline in pipelines if (text := pipeline.doubt())]
     if len(ledger.batches):
@@ -147,12 +147,12 @@ def account_for(fates: Fates, names: Collection[str] = tuple(FINDERS)) -> Accoun
         parts=(fates,),
         pipelines=tuple(pipeline.throughput() for pipeline in pipelines),
         anomalies={name: evidence for name, evidence in anomalies.items() if len(evidence)},
-        acknowledged=sent[Status.CERTAIN],
+        acknowledged=sends_by_status[Status.CERTAIN],
         gone=int(np.count_nonzero(fates.is_gone)),
         never_read=int(np.count_nonzero(is_unread)) + len(fates.unplaced),
         removable=int(np.count_nonzero(is_unread & removal.is_removable))
         + int(np.count_nonzero(removal.logs[ledger.sends.log[fates.unplaced]])),
-        unknown_sends=sent[Status.UNCERTAIN] + sent[Status.PROVED],
+        unknown_sends=sends_by_status[Status.UNCERTAIN] + sends_by_status[Status.PROVED],
         sources=tuple(source for source in ledger.sources if source.format),
         unread=(*ledger.unread, *limits.doubts(fates), *doubts),
         notes=ledger.notes,

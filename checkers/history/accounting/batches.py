@@ -82,11 +82,11 @@ def sequence_repeated(ledger: Ledger) -> Findings:
     rows = _of_logs(ledger)
     is_internal = np.array([log.topic.startswith("__") for log in ledger.logs], bool)  # coordinators always send 0
     rows = rows[(rows[:, PRODUCER] >= 0) & (rows[:, SEQUENCE] >= 0) & ~is_internal[rows[:, LOG]]]
-    who = [PRODUCER, LOG, COPY]
-    rows = rows[np.lexsort(rows[:, [BASE, *who]].T)]
+    writer_columns = [PRODUCER, LOG, COPY]
+    rows = rows[np.lexsort(rows[:, [BASE, *writer_columns]].T)]
     one = rows[:-1]
     other = rows[1:]
-    follows = (one[:, who] == other[:, who]).all(axis=1) & (one[:, LAST] < other[:, BASE])
+    follows = (one[:, writer_columns] == other[:, writer_columns]).all(axis=1) & (one[:, LAST] < other[:, BASE])
     last_sequence = one[:, SEQUENCE] + one[:, LAST] - one[:, BASE]
     epoch_change = other[:, PRODUCER_EPOCH] - one[:, PRODUCER_EPOCH]
     goes_back = sequence_goes_back(other[:, SEQUENCE], last_sequence, epoch_change, other[:, TIME] - one[:, TIME])
@@ -103,4 +103,6 @@ def sequence_repeated(ledger: Ledger) -> Findings:
             "places": [*map(ledger.locate, pair[:, PLACE])],
         }
 
-    return Findings(repeated[np.unique(other[repeated][:, [LOG, BASE]], axis=0, return_index=True)[1]], show)
+    # Each replica may have the same batch, which is reported once.
+    _, first_copies = np.unique(other[repeated][:, [LOG, BASE]], axis=0, return_index=True)
+    return Findings(repeated[first_copies], show)

@@ -79,7 +79,7 @@ def _describe_all(fates: Fates, numbers: Ints) -> Evidence:
 
 
 def _largest_first(fates: Fates, ranges: Ranges, chosen: Bools) -> Ints:
-    """The ranges that have chosen messages."""
+    """The numbers of the ranges that have chosen messages, those with the most first."""
     counts = fates.messages.count(chosen, ranges)
     return descending_order(counts)[: np.count_nonzero(counts)]
 
@@ -122,7 +122,8 @@ def passed_over(fates: Fates) -> list[Evidence] | Findings:
     steps = steps.where(count_in(chosen, steps.low, steps.high) > 0)
     if len(ledger.sources) == 1 and len(steps.low):
         order = np.argsort(steps.low)  # so that the ranges between two steps, which are reduced too, don't overlap
-        steps, bounds = steps.where(order), np.column_stack((steps.low[order], steps.high[order]))
+        bounds = np.column_stack((steps.low[order], steps.high[order]))
+        steps = steps.where(order)
         steps = steps.where(np.minimum.reduceat(first_seen, bounds.ravel())[::2] < steps.place)
     alone = steps.where(~steps.shares)
     shared = steps.where(steps.shares)

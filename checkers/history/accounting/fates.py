@@ -82,7 +82,8 @@ class Fates:
         is_reader[[group for group, _ in self._namesakes]] = True
         commits = Marks.join([ledger.commits, ledger.fetches])
         kept = is_reader[self.group_of[commits.client]]
-        self.commits, self.is_fetched = commits.where(kept), (np.arange(len(commits)) >= len(ledger.commits))[kept]
+        self.is_fetched = (np.arange(len(commits)) >= len(ledger.commits))[kept]
+        self.commits = commits.where(kept)
         """The commits of the groups that have a recorded reader."""
         self.committed = self.messages.find(self.commits.log, self.commits.offset)
         """For each commit, the first message that it does not include."""
@@ -95,12 +96,14 @@ class Fates:
         if len(ledger.sources) == 1:
             return []
         readers = set(np.unique(self.runs.client).tolist())
-        loose = [number for number in sorted(readers) if not ledger.groups[clients[number].group].is_group]
+        readers_without_group = [
+            number for number in sorted(readers) if not ledger.groups[clients[number].group].is_group
+        ]
         committers = (clients[number] for number in np.unique(ledger.commits.client).tolist() if number not in readers)
         return [
             (committer.group, number)
             for committer in committers
-            for number in loose
+            for number in readers_without_group
             if clients[number].name == committer.name and clients[number].file != committer.file
         ]
 
@@ -164,9 +167,9 @@ class Fates:
             after = moves.after[rows]
             place = moves.place[rows]
             file = begin >> LINE_BITS
-            overlaps = ((after >> LINE_BITS != file) | (after <= end)) & (
-                (place >> LINE_BITS != file) | (begin <= place)
-            )
+            begins_before_end = (after >> LINE_BITS != file) | (after <= end)
+            ends_after_begin = (place >> LINE_BITS != file) | (begin <= place)
+            overlaps = begins_before_end & ends_after_begin
             is_blind[rows[overlaps & (group[rows] == self.group_of[client])]] = True
         return moves.where(~is_blind)
 
@@ -183,25 +186,25 @@ class Fates:
         ranges = NO_RANGES
         group = self.group_of[runs.client]
         committing = self.group_of[commits.client]
-        is_loose = ~np.array([group.is_group for group in groups], bool)[group]
-        is_vague = ~np.array([group.names_members for group in groups], bool)[group]
-        chosen = np.append(group[is_vague | (is_loose & runs.shares)], committing)
-        if not is_loose.any():
+        has_no_group = ~np.array([group.is_group for group in groups], bool)[group]
+        names_no_members = ~np.array([group.names_members for group in groups], bool)[group]
+        chosen = np.append(group[names_no_members | (has_no_group & runs.shares)], committing)
+        if not has_no_group.any():
             return ranges
         for number in np.unique(chosen).tolist():
             is_own = committing == number
             latest = np.zeros(len(self.ledger.logs), np.int64)
             if not groups[number].is_group:  # a reader without a group may belong to any group that names no members
-                rows = is_vague
+                rows = names_no_members
             elif not groups[number].names_members:  # any such reader, unless it read after the group's last event
                 np.maximum.at(latest, commits.log[is_own], commits.place[is_own])
                 np.maximum.at(latest, runs.log[group == number], runs.end[group == number])
                 is_late = (runs.begin > latest[runs.log]) & (runs.begin >> LINE_BITS == latest[runs.log] >> LINE_BITS)
-                rows = is_loose & ~is_late
+                rows = has_no_group & ~is_late
             elif number in group:  # the group has polls of its own, so only readers with a committer's name count
                 rows = np.isin(runs.client, [reader for namesake, reader in self._namesakes if namesake == number])
             else:  # the group has only commits, so its polls are those in other files
-                rows = is_loose & ~np.isin(runs.begin >> LINE_BITS, commits.place[is_own] >> LINE_BITS)
+                rows = has_no_group & ~np.isin(runs.begin >> LINE_BITS, commits.place[is_own] >> LINE_BITS)
             ranges |= union(number * self.size + runs.low[rows], number * self.size + runs.high[rows])
         return ranges
 
@@ -266,8 +269,9 @@ class Fates:
     @cached_property
     def own_commits(self) -> Moves:
         """The moves of clients from their last delivery to the offset that they commit."""
-        rows = np.flatnonzero(self.run_of_commit[0] != NONE)
-        run = self.run_of_commit[0][rows]
+        run_of_commit, _ = self.run_of_commit
+        rows = np.flatnonzero(run_of_commit != NONE)
+        run = run_of_commit[rows]
         runs = self.runs
         place = self.commits.place[rows]
         after = np.minimum(runs.end[run], place)
@@ -314,12 +318,8 @@ class Fates:
         message = points % self.size
         log_start = points - message + self.messages.begin[self.messages.log[message]]
         # From a member's first position back to the last recorded delivery of its group, or to the start of the log.
-        return union(
-            np.maximum(
-                np.append(0, self.given_to_groups.high)[np.searchsorted(self.given_to_groups.low, points)], log_start
-            ),
-            points,
-        )
+        delivered_end = np.append(0, self.given_to_groups.high)[np.searchsorted(self.given_to_groups.low, points)]
+        return union(np.maximum(delivered_end, log_start), points)
 
     @cached_property
     def _outside_files(self) -> Ranges:
@@ -342,8 +342,10 @@ class Fates:
             highest = begin[:-1].copy()
             np.minimum.at(lowest, runs.log[is_own], runs.low[is_own])
             np.maximum.at(highest, runs.log[is_own], runs.high[is_own])
-            ranges |= NO_RANGES if client.has_start else union(base + begin[:-1], base + lowest)
-            ranges |= NO_RANGES if client.has_end else union(base + highest, base + begin[1:] - 1)
+            if not client.has_start:
+                ranges |= union(base + begin[:-1], base + lowest)
+            if not client.has_end:
+                ranges |= union(base + highest, base + begin[1:] - 1)
         return ranges
 
     def _missed_unless(self, unrecorded: Ranges) -> Ranges:
@@ -506,9 +508,9 @@ class Fates:
         certain that one is gone.
         """
         messages = self.messages
-        first = self.first_at_offset if self.messages.is_rival.any() else None
-        if first is None:
+        if not messages.is_rival.any():
             return messages.is_acknowledged & self.is_lost
+        first = self.first_at_offset
         file = np.append(self.ledger.deliveries.place >> LINE_BITS, NONE)[messages.sighting]
         # The first message at an offset is the one seen last. A rival has given way to it if it was never seen, if one
         # file shows both, or if the first was acknowledged, too.

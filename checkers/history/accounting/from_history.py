@@ -59,9 +59,9 @@ SINGLE_READERS_MAX = 4
 def ledger_of(history: History, settings: Settings) -> Ledger:
     """The ledger of a history. Its logs are the keys of the history, and its payloads the codes of the values."""
     outcome = outcomes(history)
-    given = np.flatnonzero((history.kind == Kind.RECORD) & (outcome[history.event] != EventType.INVOKE))
-    polls = history.event[given]
-    shares = is_subscribed(history, polls, history.key[given], partial=settings.partial)
+    delivered = np.flatnonzero((history.kind == Kind.RECORD) & (outcome[history.event] != EventType.INVOKE))
+    polls = history.event[delivered]
+    shares = is_subscribed(history, polls, history.key[delivered], partial=settings.partial)
     clients = _Clients(history, polls[shares], polls, settings)
 
     def marks(rows: Ints, events: NDArray[Any]) -> Marks:
@@ -74,14 +74,20 @@ def ledger_of(history: History, settings: Settings) -> Ledger:
 
     sent, senders = rows_at_outcomes(history, [Kind.SEND])
     sends = records_of(marks(sent, senders), _payloads(history, settings, sent), STATUS[outcome[senders]])
-    unsure = [event for event, fields in history.fields.items() if fields.get("isolation") == "read_uncommitted"]
-    is_unsure = np.isin(polls, [*unsure, *history.partner[unsure]]) if settings.isolation == "read_committed" else False
-    status = np.where(is_unsure, Status.UNCERTAIN, Status.CERTAIN)
-    deliveries = records_of(marks(given, polls), _payloads(history, settings, given), status, shares=shares)
+    uncommitted_reads = [
+        event for event, fields in history.fields.items() if fields.get("isolation") == "read_uncommitted"
+    ]
+    may_be_aborted = (
+        np.isin(polls, [*uncommitted_reads, *history.partner[uncommitted_reads]])
+        if settings.isolation == "read_committed"
+        else False
+    )
+    status = np.where(may_be_aborted, Status.UNCERTAIN, Status.CERTAIN)
+    deliveries = records_of(marks(delivered, polls), _payloads(history, settings, delivered), status, shares=shares)
     compacted = compacted_topics(history)
     if compacted or settings.compacted:
         sends = _with_keys(history, sends, sent)
-        deliveries = _with_keys(history, deliveries, given)
+        deliveries = _with_keys(history, deliveries, delivered)
     removals = [(NONE, key, EVERYTHING, event) for key, event in history.deleted.items()]
     is_failed = outcome[polls] != EventType.OK
     return Ledger(
@@ -97,7 +103,7 @@ def ledger_of(history: History, settings: Settings) -> Ledger:
         resets=_resets(history, outcome, clients),
         removals=marks_of([*removals, *((NONE, *start) for start in log_starts(history))]),
         blind_spots=marks_of([*_blind_spots(history, outcome, clients)]),
-        failed_polls=marks(given[is_failed], polls[is_failed]),
+        failed_polls=marks(delivered[is_failed], polls[is_failed]),
         compacted=compacted,
         value_at=lambda _, payload: None if payload == NULL else history.decode_value(payload),
         has_polls=bool(np.any(history.type[history.event[history.kind == Kind.POLL]] == EventType.OK)),
@@ -227,7 +233,10 @@ def _assignments(history: History, outcome: Outcomes, clients: _Clients) -> Iter
 
 
 def _resets(history: History, outcome: Outcomes, clients: _Clients) -> Marks:
-    """An assignment discards all positions but those of the keys that it names, unless it seeks to the beginning."""
+    """What each assignment and rebalance does to the positions of its client.
+
+    An assignment discards all positions but those of the keys that it names, unless it seeks to the beginning.
+    """
     is_effective = (outcome == EventType.OK) | (outcome == EventType.INFO)
     replacing = np.flatnonzero(events_of(history, *ASSIGNING) & is_effective)
     rows, naming = rows_at_outcomes(history, [Kind.ASSIGN, Kind.SUBSCRIBE])
@@ -286,5 +295,6 @@ def _with_keys(history: History, records: Records, rows: Ints) -> Records:
     for index in np.flatnonzero(codes >= INTERNED).tolist():
         value: Json = history.decode_value(int(codes[index]))
         if isinstance(value, dict) and value.get("key") is not None:
-            key[index], is_tombstone[index] = digest(value["key"]), value.get("value", True) is None
+            key[index] = digest(value["key"])
+            is_tombstone[index] = value.get("value", True) is None
     return replace(records, key=key[number], is_tombstone=is_tombstone[number])

@@ -31,6 +31,7 @@ BATCH_COLUMNS = 11
 LINE_BITS = 40
 """A place is the number of its file, shifted by this many bits, plus its line, or its event in a history."""
 LINES = (1 << LINE_BITS) - 1
+"""The mask for the line of a place."""
 EVERYTHING = (1 << 63) - 1
 """The log start offset of a partition that may have lost every message."""
 
@@ -65,12 +66,12 @@ class Reset(IntEnum):
     """What an event does to the position of a client."""
 
     DISCARDS = 0
-    KEEPS = 1  # although it discards those in all logs
+    KEEPS = 1  # exempts one log from a DISCARDS for all logs by the same event
     REBALANCES = 2  # within a poll
 
 
 class Offsets(Enum):
-    """What the offsets of a log are worth."""
+    """How far the offsets of a log can be trusted."""
 
     EXACT = auto()
     INVENTED = auto()  # the recording lacks some, and negative ones stand in for them
@@ -252,11 +253,9 @@ class Ledger:
     def is_successful(self) -> Bools:
         """For each delivery, whether it gave a message to an operation that succeeded."""
         successful: Bools = self.deliveries.status != Status.POSITION
-        return (
-            successful & ~np.isin(self.deliveries.place, self.failed_polls.place)
-            if len(self.failed_polls)
-            else successful
-        )
+        if not len(self.failed_polls):
+            return successful
+        return successful & ~np.isin(self.deliveries.place, self.failed_polls.place)
 
     def logs_named(self, name: str, option: str) -> Bools:
         """The logs that a name of a topic or a partition means. Raises UserError if there are none."""

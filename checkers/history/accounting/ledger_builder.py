@@ -252,9 +252,8 @@ class LedgerBuilder:
         others = Records.join([sends, deliveries.where(deliveries.client != client)])
         others = others.where(others.payload != UNKNOWN)
         slot = number_tuples(np.append(client_rows.log, others.log), np.append(client_rows.offset, others.offset))
-        row = last_in_groups(slot[len(client_rows) :], len(slot), np.arange(len(others)), NONE)[
-            slot[: len(client_rows)]
-        ]
+        client_slot, other_slot = np.split(slot, [len(client_rows)])
+        row = last_in_groups(other_slot, len(slot), np.arange(len(others)), NONE)[client_slot]
         client_rows = client_rows.where(row != NONE)
         others = others.where(row[row != NONE])
         if not len(client_rows) or (client_rows.payload == others.payload).any():
@@ -296,7 +295,7 @@ class LedgerBuilder:
         """The deliveries, and for each summary all messages that are known between its first and its last."""
         acknowledged = sends.where((sends.status == Status.CERTAIN) & (sends.offset != NIL))
         known = Records.join([acknowledged, deliveries.where(deliveries.status != Status.POSITION)])
-        rows = np.unique(number_tuples(known.log, known.offset), return_index=True)[1]
+        _, rows = np.unique(number_tuples(known.log, known.offset), return_index=True)
         offset = known.offset[rows]
         bounds = np.searchsorted(known.log[rows], np.arange(len(self.logs) + 1))
         marks = []
@@ -310,13 +309,12 @@ class LedgerBuilder:
             ]
             # The count includes the first and the last message, whose offsets were printed.
             unknown += max(summary.count - 2 - int(high - low), 0)
-            if np.count_nonzero(rows[low:high] < len(acknowledged)) > summary.count - 2 and not removable(
-                self.logs[summary.log]
-            ):
+            acknowledged_between = np.count_nonzero(rows[low:high] < len(acknowledged))
+            if acknowledged_between > summary.count - 2 and not removable(self.logs[summary.log]):
                 short.append(summary)
         if short:
             first = short[0]
-            name = self.sources[short[0].place >> LINE_BITS].name
+            name = self.sources[first.place >> LINE_BITS].name
             reason = (
                 f"{name} has {quantity(first.count, 'message')} from offset {first.first} to {first.last} of "
                 f"{self.logs[first.log].name}, but more were acknowledged. To see which are missing, run the tool with "

@@ -21,14 +21,15 @@ GROUPS = "whether a group has missed messages"
 
 
 def doubts(fates: Fates) -> Iterator[NotExamined]:
-    """Why nothing found does not mean that nothing is wrong."""
+    """What the recordings leave open, so that the verdict can't be "holds" even without a finding."""
     messages = fates.messages
     settings = fates.settings
-    unread = [
-        *(_unread_files(fates) if settings.partial and not settings.pipelines else ()),
-        *_unread_ends(fates),
-        *(_unread_between(fates) if settings.partial or not settings.drained else ()),
-    ]
+    unread: list[NotExamined] = []
+    if settings.partial and not settings.pipelines:
+        unread += _unread_files(fates)
+    unread += _unread_ends(fates)
+    if settings.partial or not settings.drained:
+        unread += _unread_between(fates)
     yield from unread or _unread_messages(fates)
     yield from _late_deliveries(fates)
     yield from _open_transactions(fates)
@@ -128,7 +129,8 @@ def _unread_files(fates: Fates) -> Iterator[NotExamined]:
     is_read = np.isin(topic, topic[is_compared])
     file_of = np.array([client.file for client in ledger.clients], np.int64)
     has_sent, has_read = np.zeros((2, len(ledger.clients)), bool)
-    has_sent[sends.client[sends.status == Status.CERTAIN]] = has_read[sends.client[is_read[sends.log]]] = True
+    has_sent[sends.client[sends.status == Status.CERTAIN]] = True
+    has_read[sends.client[is_read[sends.log]]] = True
     for file in np.setdiff1d(file_of[has_sent], file_of[has_read]).tolist():
         yield NotExamined(
             f"the messages of {ledger.sources[file].name}",
@@ -187,11 +189,12 @@ def _late_deliveries(fates: Fates) -> Iterator[NotExamined]:
     ledger = fates.ledger
     runs = fates.runs
     is_tool = np.array(
-        [ledger.sources[client.file].index is None and not client.shows_order for client in ledger.clients]
+        [ledger.sources[client.file].index is None and not client.shows_order for client in ledger.clients], bool
     )
-    steps = fates.steps.where(np.flatnonzero(is_tool[fates.steps.client] * ~fates.steps.shares))
+    steps = fates.steps.where(np.flatnonzero(is_tool[fates.steps.client] & ~fates.steps.shares))
     late = fates.of_clients(steps.client, steps.low, steps.high)
-    late &= fates.of_clients(runs.client, runs.low, runs.high) if len(late) else late
+    if len(late):
+        late &= fates.of_clients(runs.client, runs.low, runs.high)
     if len(late):
         client, message = divmod(int(late.low[0]), fates.size)
         first = evidence.describe(fates, message)

@@ -27,7 +27,8 @@ def inconsistent_offsets(fates: Fates) -> Sequence[Evidence]:
     if not fates.is_contested.any():
         return []
     known = np.flatnonzero(fates.is_contested & messages.is_known)
-    known = known[np.lexsort((messages.sighting[known], fates.writer[known] % (1 << 62), fates.first_at_offset[known]))]
+    writer_rank = fates.writer[known] % (1 << 62)  # so that NONE, which is -1, comes last
+    known = known[np.lexsort((messages.sighting[known], writer_rank, fates.first_at_offset[known]))]
     _, begin, count = np.unique(fates.first_at_offset[known], return_index=True, return_counts=True)
 
     def show(slot: int) -> Evidence:
@@ -148,10 +149,10 @@ def aborted_read(fates: Fates) -> Sequence[Evidence]:
 def _of_delivery(fates: Fates, row: int, **more: int | str) -> Evidence:
     ledger = fates.ledger
     evidence = describe(fates, int(fates.messages.of_delivery[row]))
-    first = {
-        name: evidence[name] for name in ("key", "value", "offset", *(() if ledger.is_one_history else ["writer"]))
-    }
-    return first | more | {"reader": ledger.locate(ledger.deliveries.place[row])}
+    names = ["key", "value", "offset"]
+    if not ledger.is_one_history:
+        names.append("writer")
+    return {name: evidence[name] for name in names} | more | {"reader": ledger.locate(ledger.deliveries.place[row])}
 
 
 def lost_write(fates: Fates) -> Sequence[Evidence]:
@@ -194,9 +195,10 @@ def unseen(fates: Fates) -> Sequence[Evidence]:
     is_unseen = messages.is_acknowledged & ~fates.is_read
     if not ledger.has_polls or not (is_unseen.any() or len(fates.unplaced)):
         return []
-    is_unseen &= (
-        ~removal.is_removable & ~fates.is_gone if fates.settings.partial else ~removal.is_removable | fates.is_lost
-    )
+    if fates.settings.partial:
+        is_unseen &= ~removal.is_removable & ~fates.is_gone
+    else:
+        is_unseen &= ~removal.is_removable | fates.is_lost
     is_unseen &= ~ledger.logs_with(Offsets.RESTARTED)[messages.log]
     unplaced = fates.unplaced[~removal.logs[ledger.sends.log[fates.unplaced]]]
     rows = np.append(messages.acknowledgement[is_unseen], unplaced)

@@ -1,7 +1,8 @@
 """Numbers the messages of a ledger in the order of their logs.
 
 A message is identified by its offset; `checkers.history.accounting.payloads` says which ones are copies of each other.
-Two different payloads at one offset are two messages, and so are two acknowledgements of it.
+Two different payloads at one offset are two messages, and so are two acknowledgements of it. A slot is an offset of a
+log, and its rivals are its messages after the first.
 Each log is followed by one number that stands for no message, so that no range of messages reaches from one log into
 the next.
 """
@@ -106,16 +107,16 @@ def number_messages(ledger: Ledger) -> Messages:
     sends = ledger.sends
     deliveries = ledger.deliveries
     has_offset = sends.offset != NIL
-    is_given = deliveries.status != Status.POSITION
-    sent = int(np.count_nonzero(has_offset))
+    is_delivered = deliveries.status != Status.POSITION
+    send_count = int(np.count_nonzero(has_offset))
 
     def both(name: str) -> Ints:
-        return np.concatenate((getattr(sends, name)[has_offset], getattr(deliveries, name)[is_given]))
+        return np.concatenate((getattr(sends, name)[has_offset], getattr(deliveries, name)[is_delivered]))
 
     slot, slot_log, slot_offset = _number_slots(both("log"), both("offset"), len(ledger.logs))
     payload = both("payload")
     acknowledged = np.flatnonzero(sends.status[has_offset] == Status.CERTAIN)
-    rivals, rival = _find_rivals(slot, payload, acknowledged, sent, len(slot_log))
+    rivals, rival = _find_rivals(slot, payload, acknowledged, send_count, len(slot_log))
     rival_slot = np.zeros(rival.max(initial=NONE) + 1, np.int64)
     rival_slot[rival] = slot[rivals]
     first, rival_number = _numbers_of(slot_log, rival_slot)
@@ -126,8 +127,8 @@ def number_messages(ledger: Ledger) -> Messages:
     size = len(offset)
     of_send = np.full(len(sends), NONE)
     of_delivery = np.full(len(deliveries), NONE)
-    of_send[has_offset] = number[:sent]
-    of_delivery[is_given] = number[sent:]
+    of_send[has_offset] = number[:send_count]
+    of_delivery[is_delivered] = number[send_count:]
     is_failed = np.zeros(size, bool)
     is_failed[of_send[has_offset & (sends.status == Status.FAILED)]] = True
     acknowledgement = last_in_groups(number[acknowledged], size, np.flatnonzero(has_offset)[acknowledged], NONE)
@@ -143,7 +144,7 @@ def number_messages(ledger: Ledger) -> Messages:
         of_send=of_send,
         of_delivery=of_delivery,
         acknowledgement=acknowledgement,
-        sighting=first_in_groups(number[sent:], size, np.flatnonzero(is_given), NONE),
+        sighting=first_in_groups(number[send_count:], size, np.flatnonzero(is_delivered), NONE),
         is_written=is_written,
         is_void=is_failed & ~is_written,
     )

@@ -109,11 +109,11 @@ class Order:
         """Whether a rebalance may have moved the consumer of each step, because it had the key from a subscription."""
         rows = self._ledger.deliveries
         subscribed = [client.is_subscribed for client in self._ledger.clients]
-        is_open, is_said = (
+        is_undeclared, is_declared = (
             np.array([is_subscribed is wanted for is_subscribed in subscribed], bool)[rows.client[steps.after]]
             for wanted in (None, True)
         )
-        explained: Bools = is_said | (is_open & (rows.shares[steps.before] | rows.shares[steps.after]))
+        explained: Bools = is_declared | (is_undeclared & (rows.shares[steps.before] | rows.shares[steps.after]))
         return explained & ~steps.is_internal
 
     def gravest_polls(self, *, skips: bool) -> tuple[Steps, bool]:
@@ -135,7 +135,7 @@ class Order:
         return self._findings(self._ledger.sends, _of_kind(self.sends, internal=internal, skips=skips))
 
     def _steps(self, rows: Records, message: Ints, is_failed: Bools | None) -> Steps:
-        """The steps in some rows. The first row of a transaction follows the last one of a transaction that held."""
+        """The steps in some rows. The first row of a transaction follows the last row that did not fail."""
         is_chosen = self._shows_order[rows.client] & (rows.status != Status.POSITION)
         order = np.flatnonzero(is_chosen & ~self._ledger.logs_with(Offsets.RESTARTED)[rows.log])
         track = (self._process[rows.client] * len(self._ledger.logs) + rows.log)[order]
@@ -151,8 +151,8 @@ class Order:
             previous = here - 1
         else:
             here = np.flatnonzero(follows)
-            held = np.maximum.accumulate(np.where(is_failed[order], NONE, np.arange(len(order))))[here - 1]
-            previous = np.where(rows.place[order[here]] == rows.place[order[here - 1]], here - 1, held)
+            last_success = np.maximum.accumulate(np.where(is_failed[order], NONE, np.arange(len(order))))[here - 1]
+            previous = np.where(rows.place[order[here]] == rows.place[order[here - 1]], here - 1, last_success)
             kept = (previous != NONE) & (track[previous] == track[here]) & (position[here] - position[previous] != 1)
             here = here[kept]
             previous = previous[kept]

@@ -140,14 +140,14 @@ class Pipeline:
         """The inputs that a recorded process which sends outputs was given, and committed in the same turn."""
         fates = self._fates
         runs = self._fates.runs
-        run = self._fates.run_of_commit[0]
+        run, _ = fates.run_of_commit
         highest = np.zeros(len(runs), np.int64)
         np.maximum.at(highest, runs.turn[run[run != NONE]], fates.committed[run != NONE])
         is_own = self._sends_outputs[runs.client] & (fates.group_of[runs.client] == self._group)
         return union(runs.low[is_own], np.minimum(runs.high, highest[runs.turn])[is_own]).fold(len(fates.messages))
 
     def _enclosed_inputs(self) -> Bools:
-        """The inputs between two others from whose outputs a reader went to the other."""
+        """The inputs for which a reader went from the output of an earlier input to that of a later one."""
         fates = self._fates
         messages = self._fates.messages
         runs = self._fates.runs
@@ -171,16 +171,16 @@ class Pipeline:
                 np.stack((inputs[is_first], inputs[np.roll(is_first, -1)] + 1))
             )
         enclosed = [union(*np.concatenate(ranges, axis=1)) for ranges in by_log.values()]
-        numbers = np.array([str(log.name).rpartition("-")[2] for log in fates.ledger.logs])
+        partitions = np.array([str(log.name).rpartition("-")[2] for log in fates.ledger.logs])
         logs = np.flatnonzero(self._out_logs & (np.diff(messages.begin) > 1))
         pairs = np.unique(np.column_stack((messages.log[origin], messages.log[output])), axis=0)
-        times = 1 if np.array_equal(numbers[pairs[:, 0]], numbers[pairs[:, 1]]) else len(logs)
+        times = 1 if np.array_equal(partitions[pairs[:, 0]], partitions[pairs[:, 1]]) else len(logs)
         lows = [output[:0], *(each.low for each in enclosed)]
         highs = [output[:0], *(each.high for each in enclosed)]
         return union(np.concatenate(lows), np.concatenate(highs), times).fold(len(messages))
 
     def throughput(self) -> Throughput:
-        """The counts."""
+        """How many inputs there are, and what became of them."""
         group = None if self._group == NONE else self._fates.ledger.groups[self._group].label
         inputs = len(self._inputs)
         done = int(np.count_nonzero(self._has_output))
@@ -196,15 +196,13 @@ class Pipeline:
         if self._may_be_nameless:
             return f"{self._option}: some inputs have no output, unless it is one whose payload or id is not recorded."
         if self._due == 0 and (counts.pending or not counts.inputs):
-            return (
+            reason = (
                 f"{self._option}: the recording does not show that any input was processed. If outputs have other "
                 "payloads than their inputs, use --id."
-                + (
-                    " If nothing is missing from the recording, use --no-partial."
-                    if self._fates.settings.partial
-                    else ""
-                )
             )
+            if self._fates.settings.partial:
+                reason += " If nothing is missing from the recording, use --no-partial."
+            return reason
         return None
 
     def show_missing(self, message: int) -> Evidence:

@@ -18,20 +18,23 @@ def prove_sends(ledger: Ledger, *, partial: bool) -> Ledger:
     A send is recognised by its offset and payload, or in a whole recording by a payload that no other send has.
     """
     sends = ledger.sends
-    given = ledger.deliveries
-    is_open = sends.status == Status.UNCERTAIN
-    if not (is_open if len(ledger.failed_polls) else sends.offset[is_open] != NIL).any():  # then nothing would follow
+    deliveries = ledger.deliveries
+    is_uncertain = sends.status == Status.UNCERTAIN
+    is_worth_proving = is_uncertain if len(ledger.failed_polls) else sends.offset[is_uncertain] != NIL
+    if not is_worth_proving.any():
         return ledger
-    wanted = sends.payload[is_open]
+    wanted = sends.payload[is_uncertain]
     rows = np.flatnonzero(np.isin(sends.payload, wanted))
-    read = given.where(ledger.is_successful & (given.status == Status.CERTAIN) & np.isin(given.payload, wanted))
+    read = deliveries.where(
+        ledger.is_successful & (deliveries.status == Status.CERTAIN) & np.isin(deliveries.payload, wanted)
+    )
     both = Records.join([sends.where(rows), read])
     content = number_tuples(both.log, both.payload)
     is_unique = (np.bincount(content[: len(rows)], minlength=len(both)) == 1)[content] & (both.payload != UNKNOWN)
     offset = np.where(is_unique & (not partial), 0, both.offset)
     message = number_tuples(content, offset)
     is_read = np.isin(message[: len(rows)], message[len(rows) :]) & (offset[: len(rows)] != NIL)
-    is_proved = is_open & np.isin(sends.place, sends.place[rows[is_read]])
+    is_proved = is_uncertain & np.isin(sends.place, sends.place[rows[is_read]])
     return replace(ledger, sends=replace(sends, status=np.where(is_proved, np.int8(Status.PROVED), sends.status)))
 
 
@@ -88,21 +91,23 @@ def place_acknowledgements(ledger: Ledger) -> Ledger:
     """Give written messages without an offset the offsets at which their payloads were seen, in the same order."""
     sends = ledger.sends
     deliveries = ledger.deliveries
-    loose = np.flatnonzero((sends.offset == NIL) & _is_written(sends) & (sends.payload != UNKNOWN))
-    if len(loose) == 0:
+    unplaced = np.flatnonzero((sends.offset == NIL) & _is_written(sends) & (sends.payload != UNKNOWN))
+    if len(unplaced) == 0:
         return ledger
-    loose = loose[np.argsort(sends.status[loose], kind="stable")]
-    placed = sends.where((sends.offset != NIL) & np.isin(sends.payload, sends.payload[loose]))
-    both = Records.join([placed, deliveries.where(np.isin(deliveries.payload, sends.payload[loose]))])
+    unplaced = unplaced[np.argsort(sends.status[unplaced], kind="stable")]
+    placed = sends.where((sends.offset != NIL) & np.isin(sends.payload, sends.payload[unplaced]))
+    both = Records.join([placed, deliveries.where(np.isin(deliveries.payload, sends.payload[unplaced]))])
     _, first = np.unique(number_tuples(both.log, both.offset, both.payload), return_index=True)
-    free = both.where(first[first >= len(placed)])
-    content = number_tuples(np.append(sends.log[loose], free.log), np.append(sends.payload[loose], free.payload))
-    turns = np.append(rank_in_groups(content[: len(loose)]), rank_in_groups(content[len(loose) :]))
+    unclaimed = both.where(first[first >= len(placed)])
+    content = number_tuples(
+        np.append(sends.log[unplaced], unclaimed.log), np.append(sends.payload[unplaced], unclaimed.payload)
+    )
+    turns = np.append(rank_in_groups(content[: len(unplaced)]), rank_in_groups(content[len(unplaced) :]))
     pair = number_tuples(content, turns)
     offsets = np.full(len(pair), NIL)
     offset = sends.offset.copy()
-    offsets[pair[len(loose) :]] = free.offset
-    offset[loose] = offsets[pair[: len(loose)]]
+    offsets[pair[len(unplaced) :]] = unclaimed.offset
+    offset[unplaced] = offsets[pair[: len(unplaced)]]
     return replace(ledger, sends=replace(sends, offset=offset, is_guessed=sends.offset == NIL))
 
 
@@ -169,9 +174,8 @@ def _may_cross(given: Records, sent: Records) -> Bools:
     )
     is_repeated |= (at_slot > same) & (given.payload != UNKNOWN)
     order = np.lexsort((given.log, given.client))
-    is_repeated[order] |= ~is_group_start(given.client[order], given.log[order]) & (
-        np.diff(given.offset[order], prepend=-1) <= 0
-    )
+    goes_back = np.diff(given.offset[order], prepend=-1) <= 0
+    is_repeated[order] |= ~is_group_start(given.client[order], given.log[order]) & goes_back
     return is_repeated
 
 

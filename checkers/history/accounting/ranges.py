@@ -22,15 +22,16 @@ class Ranges:
     def __or__(self, other: Ranges) -> Ranges:
         if not len(self):
             return other
-        return self._combine(other, 1, 1) if len(other) else self
+        return self._combine(other, weight=1, least=1) if len(other) else self
 
     def __and__(self, other: Ranges) -> Ranges:
-        return self._combine(other, 1, 2) if len(self) and len(other) else NO_RANGES
+        return self._combine(other, weight=1, least=2) if len(self) and len(other) else NO_RANGES
 
     def __sub__(self, other: Ranges) -> Ranges:
-        return self._combine(other, -1, 1) if len(self) and len(other) else self
+        return self._combine(other, weight=-1, least=1) if len(self) and len(other) else self
 
     def _combine(self, other: Ranges, weight: int, least: int) -> Ranges:
+        """The integers that score at least `least`, with 1 for being in this set and `weight` for the other."""
         points = np.concatenate((self.low, self.high, other.low, other.high))
         return _sweep(
             points, np.repeat((1, -1, weight, -weight), (len(self), len(self), len(other), len(other))), least
@@ -41,8 +42,8 @@ class Ranges:
         before = np.append(0, np.cumsum(self.high - self.low))
 
         def count_below(points: Ints) -> Ints:
-            begun = np.searchsorted(self.low, points)
-            counts: Ints = before[begun] - np.maximum(np.append(0, self.high)[begun] - points, 0)
+            ranges_below = np.searchsorted(self.low, points)
+            counts: Ints = before[ranges_below] - np.maximum(np.append(0, self.high)[ranges_below] - points, 0)
             return counts
 
         return count_below(high) - count_below(low)

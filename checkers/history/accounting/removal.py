@@ -93,8 +93,9 @@ def _is_newest(ledger: Ledger, messages: Messages) -> Bools:
     is_tombstone = np.zeros(size, bool)
     for rows, number in ((sends, messages.of_send), (ledger.deliveries, messages.of_delivery)):
         known = (number != NONE) & (rows.key != UNKNOWN)
-        key[number[known]], is_tombstone[number[known]] = rows.key[known], rows.is_tombstone[known]
-    loose = sends.where((messages.of_send == NONE) & (sends.status != Status.FAILED))
+        key[number[known]] = rows.key[known]
+        is_tombstone[number[known]] = rows.is_tombstone[known]
+    unplaced = sends.where((messages.of_send == NONE) & (sends.status != Status.FAILED))
     stored = np.flatnonzero(~messages.is_void & (messages.offset >= 0))
     log = messages.log[stored]
     logs = len(ledger.logs)
@@ -103,8 +104,8 @@ def _is_newest(ledger: Ledger, messages: Messages) -> Bools:
     keyless = key[stored] == UNKNOWN
     is_newest &= stored > last_in_groups(log[keyless], logs, stored[keyless], NONE)[log]
     is_newest |= stored == last_in_groups(log, logs, stored, NONE)[log]
-    unsure = {ledger.logs[number].topic for number in np.unique(loose.log[loose.key == UNKNOWN])}
+    unsure = {ledger.logs[number].topic for number in np.unique(unplaced.log[unplaced.key == UNKNOWN])}
     is_sure = np.array([log.topic not in unsure and log.offsets is Offsets.EXACT for log in ledger.logs], bool)
     newest = np.zeros(size, bool)
-    newest[stored] = is_newest & is_sure[log] & ~np.isin(key[stored], loose.key[loose.key != UNKNOWN])
+    newest[stored] = is_newest & is_sure[log] & ~np.isin(key[stored], unplaced.key[unplaced.key != UNKNOWN])
     return newest & ~is_tombstone

@@ -21,7 +21,8 @@ def offset_rewind(fates: Fates) -> Findings:
     runs = fates.runs
     commits = fates.ledger.commits
     rows = np.flatnonzero(~(runs.goes_forward & runs.keeps_assignment) & runs.is_ordered & (runs.high > runs.low))
-    rows = rows[: None if len(commits) else 0]
+    if not len(commits):
+        rows = rows[:0]
     client: Ints = np.append(runs.client[rows], commits.client).astype(np.int64)
     place = np.append(runs.begin[rows], commits.place)
     same = number_tuples(fates.group_of[client], np.append(runs.log[rows], commits.log), place >> LINE_BITS)
@@ -69,5 +70,5 @@ def repeated_payload(fates: Fates) -> Findings:
         }
 
     # Payloads are numbered by hashes, which differ between processes. So their first copies break ties.
-    first_copies = np.unique(number, return_index=True)[1]
+    _, first_copies = np.unique(number, return_index=True)
     return Findings(np.lexsort((first_copies, -counts))[: np.count_nonzero(counts > 1)], show)

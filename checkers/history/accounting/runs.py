@@ -101,7 +101,7 @@ def find_runs(ledger: Ledger, messages: Messages) -> Runs:
         low=low,
         high=high,
         first_offset=heads.offset,
-        last_offset=offset[last] - is_position,
+        last_offset=offset[last] - is_position,  # a position ends just before its offset
         begin=heads.place,
         end=rows.place[order[last]],
         since=since[first],

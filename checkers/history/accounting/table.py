@@ -47,37 +47,39 @@ def balances_of(fates: Fates) -> tuple[Balance, ...]:
     given = fates.given_to_groups
     readers = _readers(fates)
     everything = _whole_topics(fates, readers)
-    begun = everything - fates.below(fates.starts) if fates.settings.partial else everything
+    from_start = everything - fates.below(fates.starts) if fates.settings.partial else everything
     passed = fates.missed | fates.skipped_by_groups
     rest = everything - given - passed
     reached = fates.below(given.high) | fates.below_commits
-    is_left = messages.is_acknowledged & ~fates.is_gone
+    survives = messages.is_acknowledged & ~fates.is_gone
     acknowledged = _acknowledged_by_topic(fates)
     delivered = _count(fates, given, None)
     again = _count(fates, _given_again(fates), None)
     confirmed = _count(fates, given, messages.is_acknowledged)
-    missed = _count(fates, passed, fates.is_due | fates.is_gone) + _count(fates, rest & begun, fates.is_gone)
-    removed = _count(fates, passed, is_left & removal.is_compacted) + _count(
-        fates, rest & reached, is_left & removal.is_removable
-    )
-    removed += _count(fates, rest - reached, is_left & removal.is_deleted)
-    early = _count(fates, rest & fates.below(fates.starts), is_left & ~removal.is_removable)
-    early += _count(fates, rest - begun, fates.is_gone)
+    missed = _count(fates, passed, fates.is_due | fates.is_gone) + _count(fates, rest & from_start, fates.is_gone)
+    removed = _count(fates, passed, survives & removal.is_compacted)
+    removed += _count(fates, rest & reached, survives & removal.is_removable)
+    removed += _count(fates, rest - reached, survives & removal.is_deleted)
+    early = _count(fates, rest & fates.below(fates.starts), survives & ~removal.is_removable)
+    early += _count(fates, rest - from_start, fates.is_gone)
     rows = []
     for group, topic in readers:
         cell = (group, topic)
         total = acknowledged[topic]
         waiting = total - confirmed[cell] - missed[cell] - removed[cell] - early[cell]
-        numbers = (
-            delivered[cell],
-            again[cell],
-            missed[cell],
-            waiting,
-            early[cell],
-            removed[cell],
-            delivered[cell] - confirmed[cell],
+        balance = Balance(
+            topic,
+            ledger.groups[group].label,
+            acknowledged=total,
+            delivered=delivered[cell],
+            delivered_more_than_once=again[cell],
+            missed=missed[cell],
+            not_read_yet=waiting,
+            before_start=early[cell],
+            removed=removed[cell],
+            unacknowledged=delivered[cell] - confirmed[cell],
         )
-        rows.append(Balance(topic, ledger.groups[group].label, total, *numbers))
+        rows.append(balance)
     read = {topic for _, topic in readers}
     rows += [
         Balance(topic, None, count, 0, 0, 0, count, 0, 0, 0)
@@ -120,8 +122,9 @@ def _given_again(fates: Fates) -> Ranges:
     """What a group was given more than once. Readers without a group count each for itself."""
     runs = fates.runs
     together = np.array([group.is_group for group in fates.ledger.groups], bool)[fates.group_of[runs.client]]
-    alone = fates.of_clients(runs.client[~together], runs.low[~together], runs.high[~together], 2)
-    return fates.of_groups(runs.client[together], runs.low[together], runs.high[together], 2) | fates.to_groups(alone)
+    alone = fates.of_clients(runs.client[~together], runs.low[~together], runs.high[~together], times=2)
+    in_groups = fates.of_groups(runs.client[together], runs.low[together], runs.high[together], times=2)
+    return in_groups | fates.to_groups(alone)
 
 
 def _count(fates: Fates, ranges: Ranges, chosen: Bools | None) -> Cells:

@@ -103,6 +103,9 @@ def allowed_in(order: Order) -> dict[str, str]:
     """The anomalies that the settings allow, without those of polls that no subscription explains."""
     reasons = allowed_anomalies(order.fates.settings)
     for name, skips in (("poll_skip", True), ("nonmonotonic_poll", False)):
-        if name in reasons and not order.gravest_polls(skips=skips)[1]:
+        if name not in reasons:
+            continue
+        _, is_explained = order.gravest_polls(skips=skips)
+        if not is_explained:
             del reasons[name]
     return reasons

@@ -83,6 +83,7 @@ def is_retained(log: Ints, offset: Ints, leader_epoch: Ints) -> Bools:
     kept = np.ones(len(log), bool)
     kept[:-1] = (log[1:] != log[:-1]) | (offset[1:] != offset[:-1])
     ranks = number_pairs(np.zeros(len(epoch), np.int64), epoch).number
+    # With the log in the high digits, one running maximum serves all logs.
     packed = log * (int(ranks.max(initial=0)) + 1) + ranks
     kept &= packed >= np.maximum.accumulate(packed)
     result = np.zeros(len(log), bool)
@@ -99,6 +100,7 @@ def sequence_steps(batches: Batches, among: Ints) -> tuple[Ints, Ints, Ints]:
     before = among[near]
     after = among[near + 1]
     expected = (batches.base[before] + batches.count[before]) % SEQUENCES
+    # Sequence numbers wrap around, so the signed difference is taken the shorter way.
     missed = (batches.base[after] - expected + SEQUENCES // 2) % SEQUENCES - SEQUENCES // 2
     is_gap = missed != 0
     return after[is_gap], before[is_gap], missed[is_gap]

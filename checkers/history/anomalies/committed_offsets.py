@@ -87,13 +87,14 @@ def position_operations(analysis: Analysis) -> Iterator[tuple[tuple[str | None, 
             begin = int(history.partner[event])
             ok = analysis.outcome[event] == EventType.OK
             offset = int(history.offset[row])
-            begin = event if history.type[event] == EventType.INVOKE or begin == NONE else begin
+            if history.type[event] == EventType.INVOKE or begin == NONE:
+                begin = event
             end = event if ok else None
             if not ok and reader_of_event[event] != NONE:
                 end = max(begin, int(reader_of_event[event]))
             offset = NOWHERE if offset == NIL else offset
-            of = (string_field(history, event, "group"), int(history.key[row]))
-            yield of, PositionOperation(event, begin, end, offset, kind == Kind.COMMIT, bool(ok))
+            group_and_key = (string_field(history, event, "group"), int(history.key[row]))
+            yield group_and_key, PositionOperation(event, begin, end, offset, kind == Kind.COMMIT, bool(ok))
 
 
 def first_readers(analysis: Analysis) -> Ints:
@@ -110,13 +111,13 @@ def committed_offset_regression(analysis: Analysis) -> list[Evidence]:
     """Offsets that were committed or fetched although they are lower than all that may have been in force."""
     history = analysis.history
     by_register: dict[tuple[str | None, int], dict[int, PositionOperation]] = {}
-    for of, operation in position_operations(analysis):
-        by_register.setdefault(of, {})[operation.event] = operation
+    for group_and_key, operation in position_operations(analysis):
+        by_register.setdefault(group_and_key, {})[operation.event] = operation
     by_event: list[tuple[int, Evidence]] = []
     for (group, key), operations in by_register.items():
         register = Register()
-        for event, ends, operation in begins_and_ends([*operations.values()]):
-            if not ends:
+        for event, is_end, operation in begins_and_ends([*operations.values()]):
+            if not is_end:
                 register.begin(operation)
             elif (higher := register.end(operation)) is not None:
                 later: Json = None if operation.offset == NOWHERE else operation.offset

@@ -67,20 +67,22 @@ def find_cycles(name: str, analysis: Analysis) -> Findings:
     """The cycles of a class, shortest first."""
     wanted = CLASSES[name]
     graph = analysis.compute_once(dependency_graph)
-    closed = analysis.compute_once(EdgesOnCycles)
-    rows = closed.of(wanted.kinds)
+    on_cycles = analysis.compute_once(EdgesOnCycles)
+    rows = on_cycles.of(wanted.kinds)
     if not len(rows):
         return Findings(rows, lambda _: {})
     focus = np.isin(graph.edges.kind[rows], np.array(wanted.focus))
     for kinds in wanted.smaller:
-        focus &= ~np.isin(rows, closed.of(kinds))
+        focus &= ~np.isin(rows, on_cycles.of(kinds))
     if not focus.any():
         return Findings(np.empty(0, np.int64), lambda _: {})
     parts = FocusComponents(graph, rows, rows[focus])
     show = partial(cycle_evidence, analysis, parts, wanted.type)
     count = len(parts)
-    first = cache(lambda: sorted(map(show, range(min(count, SORTED_MAX))), key=lambda cycle: len(cycle_edges(cycle))))
-    return Findings(np.arange(count), lambda number: first()[number] if number < SORTED_MAX else show(number))
+    shortest = cache(
+        lambda: sorted(map(show, range(min(count, SORTED_MAX))), key=lambda cycle: len(cycle_edges(cycle)))
+    )
+    return Findings(np.arange(count), lambda number: shortest()[number] if number < SORTED_MAX else show(number))
 
 
 def cycle_edges(evidence: Evidence) -> Sequence[object]:
@@ -178,6 +180,7 @@ class ComponentWalker:
         nodes = nodes[nodes < len(graph.event)]
         self.size = len(nodes)
         self._late: list[int] = []
+        """The nodes in the order of their invocations. Realtime edges lead to those from `_after[node]` on."""
         if len(explicit) < len(rows):
             by_begin = nodes[np.argsort(graph.begin[nodes], kind="stable")]
             self._late = by_begin.tolist()
@@ -188,13 +191,13 @@ class ComponentWalker:
 
     def shortest(self, start: int, goal: int, limit: int) -> list[tuple[int, Hop]] | None:
         """A shortest walk with fewer than `limit` hops, each as (source, hop), or None if there is none."""
-        came: dict[int, tuple[int, Hop]] = {}
+        came_from: dict[int, tuple[int, Hop]] = {}
         queue = deque([(start, 0)])
         reached = len(self._late)
         while queue:
             node, length = queue.popleft()
             if node == goal:
-                return reconstruct_walk(came, start, goal)
+                return reconstruct_walk(came_from, start, goal)
             if length + 1 >= limit:
                 continue
             hops = self._hops.get(node, [])
@@ -203,9 +206,10 @@ class ComponentWalker:
                 reached = after
             self.steps += 1 + len(hops)
             for hop in hops:
-                if hop[0] != start and hop[0] not in came:
-                    came[hop[0]] = (node, hop)
-                    queue.append((hop[0], length + 1))
+                target, _ = hop
+                if target != start and target not in came_from:
+                    came_from[target] = (node, hop)
+                    queue.append((target, length + 1))
         return None
 
 
@@ -215,7 +219,7 @@ def reconstruct_walk(came: Mapping[int, tuple[int, Hop]], start: int, goal: int)
     node = goal
     while node != start:
         walk.append(came[node])
-        node = came[node][0]
+        node, _ = came[node]
     return walk[::-1]
 
 
@@ -226,6 +230,7 @@ def shortest_cycle(parts: FocusComponents, number: int) -> tuple[list[tuple[int,
     walker = ComponentWalker(parts.graph, rows)
     pairs = set(zip(edges.source[rows].tolist(), edges.target[rows].tolist(), strict=True))
     focus = [(int(edges.source[row]), int(edges.target[row]), row) for row in parts.focus(number).tolist()]
+    # An edge whose reverse exists comes first, since no cycle is shorter than these two.
     focus.sort(key=lambda edge: (edge[1], edge[0]) not in pairs)
     best: list[tuple[int, Hop]] = []
     for source, target, row in focus:

@@ -133,7 +133,7 @@ def real_time_edges(event: Ints, begin: Ints, over: Bools) -> Edges:
     ended = np.flatnonzero(over)
     chain = len(event) + np.arange(len(ended))
     last = np.searchsorted(event[ended], begin) - 1
-    begun = np.flatnonzero(last >= 0)
-    source = np.concatenate((ended, chain[:-1], chain[last[begun]]))
-    target = np.concatenate((chain, chain[1:], begun))
+    successors = np.flatnonzero(last >= 0)
+    source = np.concatenate((ended, chain[:-1], chain[last[successors]]))
+    target = np.concatenate((chain, chain[1:], successors))
     return Edges(source, target, np.full(len(source), Edge.REALTIME, np.int8), np.full(len(source), NONE, np.int64))

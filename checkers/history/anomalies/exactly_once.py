@@ -113,23 +113,22 @@ def offsets_of_aborted_transactions(analysis: Analysis) -> list[Evidence]:
     for row, event in zip(fetched.tolist(), history.event[fetched].tolist(), strict=True):
         group = string_field(history, event, "group")
         position = (group, int(history.key[row]), int(history.offset[row]))
-        may_be_older = analysis.settings.partial and history.partner[event] < first_commit.get(
-            position[:2], len(history)
-        )
+        first_committed_at = first_commit.get(position[:2], len(history))
+        may_be_older = analysis.settings.partial and history.partner[event] < first_committed_at
         if (
             position in committers
             and position not in in_force
             and analysis.outcome[event] == EventType.OK
             and not may_be_older
         ):
-            by = committers[position][:COMMITTERS_MAX]
+            transactions = committers[position][:COMMITTERS_MAX]
             evidence.append(
                 {
                     "type": "aborted_offsets",
                     "group": group,
                     "key": analysis.key(int(history.key[row])),
                     "offset": int(history.offset[row]),
-                    "operations": [*map(analysis.index, by), analysis.index(event)],
+                    "operations": [*map(analysis.index, transactions), analysis.index(event)],
                 }
             )
     return evidence

@@ -80,10 +80,10 @@ def realtime_lag(analysis: Analysis) -> Iterator[Lag]:
     """
     history = analysis.history
     ends = OffsetTimes(analysis)
-    shown: dict[int, Positions] = {}
+    highest_by_event: dict[int, Positions] = {}
     for touches in (analysis.sends, analysis.reads):
         for event, key, offset in zip(*(column.tolist() for column in highest_offsets(analysis, touches)), strict=True):
-            highest = shown.setdefault(event, {})
+            highest = highest_by_event.setdefault(event, {})
             highest[key] = max(offset, highest.get(key, NOTHING))
     rows, owner = rows_at_outcomes(history, [Kind.ASSIGN])
     assigned: dict[int, list[int]] = {}
@@ -99,7 +99,7 @@ def realtime_lag(analysis: Analysis) -> Iterator[Lag]:
         elif function == "subscribe":
             of_process[process] = {}
         elif function in ("poll", "txn"):
-            for key, offset in shown.get(event, {}).items():
+            for key, offset in highest_by_event.get(event, {}).items():
                 positions[key] = max(offset, positions.get(key, NOTHING))
             of_process[process] = positions
             yield from lags(analysis, ends, event, positions)

@@ -79,8 +79,9 @@ class Owners:
 
         The cost is proportional to the number of these keys and of those that the member shares with others.
         """
+        group, _ = member
         for key in keys:
-            holders = self.holders.setdefault((member[0], key), Holders())
+            holders = self.holders.setdefault((group, key), Holders())
             holders.drop(member)
             if holders.of:
                 for other in (member, next(iter(holders.of))):
@@ -89,7 +90,7 @@ class Owners:
             if generation is not None:
                 yield from ((other, key) for other in holders.continue_in(member, generation))
         for key in [*self.shared.get(member, {})]:
-            holders = self.holders[member[0], key]
+            holders = self.holders[group, key]
             if generation not in (None, holders.of[member].latest):
                 yield from ((other, key) for other in holders.continue_in(member, generation))
 
@@ -104,8 +105,9 @@ class Owners:
                 self.revoke(member, [key])
 
     def revoke(self, member: Member, keys: Sequence[int]) -> None:
+        group, _ = member
         for key in keys:
-            holders = self.holders.setdefault((member[0], key), Holders())
+            holders = self.holders.setdefault((group, key), Holders())
             holders.drop(member)
             self.shared.get(member, {}).pop(key, None)
             if len(holders.of) == 1:
@@ -121,7 +123,8 @@ def two_owners(analysis: Analysis) -> list[Evidence]:
     """
     history = analysis.history
     owners = Owners()
-    codes = [history.functions.find(name) for name in ("assigned", "revoked")]
+    revoked = history.functions.find("revoked")
+    codes = [history.functions.find("assigned"), revoked]
     evidence: list[Evidence] = []
     for event in np.flatnonzero(np.isin(history.function, codes) & (history.type != EventType.INVOKE)).tolist():
         group = string_field(history, event, "group")
@@ -130,18 +133,19 @@ def two_owners(analysis: Analysis) -> list[Evidence]:
         if not member:
             owners.forget(group, keys, history.process, int(history.process[event]))
             continue
-        if history.function[event] == codes[1]:
+        if history.function[event] == revoked:
             owners.revoke((group, member), keys)
             continue
         generation = int_field(history, event, "generation")
         for other, key in owners.assign((group, member), generation, keys, event):
+            _, other_name = other
             since = owners.holders[group, key].of[other].event
             evidence.append(
                 {
                     "group": group,
                     "generation": generation,
                     "key": history.decode_key(key),
-                    "members": [other[1], member],
+                    "members": [other_name, member],
                     "operations": [analysis.index(since), analysis.index(event)],
                 }
             )
@@ -156,7 +160,8 @@ class Fences:
 
     def raise_to(self, scope: Scope, number: int, event: int) -> None:
         """Fence a number and all lower ones in a scope."""
-        if number > self.of_scope.get(scope, UNFENCED)[0]:
+        highest_fenced, _ = self.of_scope.get(scope, UNFENCED)
+        if number > highest_fenced:
             self.of_scope[scope] = (number, event)
 
     def find_fence(self, scopes: list[Scope], number: int) -> Fence | None:
@@ -187,17 +192,18 @@ def zombie_write(analysis: Analysis) -> list[Evidence]:
     actions: dict[int, list[GuardedAction]] = {}
     for event, action in [*writes(analysis), *commits(analysis)]:
         actions.setdefault(event, []).append(action)
-    raising = dict[int, list[tuple[Scope, int]]]()
+    fencings_at = dict[int, list[tuple[Scope, int]]]()
     for event, scope, number in fencings(analysis):
-        raising.setdefault(event, []).append((scope, number))
-    under_way = {int(history.partner[event]): event for event in actions}
+        fencings_at.setdefault(event, []).append((scope, number))
+    completion_of = {int(history.partner[event]): event for event in actions}
     by_event: list[tuple[int, Evidence]] = []
-    for event in sorted({*under_way, *raising} - {NONE}):
-        for action in actions.get(under_way.get(event, NONE), []):
+    for event in sorted({*completion_of, *fencings_at} - {NONE}):
+        for action in actions.get(completion_of.get(event, NONE), []):
             fence = fences.find_fence(action.scopes, action.number)
             if action.succeeded and fence is not None:
-                by_event.append((under_way[event], action.evidence | {"fenced_by": analysis.index(fence[1])}))
-        for scope, number in raising.get(event, []):
+                _, fencing_event = fence
+                by_event.append((completion_of[event], action.evidence | {"fenced_by": analysis.index(fencing_event)}))
+        for scope, number in fencings_at.get(event, []):
             fences.raise_to(scope, number, event)
     return [evidence for _, evidence in sorted(by_event, key=lambda item: item[0])]
 

@@ -20,6 +20,7 @@ def highest_before(group: Ints, value: Ints) -> Ints:
     if not len(group):
         return np.empty(0, np.int64)
     position = np.arange(len(group))
+    # Each group is raised above the one before it, so that one running maximum serves all groups.
     raised = group * (value.max() + 2) + value + 1
     running = np.maximum.accumulate(raised)
     first = is_group_start(group)
@@ -57,7 +58,7 @@ class EarliestTable:
         first = np.searchsorted(self.place, low)
         end = np.searchsorted(self.place, high)
         earliest = np.full(len(low), NONE, np.int64)
-        level = np.frexp(np.maximum(end - first, 1))[1] - 1
+        level = np.frexp(np.maximum(end - first, 1))[1] - 1  # log2 of the length, rounded down
         for number, table in enumerate(self.levels):
             queries = np.flatnonzero((level == number) & (end > first))
             left = table[first[queries]]

@@ -59,9 +59,9 @@ def _sends(history: History) -> Sends:
     partner = history.partner[event]
     of_partner = np.where(partner == NONE, EventType.INFO, history.type[partner])
     invoked = history.type[event] == EventType.INVOKE
-    counts = (history.type[event] == EventType.OK) | (invoked & (of_partner != EventType.OK))
-    rows = rows[counts]
-    state = np.where(invoked, of_partner, EventType.OK)[counts].astype(np.int64)
+    is_counted = (history.type[event] == EventType.OK) | (invoked & (of_partner != EventType.OK))
+    rows = rows[is_counted]
+    state = np.where(invoked, of_partner, EventType.OK)[is_counted].astype(np.int64)
     return Sends(
         event=invoke_of(history, rows),
         row=rows,
@@ -120,18 +120,18 @@ def _place_by_value(sends: Sends, records: Records) -> Ints:
 
     A send without an offset is placed where a poll returned its value, if that is unambiguous.
     """
-    lost = np.flatnonzero((sends.entry == NONE) & (sends.state != EventType.FAIL))
+    unplaced = np.flatnonzero((sends.entry == NONE) & (sends.state != EventType.FAIL))
     claimed = np.isin(records.entry, sends.entry[sends.entry != NONE])
     entry, first_index = np.unique(records.entry[~claimed], return_index=True)
-    key = np.concatenate([sends.key[lost], records.key[~claimed][first_index]])
-    value = np.concatenate([sends.value[lost], records.value[~claimed][first_index]])
-    of_sends, of_entries = np.split(number_tuples(key, value), [len(lost)])
+    key = np.concatenate([sends.key[unplaced], records.key[~claimed][first_index]])
+    value = np.concatenate([sends.value[unplaced], records.value[~claimed][first_index]])
+    of_sends, of_entries = np.split(number_tuples(key, value), [len(unplaced)])
     count = len(key) + 1
     single = (np.bincount(of_sends, minlength=count) == 1) & (np.bincount(of_entries, minlength=count) == 1)
     entry_of = np.full(count, NONE, np.int64)
     entry_of[of_entries] = entry
     placed = sends.entry.copy()
-    placed[lost] = np.where(single[of_sends], entry_of[of_sends], NONE)
+    placed[unplaced] = np.where(single[of_sends], entry_of[of_sends], NONE)
     return placed
 
 

@@ -48,11 +48,12 @@ class Graph:
         inner = np.flatnonzero((part[self.source] == part[self.target]) & (part[self.source] > 0))
         inner = inner[np.argsort(part[self.source[inner]], kind="stable")]
         bounds = np.arange(1, len(first) + 2)
-        of_nodes, of_edges = (np.searchsorted(part[of], bounds) for of in (nodes, self.source[inner]))
+        node_starts = np.searchsorted(part[nodes], bounds)
+        edge_starts = np.searchsorted(part[self.source[inner]], bounds)
         number = np.zeros(len(label), np.int64)
         for index in range(len(first)):
-            part_nodes = nodes[of_nodes[index] : of_nodes[index + 1]]
-            edges = inner[of_edges[index] : of_edges[index + 1]]
+            part_nodes = nodes[node_starts[index] : node_starts[index + 1]]
+            edges = inner[edge_starts[index] : edge_starts[index + 1]]
             number[part_nodes] = np.arange(len(part_nodes))
             yield Graph(self.name[part_nodes], number[self.source[edges]], number[self.target[edges]])
 

@@ -70,9 +70,9 @@ def implied_levels(level: str) -> tuple[str, ...]:
     if level not in LEVELS:
         raise UserError(f"unknown consistency level {level!r}; choose from {', '.join(LEVELS)}")
     below = {level}
-    for name, one in LEVELS.items():
+    for name, definition in LEVELS.items():
         if name in below:
-            below.update(one.implies)
+            below.update(definition.implies)
     return tuple(name for name in reversed(LEVELS) if name in below)
 
 

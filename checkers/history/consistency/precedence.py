@@ -55,15 +55,17 @@ class Order:
 
 def session_order(observed: ObservedLogs) -> Order:
     """The order without real time."""
-    of = _operations(observed)
-    return _order(observed, of, [*_response_edges(observed), *_session_edges(observed, of)])
+    operations = _operations(observed)
+    return _order(observed, operations, [*_response_edges(observed), *_session_edges(observed, operations)])
 
 
 def real_time_order(observed: ObservedLogs) -> Order:
     """The order with real time."""
-    of = _operations(observed)
+    operations = _operations(observed)
     return _order(
-        observed, of, [*_response_edges(observed), *_session_edges(observed, of), *_real_time_edges(observed, of)]
+        observed,
+        operations,
+        [*_response_edges(observed), *_session_edges(observed, operations), *_real_time_edges(observed, operations)],
     )
 
 
@@ -86,11 +88,11 @@ def _operations(observed: ObservedLogs) -> _Operations:
     )
 
 
-def _order(observed: ObservedLogs, of: _Operations, edges: list[_Edges]) -> Order:
+def _order(observed: ObservedLogs, operations: _Operations, edges: list[_Edges]) -> Order:
     source, target = (np.concatenate(column) for column in zip(*edges, strict=True))
     first_read = len(observed.entries.key)
     first_event = first_read + len(observed.reads.event)
-    first_completion = first_event + len(of.event)
+    first_completion = first_event + len(operations.event)
     count = max(first_completion, int(source.max(initial=NONE)) + 1, int(target.max(initial=NONE)) + 1)
     return Order(observed, Graph(np.arange(count), source, target), first_read, first_event, first_completion)
 
@@ -107,41 +109,41 @@ def _response_edges(observed: ObservedLogs) -> Iterator[_Edges]:
     yield len(entries.key) + missing, reads.missing[missing]
 
 
-def _session_edges(observed: ObservedLogs, of: _Operations) -> Iterator[_Edges]:
+def _session_edges(observed: ObservedLogs, operations: _Operations) -> Iterator[_Edges]:
     """Yield the edges between operations of the same process.
 
     Each event has a node that comes after everything that its process had completed by the end of the event.
     """
-    process = observed.history.process[of.event]
-    done = len(observed.entries.key) + len(observed.reads.event) + np.arange(len(of.event))
+    process = observed.history.process[operations.event]
+    done = len(observed.entries.key) + len(observed.reads.event) + np.arange(len(operations.event))
     order = np.argsort(process, kind="stable")
     one = order[:-1]
     other = order[1:]
     followed = process[one] == process[other]
     yield done[one[followed]], done[other[followed]]
-    before = np.full(len(of.event), NONE, np.int64)
+    before = np.full(len(operations.event), NONE, np.int64)
     before[other[followed]] = done[one[followed]]
-    after = before[of.number] != NONE
-    yield before[of.number[after]], of.node[after]
-    yield of.node[of.binding], done[of.number[of.binding]]
+    after = before[operations.number] != NONE
+    yield before[operations.number[after]], operations.node[after]
+    yield operations.node[operations.binding], done[operations.number[operations.binding]]
 
 
-def _real_time_edges(observed: ObservedLogs, of: _Operations) -> Iterator[_Edges]:
+def _real_time_edges(observed: ObservedLogs, operations: _Operations) -> Iterator[_Edges]:
     """Yield the edges of real time.
 
     Each completion has a node, and these nodes form a chain. An operation leads to the node of its own completion, and
     follows that of the last completion before its invocation.
     """
-    first = len(observed.entries.key) + len(observed.reads.event) + len(of.event)
-    event = of.event[of.number]
+    first = len(observed.entries.key) + len(observed.reads.event) + len(operations.event)
+    event = operations.event[operations.number]
     partner = observed.history.partner[event]
     completion = np.where(partner == NONE, event, partner)
-    times, number = np.unique(completion[of.binding], return_inverse=True)
+    times, number = np.unique(completion[operations.binding], return_inverse=True)
     node = first + np.arange(len(times))
     yield node[:-1], node[1:]
-    yield of.node[of.binding], node[number]
+    yield operations.node[operations.binding], node[number]
     latest = np.searchsorted(times, event) - 1
-    yield first + latest[latest >= 0], of.node[latest >= 0]
+    yield first + latest[latest >= 0], operations.node[latest >= 0]
 
 
 # ----------------------------------------------------------------------------------------------- descriptions of cycles
@@ -172,13 +174,15 @@ def _steps(order: Order, cycle: list[int]) -> list[tuple[int, str, int]]:
 
     Consecutive log edges become one step.
     """
-    done = [(_node_event(order, node), position) for position, node in enumerate(cycle) if node < order.first_event]
-    at = min((event, position) for event, position in done if event is not None)[1]
-    turned = [*cycle[at:], *cycle[:at], cycle[at]]
+    invocations = [
+        (_node_event(order, node), position) for position, node in enumerate(cycle) if node < order.first_event
+    ]
+    _, first = min((event, position) for event, position in invocations if event is not None)
+    rotated = [*cycle[first:], *cycle[:first], cycle[first]]
     steps: list[tuple[int, str, int]] = []
-    start = turned[0]
+    start = rotated[0]
     between = list[int]()
-    for node in turned[1:]:
+    for node in rotated[1:]:
         if node >= order.first_event:
             between.append(node)
             continue

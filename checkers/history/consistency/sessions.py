@@ -88,16 +88,16 @@ def writes_follow_reads(observed: ObservedLogs) -> Iterator[Inconsistency]:
 def _writes(observed: ObservedLogs, time: Ints, among: Bools | None = None) -> _Steps:
     """The sends whose entry is known, or some of them."""
     sends = observed.sends
-    of = np.flatnonzero((sends.entry != NONE) if among is None else (sends.entry != NONE) & among)
-    session = observed.history.process[sends.event[of]].astype(np.int64)
-    return _Steps(session, sends.key[of], sends.event[of], sends.entry[of], time[of])
+    rows = np.flatnonzero((sends.entry != NONE) if among is None else (sends.entry != NONE) & among)
+    session = observed.history.process[sends.event[rows]].astype(np.int64)
+    return _Steps(session, sends.key[rows], sends.event[rows], sends.entry[rows], time[rows])
 
 
 def _last_seen(observed: ObservedLogs, time: Ints, start: int = 0) -> _Steps:
     """The last entry that each read saw, for the reads from number `start` on."""
     reads = observed.reads
-    of = np.flatnonzero(reads.seen != NONE)
-    return _steps_of_reads(observed, of[of >= start], reads.seen[of[of >= start]], time)
+    rows = np.flatnonzero(reads.seen != NONE)
+    return _steps_of_reads(observed, rows[rows >= start], reads.seen[rows[rows >= start]], time)
 
 
 def _returned_records(observed: ObservedLogs) -> _Steps:
@@ -108,8 +108,8 @@ def _returned_records(observed: ObservedLogs) -> _Steps:
 
 def _first_missing(observed: ObservedLogs, time: Ints) -> _Steps:
     """The first entry that each end leaves out."""
-    of = np.flatnonzero(observed.reads.missing != NONE)
-    return _steps_of_reads(observed, of, observed.reads.missing[of], time)
+    rows = np.flatnonzero(observed.reads.missing != NONE)
+    return _steps_of_reads(observed, rows, observed.reads.missing[rows], time)
 
 
 def _first_skipped(observed: ObservedLogs, time: Ints) -> _Steps:
@@ -139,9 +139,9 @@ def _at_or_above(earlier: _Steps, later: _Steps) -> _Pairs:
     entry = np.concatenate([later.entry, earlier.entry])
     order = np.lexsort((is_earlier, np.concatenate([later.time, earlier.time]), group))
     best = highest_before(group[order], np.where(is_earlier, entry, NONE)[order])
-    asking = np.flatnonzero(~is_earlier[order] & (best != NONE))
-    one = order[asking]
-    other = order[best[asking]]
+    candidates = np.flatnonzero(~is_earlier[order] & (best != NONE))
+    one = order[candidates]
+    other = order[best[candidates]]
     event = np.concatenate([later.event, earlier.event])
     is_violated = entry[other] >= entry[one]
     return zip(event[one[is_violated]], event[other[is_violated]], entry[other[is_violated]], strict=True)
@@ -154,10 +154,10 @@ def _inside(earlier: _Steps, gaps: _Steps, high: Ints) -> _Pairs:
     order = np.argsort(spot, kind="stable")
     table = EarliestTable.of(spot[order], earlier.time[order])
     first = table.earliest_within(gaps.session * count + gaps.entry, gaps.session * count + high)
-    asking = np.flatnonzero(first != NONE)
-    other = order[first[asking]]
-    is_inside = earlier.time[other] < gaps.time[asking]
-    one = asking[is_inside]
+    candidates = np.flatnonzero(first != NONE)
+    other = order[first[candidates]]
+    is_inside = earlier.time[other] < gaps.time[candidates]
+    one = candidates[is_inside]
     other = other[is_inside]
     return zip(gaps.event[one], earlier.event[other], earlier.entry[other], strict=True)
 

@@ -49,7 +49,7 @@ def _conflicting_offsets(observed: ObservedLogs) -> Iterator[Inconsistency]:
         one = int(event[before[pair]])
         other = int(event[after[pair]])
         where = int(entry[before[pair]])
-        values = [format_value(observed.history.decode_value(int(value[of]))) for of in (before[pair], after[pair])]
+        values = [format_value(observed.history.decode_value(int(value[row]))) for row in (before[pair], after[pair])]
         predicate = "hold " + (" and ".join(values) if values[0] != values[1] else f"{values[0]} twice")
         operations = "; ".join(format_operation(observed, operation) for operation in (one, other))
         sentence = f"{format_entry(observed, where)} would {predicate}: {operations}"
@@ -64,18 +64,18 @@ def _unsent_records(observed: ObservedLogs) -> Iterator[Inconsistency]:
     code = number_tuples(np.concatenate([sends.key, records.key]), np.concatenate([sends.value, records.value]))
     of_sends, of_records = np.split(code, [len(sends.key)])
     count = int(code.max(initial=0)) + 1
-    might = sends.state != EventType.FAIL
+    is_possible = sends.state != EventType.FAIL
     placed = sends.entry != NONE
-    sent = np.bincount(of_sends[might], minlength=count)
-    found, entry = _distinct(
+    sent = np.bincount(of_sends[is_possible], minlength=count)
+    stored_codes, entry = _distinct(
         np.concatenate([of_sends[placed], of_records]), np.concatenate([sends.entry[placed], records.entry])
     )
-    first = np.searchsorted(found, np.arange(count + 1))
+    first = np.searchsorted(stored_codes, np.arange(count + 1))
     failed = np.full(count, NONE, np.int64)
-    failed[of_sends[~might]] = sends.event[~might]
-    over = np.flatnonzero(np.diff(first)[of_records] > sent[of_records])
-    _, firsts = np.unique(of_records[over], return_index=True)
-    for record in over[np.sort(firsts)]:
+    failed[of_sends[~is_possible]] = sends.event[~is_possible]
+    surplus = np.flatnonzero(np.diff(first)[of_records] > sent[of_records])
+    _, firsts = np.unique(of_records[surplus], return_index=True)
+    for record in surplus[np.sort(firsts)]:
         number = int(of_records[record])
         entries = [int(one) for one in entry[first[number] : first[number + 1]]]
         yield _unsent_violation(observed, int(record), entries, int(sent[number]), int(failed[number]))

@@ -1,7 +1,7 @@
 """What is wrong with a history, the most severe first, and which of it makes a check fail.
 
 The severity of an anomaly is in the catalogue of anomalies. A log has a stale end offset if it would be linearizable
-with clients that may be told an end that is out of date. If nobody has seen the records beyond this end again, the log
+with clients that may read an end that is out of date. If nobody has seen the records beyond this end again, the log
 is shortened, which is a loss. Any other log that is not linearizable has the wrong order, because what it lost is an
 anomaly of its own. All other objects may have lost something if they are not linearizable.
 
@@ -135,7 +135,9 @@ def _findings(outcome: CheckResult, rule: FailureRule) -> Iterator[HistoryFindin
 
 def _other_findings(result: CheckResult, rule: FailureRule) -> Iterator[HistoryFinding]:
     for name, attribute in ON_REQUEST.items():
-        if name in rule.names and result.account is not None and (count := len(getattr(result.account, attribute))):
+        if name not in rule.names or result.account is None:
+            continue
+        if count := len(getattr(result.account, attribute)):
             yield HistoryFinding(name, "order", count, OTHERS[name])
     if result.account is not None and result.account.damage:
         yield HistoryFinding(DAMAGED_BATCH, "loss", len(result.account.damage), OTHERS[DAMAGED_BATCH])

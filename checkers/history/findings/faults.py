@@ -47,11 +47,11 @@ def faults_of(history: History) -> tuple[Fault, ...]:
 
 def announced_faults(history: History) -> int | None:
     """The number of faults that the workload of a recording planned; None if the history doesn't say."""
-    event = history.functions.find(WORKLOAD)
+    function = history.functions.find(WORKLOAD)
     key = history.keys.find("faults")
-    if NONE in (event, key):
+    if NONE in (function, key):
         return None
-    rows = np.flatnonzero((history.function[history.event] == event) & (history.key == key))
+    rows = np.flatnonzero((history.function[history.event] == function) & (history.key == key))
     number = _content(history, int(rows[0])) if len(rows) else None
     return number if type(number) is int else None
 
@@ -94,16 +94,16 @@ def _nemesis_faults(history: History) -> list[Fault]:
     events = np.flatnonzero(history.process == process).tolist() if process != NONE else []
     faults: list[Fault] = []
     open_faults: dict[tuple[str, str], int] = {}
-    done = ""
+    previous_name = ""
     for event in events:
         name = history.function_name(event)
         action, _, target = name.partition("_")
-        begun = next((begun for begun, end in ENDED_BY.items() if end == action), None)
-        if name != done and begun is not None and (begun, target) in open_faults:
-            number = open_faults.pop((begun, target))
+        start_action = next((start_action for start_action, end in ENDED_BY.items() if end == action), None)
+        if name != previous_name and start_action is not None and (start_action, target) in open_faults:
+            number = open_faults.pop((start_action, target))
             faults[number] = replace(faults[number], end=event)
-        elif name != done and action in ENDED_BY and (action, target) not in open_faults:
+        elif name != previous_name and action in ENDED_BY and (action, target) not in open_faults:
             open_faults[action, target] = len(faults)
             faults.append(Fault(name.replace("_", " "), event))
-        done = name
+        previous_name = name
     return faults

@@ -69,7 +69,7 @@ class Losses:
 def losses_of(account: Account, history: History | None = None) -> Losses | None:
     """What became of the acknowledged messages. None if none was acknowledged, or if nobody polled in the history.
 
-    The groups and the example need the history, of which the account must be.
+    The groups and the example need the history from which the account was made.
     """
     if not account.acknowledged or not (history is None or account.fates.ledger.has_polls):
         return None

@@ -176,6 +176,7 @@ class BulkEvents:
         keys = [NONE if line.key is msgspec.UNSET else key_codes[line.key] for line in lines]
         key = int_column(keys)
         raw_values = [line.value for line in lines]
+        # A line may have the names value and key.
         names = 2 * len(lines) - raw_values.count(msgspec.UNSET) - keys.count(NONE)
         values = [None if value is msgspec.UNSET else value for value in raw_values]
         empty = np.fromiter((value is None for value in values), np.bool_, len(values))
@@ -273,7 +274,8 @@ class BulkOperations:
             value[records] = codes
         else:
             cells = np.full(length, None)
-            cells[sends], cells[records] = _object_column(self._sent_values), _object_column(self._record_values)
+            cells[sends] = _object_column(self._sent_values)
+            cells[records] = _object_column(self._record_values)
             value = encode_values(cells.tolist(), builder)
         return RowColumns(kind, key, offset, value)
 

@@ -1,4 +1,4 @@
-"""Reads EDN from strangers as JSON values. The reader streams, keeps its own stack, has limits and runs no code.
+"""Reads untrusted EDN as JSON values. The reader streams, keeps its own stack, has limits and runs no code.
 
 Keywords, symbols and characters become strings. Lists, vectors and sets become lists. The keys of a map become strings
 (3 becomes "3"). Ratios and ##Inf become strings with their text, and 5N and 5M become numbers. Tags are dropped. Each
@@ -93,7 +93,8 @@ class EdnReader:
                 room = EVENT_BYTES_MAX - unfinished - len(rest)
                 if len(waiting) < min(len(rest), BUFFERED_BYTES_MAX, room):
                     continue  # a long token is not looked at again for each chunk of it
-                text, waiting = rest + decode(waiting), b""
+                text = rest + decode(waiting)
+                waiting = b""
                 end = max(text.rfind("\n"), text.rfind(" ")) + 1
                 tokens = TOKEN.findall(text, 0, end)
                 kept = len(tokens.pop()) if tokens and _is_cut(tokens[-1]) else 0

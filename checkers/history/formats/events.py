@@ -57,7 +57,8 @@ class Events:
         """Add an event and its rows. Raises UserError, with the field, if one is missing or has an invalid value."""
         if event.get("f") is None and is_list_transaction(event.get("value")):
             event = {**event, "f": "txn"}  # Elle asks for no function
-        type, function = self._parse_type(event), self._parse_function(event)  # noqa: A001
+        type = self._parse_type(event)  # noqa: A001
+        function = self._parse_function(event)
         self._builder.begin_event(
             type, self._parse_process(event), function, index=self._parse_index(event), time=self._parse_time(event)
         )
@@ -343,9 +344,9 @@ def merge_with_invokes(
     operations = _Operations(builder, columns, rows, pairs)
     first = len(builder)
     invokes = pairs.partner - first
-    invokes[int_column([completion - first for _, completion in pairs.earlier])] = len(invokes) + np.arange(
-        len(pairs.earlier)
-    )
+    # In `operations`, the invokes of earlier blocks follow the new events.
+    with_earlier_invoke = int_column([completion - first for _, completion in pairs.earlier])
+    invokes[with_earlier_invoke] = len(invokes) + np.arange(len(pairs.earlier))
     completions = completions[(operations.count[completions] > 0) | (columns.type[completions] == EventType.OK)]
     invokes = invokes[completions]
     if np.any(operations.count[completions] != operations.count[invokes]) or not IS_OPERATION[operations.kind].all():
@@ -355,12 +356,12 @@ def merge_with_invokes(
     kind = operations.kind
     key = operations.key
     value = operations.value
-    silent = key[here] == NONE
+    lacks_key = key[here] == NONE
     differs = IS_INPUT[kind[here]] & (value[here] != value[before])
     may_repeat_a_list = (kind[here] == Kind.SEND) & (value[before] >= INTERNED)
     if (
         np.any(kind[here] != kind[before])
-        or np.any((key[here] != key[before]) & ~silent)
+        or np.any((key[here] != key[before]) & ~lacks_key)
         or np.any(differs & ((value[here] != NIL) | may_repeat_a_list))
     ):
         return False

@@ -32,7 +32,7 @@ def history_in(directory: Path) -> Path:
 
 def read_both(edn: Iterator[bytes], path: Path, bytes_max: int) -> History:
     """The history of a `history.edn`, with the results of polls that only the `history.txt` beside it has."""
-    text_path = path.with_name(NAMES[1])
+    text_path = path.with_name("history.txt")
     events = JepsenEvents(str(path))
     texts = enumerate(events_of_text(read_chunks(text_path, bytes_max), str(text_path)))
     for number, (line, form) in enumerate(EdnReader(str(path)).forms(edn)):

@@ -46,16 +46,16 @@ def read_text(chunks: Iterable[bytes], name: str) -> History:
 
 
 def events_of_text(chunks: Iterable[bytes], name: str) -> Iterator[tuple[int, dict[str, Json]]]:
-    """Yield the events of a `history.txt`, each after its line."""
-    may_go_on = False
+    """Yield the events of a `history.txt`, each with the number of its line."""
+    error_may_continue = False
     for number, line in numbered_lines(chunks, name):
         text = _decode(line, f"{name}, line {number}")
         match = EVENT.fullmatch(text)
         if match is not None:
             event = _parse_event(match[1], match[2], f"{name}, line {number}")
-            may_go_on = event.get("error") is not None
+            error_may_continue = event.get("error") is not None
             yield number, event
-        elif text.strip() and not may_go_on:
+        elif text.strip() and not error_may_continue:
             requirement = "must be an event: a process, :invoke, :ok, :fail or :info, a function and a value"
             raise UserError(f"{name}, line {number}: {shorten_value(text)}: {requirement}")
 
@@ -100,7 +100,8 @@ def _parse_event(process: str, text: str, place: str) -> dict[str, Json]:
     value = text[start.end() : end]
     error = text[end:].strip()
     if ONLY_AN_ERROR.fullmatch(text):
-        value, error = "nil", value
+        error = value
+        value = "nil"
     forms = _parse_forms(f"({process} {type_} {function} {value})", place)
     if len(forms) != 4:
         raise UserError(f"{place}: {shorten_value(text)}: must be :type :f value, or :type :f value error")

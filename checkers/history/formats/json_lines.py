@@ -96,6 +96,7 @@ class JsonLinesReader:
             return
         colons = line.count(b":")
         brackets = line.count(b"[") + line.count(b"{")
+        # Each name has a colon, so only a line with more colons than names can have a repeated name.
         if (colons != len(event) or brackets > NESTING_MAX) and colons != self._count_names(event):
             self._refuse_repeated_names(line)
         self._keys.add(event, self._line)

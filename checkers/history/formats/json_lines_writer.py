@@ -151,4 +151,7 @@ class Recorder:
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        self.close() if kind else self.finish()
+        if kind:
+            self.close()
+        else:
+            self.finish()

@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
-from itertools import islice
 from typing import Any
 
 import msgspec
@@ -26,10 +25,13 @@ def first_objects(start: bytes) -> Iterator[tuple[dict[str, Any], bool]]:
     Otherwise lines without an object are passed over, and so is what stands before the object of a line.
     """
     text = start.decode("utf-8", "replace")
-    whole = list(islice(_decode_all(decoded for _, decoded in JsonObjects("").objects([text.encode()])), 1))
-    if re.match(r"\s*(?:\[\s*\{|\{\s*\n)", text) or (whole and b"\n" in whole[0][0]):
-        objects = _decode_all(decoded for _, decoded in JsonObjects("").objects([text.encode()]))
-        return ((decoded, False) for _, decoded in objects)
+
+    def objects() -> Iterator[tuple[bytes, dict[str, Any]]]:
+        return _decode_all(data for _, data in JsonObjects("").objects([text.encode()]))
+
+    first_text = next((data for data, _ in objects()), b"")
+    if re.match(r"\s*(?:\[\s*\{|\{\s*\n)", text) or b"\n" in first_text:
+        return ((decoded, False) for _, decoded in objects())
     lines = (line[line.index("{") :].rstrip().removesuffix(",").encode() for line in text.split("\n") if "{" in line)
     return ((decoded, True) for _, decoded in _decode_all(lines))
 

@@ -213,8 +213,8 @@ class Operations:
     def _write_observation(self, event: EventContent) -> None:
         """Any other observation: a row per key if the value has one of the two forms with keys, otherwise one row."""
         match event.value:
-            case dict() as found if found:
-                for name, item in found.items():
+            case dict() as members if members:
+                for name, item in members.items():
                     self._add_row(
                         Kind.OBSERVE, self._fields.encode_member(name, "value"), *self._split_number_and_value(item)
                     )
@@ -240,7 +240,9 @@ def is_list_transaction(value: Json) -> bool:
     def is_access(access: Json) -> bool:
         if type(access) is not list or not access or type(access[0]) is not str:
             return False
-        least, most = TRANSACTION_OPERATIONS.get(access[0], (1, 0))
+        if access[0] not in TRANSACTION_OPERATIONS:
+            return False
+        least, most = TRANSACTION_OPERATIONS[access[0]]
         return least <= len(access) <= most
 
     return type(value) is list and bool(value) and all(map(is_access, value))
@@ -263,8 +265,8 @@ def _is_triple(element: Json) -> bool:
 
 MUST_BE_MICRO_OPERATION = (
     'must be a micro-operation: ["send", key, value], ["poll"], ["poll", {key: [[offset, value], ...]}] or '
+    '["commit", {key: offset}]'
 )
-MUST_BE_MICRO_OPERATION += '["commit", {key: offset}]'
 
 
 class MicroOperations:
@@ -307,12 +309,12 @@ class MicroOperations:
     def _add_poll(self, records: dict[str, Any], number: int) -> None:
         self._add_row(Kind.POLL)
         place = f"value[{number}][1]"
-        for key, polled, below in self._fields.members_by_key(records, place, ""):
-            for count, record in enumerate(
-                self._fields.require_list(polled, below, "must be a list of [offset, value]")
+        for key, polled, key_place in self._fields.members_by_key(records, place, ""):
+            for index, record in enumerate(
+                self._fields.require_list(polled, key_place, "must be a list of [offset, value]")
             ):
-                pair = self._fields.require_list_of(2, record, f"{below}[{count}]", "must be [offset, value]")
-                offset = self._fields.encode_nullable_offset(pair[0], f"{below}[{count}][0]")
+                pair = self._fields.require_list_of(2, record, f"{key_place}[{index}]", "must be [offset, value]")
+                offset = self._fields.encode_nullable_offset(pair[0], f"{key_place}[{index}][0]")
                 self._add_row(Kind.RECORD, key, offset, self._encode_value(pair[1]))
 
 

@@ -38,8 +38,10 @@ OUTPUT = ("value", "ok", "exists", "unknown", "err")
 PART_OF_OPERATION = re.compile(rb'^\s*[{}"]|"(?:input|output|call|return)"\s*:', re.IGNORECASE)
 WITHOUT_KEY = {"get": "read", "put": "write"}
 READ_FUNCTIONS = ("get", "read", "dequeue", "drain")
+CALL, RETURN = range(2)
+"""At the same time, calls sort before returns, so that their operations overlap."""
 Instant = tuple[int, int, int]
-"""A time, 0 for a call or 1 for a return, and the number of the operation."""
+"""A time, CALL or RETURN, and the number of the operation."""
 
 
 class Operations:
@@ -83,7 +85,7 @@ class Operations:
         call = self._parse_time(operation, "call")
         end = operation.get("return")
         number = len(self._events)
-        self._events.append(((call, 0, number), line, event | {"type": "invoke", "value": value}))
+        self._events.append(((call, CALL, number), line, event | {"type": "invoke", "value": value}))
         if end is None or end in (-1, MAX_INTEGER):
             return
         end = self._parse_time(operation, "return")
@@ -93,7 +95,7 @@ class Operations:
             function, {"ok": output} if isinstance(output, bool) and function not in READ_FUNCTIONS else output_fields
         )
         completion = event | {"type": kind, "value": returned if function in READ_FUNCTIONS and kind == "ok" else value}
-        self._events.append(((end, 1, number), line, completion))
+        self._events.append(((end, RETURN, number), line, completion))
 
     def _refuse(self, problem: str) -> NoReturn:
         raise UserError(f"{self._name}, line {self._line}: {problem}")
@@ -122,11 +124,11 @@ class Operations:
         builder = HistoryBuilder(self._name, lambda: f"{self._name}, line {self._line}")
         events = Events(FieldEncoder(builder))
         waiting: dict[str, dict[int, int]] = {}
-        for (time, returns, number), line, event in sorted(self._events, key=lambda entry: entry[0]):
+        for (time, phase, number), line, event in sorted(self._events, key=lambda entry: entry[0]):
             self._line = line
             client = event["process"]
             lanes = waiting.setdefault(repr(client), {})
-            if returns:
+            if phase == RETURN:
                 lane = lanes.pop(number)
             else:
                 lane = next(free for free in range(len(lanes) + 1) if free not in lanes.values())

@@ -47,12 +47,14 @@ class SkippedLines:
 
     def __init__(self) -> None:
         self._found: dict[Kind, tuple[int, int]] = {}
+        """For each kind, the number of its lines and the first of them."""
 
     def add(self, line: int, text: str | bytes, kind: Kind | None = None) -> None:
         """Count a line. Its kind follows from its text, unless that is given."""
         text = text[:1000] if isinstance(text, str) else text[:1000].decode("utf-8", "replace")
         kind = kind or ("chatter" if is_chatter(text) else "unknown")
-        kind = "fault" if kind == "chatter" and FAULT.search(text) else kind
+        if kind == "chatter" and FAULT.search(text):
+            kind = "fault"
         count, first = self._found.get(kind, (0, line))
         self._found[kind] = count + 1, first
 

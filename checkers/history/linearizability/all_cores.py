@@ -4,7 +4,7 @@ What the reads of a core returned is taken out of the history, and the rest is c
 is not linearizable proves that the whole is not, so each core stands for itself. If a core has no reads, its object is
 taken out as a whole, because without a write, the reads of it would be wrong.
 
-The end offsets that clients were told are left out if a log is not linearizable without them either. An end that is out
+The end offsets that clients received are left out if a log is not linearizable without them either. An end that is out
 of date is the least that can be wrong with a log, and there may be many.
 
 Left out: contradictions that share a read with an earlier core.

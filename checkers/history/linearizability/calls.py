@@ -62,15 +62,15 @@ class Calls:
 
     def prefix_through(self, event: int, history: History) -> Calls:
         """The calls as they are just after an event. Those that complete later are open: only their input is known."""
-        begun = self.select(self.invoke <= event)
-        cut = np.flatnonzero((begun.complete > event) & (begun.complete != OPEN))
-        complete = begun.complete.copy()
-        offset = begun.offset.copy()
-        value = begun.value.copy()
+        prefix = self.select(self.invoke <= event)
+        cut = np.flatnonzero((prefix.complete > event) & (prefix.complete != OPEN))
+        complete = prefix.complete.copy()
+        offset = prefix.offset.copy()
+        value = prefix.value.copy()
         complete[cut] = OPEN
-        offset[cut] = invoked_offsets(history, begun.select(cut))
-        value[cut[~np.isin(begun.kind[cut], INPUT_KINDS_AND_COMMIT)]] = NIL
-        return replace(begun, complete=complete, offset=offset, value=value)
+        offset[cut] = invoked_offsets(history, prefix.select(cut))
+        value[cut[~np.isin(prefix.kind[cut], INPUT_KINDS_AND_COMMIT)]] = NIL
+        return replace(prefix, complete=complete, offset=offset, value=value)
 
     def sort_by_object(self) -> Calls:
         """The calls sorted by object, then by invocation."""

@@ -94,20 +94,21 @@ def _check_model(history: History, model: Model, steps_max: int) -> Linearizabil
         return _check_sets(history, calls.sort_by_object())
     objects = PartitionChecker(history, model, calls)
     objects.check(Budget(steps_max))
-    names = objects.verdict.tolist()
+    verdicts = objects.verdict.tolist()
     verdict = worst(objects.verdict)
     sizes = np.diff(objects.bounds).tolist()
     steps = objects.steps.tolist()
-    cells = zip(sizes, objects.algorithm, names, steps, objects.reason, strict=True)
+    cells = zip(sizes, objects.algorithm, verdicts, steps, objects.reason, strict=True)
     partitions = tuple(PartitionResult(objects.key(number), *cell) for number, cell in enumerate(cells))
+    violation = None
+    if verdict == "violated":
+        violation = _explain_first_violation(objects, Budget(min(steps_max, EXPLANATION_STEPS_MAX)))
     return Linearizability(
         verdict=verdict,
         model=model.name,
         operations=len(calls),
         partitions=partitions,
-        violation=_explain_first_violation(objects, Budget(min(steps_max, EXPLANATION_STEPS_MAX)))
-        if verdict == "violated"
-        else None,
+        violation=violation,
         sends_without_offset=count_sends_without_offset(calls) if model.name == LOG_MODEL else 0,
     )
 
@@ -126,20 +127,20 @@ def _check_sets(history: History, calls: Calls) -> Linearizability:
     sets = decode_sets(history, calls)
     bounds = calls.object_bounds()
     partitions = []
-    ends = []
+    violations = []
     for begin, end in pairwise(bounds.tolist()):
         own_calls = calls.select(np.arange(begin, end))
         holds = sets.is_linearizable(own_calls)
         key = history.decode_key(int(own_calls.key[0]))
         partitions.append(PartitionResult(key, len(own_calls), SETS, "holds" if holds else "violated"))
         if not holds:
-            ends.append((find_violating_completion(own_calls, history, sets.is_linearizable), key, own_calls))
+            violations.append((find_violating_completion(own_calls, history, sets.is_linearizable), key, own_calls))
     violation = None
-    if ends:
-        event, key, own_calls = min(ends, key=lambda candidate: candidate[0])
+    if violations:
+        event, key, own_calls = min(violations, key=lambda candidate: candidate[0])
         cut = own_calls.prefix_through(event, history)
         violation = _describe_violation(key, FirstViolation(0, event, SETS), cut, sets.explain(cut))
-    return Linearizability("violated" if ends else "holds", SET_MODEL, len(calls), tuple(partitions), violation)
+    return Linearizability("violated" if violations else "holds", SET_MODEL, len(calls), tuple(partitions), violation)
 
 
 def _explain_first_violation(objects: PartitionChecker, budget: Budget) -> NotLinearizable:

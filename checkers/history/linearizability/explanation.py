@@ -124,8 +124,8 @@ class PartitionSearch:
         """Some calls together with their sources. The sources may or may not have taken effect."""
         if self.model.discipline is not None:
             encoded = self.encoding.encoded
-            held = np.isin(np.arange(len(encoded.call)), calls)
-            return replace(encoded, complete=np.where(held, encoded.complete, OPEN))
+            is_constrained = np.isin(np.arange(len(encoded.call)), calls)
+            return replace(encoded, complete=np.where(is_constrained, encoded.complete, OPEN))
         sources = self.sources(calls)
         both = np.sort(np.concatenate([calls, sources]))
         return replace(self.encoding.encoded.select(both), optional=np.isin(both, sources))
@@ -241,13 +241,15 @@ class LogCore:
         writers = np.concatenate([sources, loose])
         for position in len(core) + np.flatnonzero(calls.offset[both[len(core) :]] != NIL):
             same = writers[calls.value[writers] == calls.value[both[position]]]
-            invoke[position], complete[position] = calls.invoke[same].min(), calls.complete[same].max()
+            invoke[position] = calls.invoke[same].min()
+            complete[position] = calls.complete[same].max()
         order = np.argsort(invoke, kind="stable")
         return both[order], replace(calls.select(both), invoke=invoke, complete=complete).select(order)
 
     def is_impossible(self, core: Positions) -> bool:
         """Whether the calls of a core contradict each other."""
-        return not logs_hold(self.with_sources(core)[1])
+        _, calls = self.with_sources(core)
+        return not logs_hold(calls)
 
 
 def explain_log(calls: Calls, place: str) -> Explanation:
@@ -257,12 +259,12 @@ def explain_log(calls: Calls, place: str) -> Explanation:
     binding = (calls.kind == Kind.SEND) | (calls.complete != OPEN)
     begin = np.flatnonzero(binding & np.isin(calls.value, calls.value[list(conflict.calls)]))
     core = minimal_core(begin if log_core.is_impossible(begin) else np.flatnonzero(binding), log_core.is_impossible)
-    both, held = log_core.with_sources(core)
-    conflict = next(iter(check_log_order(held, place).conflicts.values()))
-    ends = [(-1 if held.complete[call] == OPEN else held.complete[call]) for call in conflict.calls]
+    positions, core_calls = log_core.with_sources(core)
+    conflict = next(iter(check_log_order(core_calls, place).conflicts.values()))
+    ends = [(-1 if core_calls.complete[call] == OPEN else core_calls.complete[call]) for call in conflict.calls]
     last = int(np.argmax(ends))
     return Explanation(
-        int(both[conflict.calls[last]]), conflict.why[last], core, log_core.sources(core), is_minimal=True
+        int(positions[conflict.calls[last]]), conflict.why[last], core, log_core.sources(core), is_minimal=True
     )
 
 
@@ -270,7 +272,8 @@ def explain_versions(model: Model, calls: Calls, history: History, budget: Budge
     """Explain a register whose versions are out of order. If versions don't decide, the values may be wrong as well."""
     log = as_log_calls(calls, is_read(calls))
     why = explain_log(log, "version")
-    if not classify_versions(calls, is_read(calls))[1].all():
+    _, versions_decide = classify_versions(calls, is_read(calls))
+    if not versions_decide.all():
         core = np.flatnonzero(np.isin(calls.event, log.event[why.core]))
         why = replace(why, is_minimal=_is_minimal(PartitionSearch(model, calls, history, budget), core))
     return log, why
@@ -290,28 +293,28 @@ def explain_queue(model: Model, calls: Calls, history: History, budget: Budget) 
     assert discipline is not None
 
     def impossible(core: Positions) -> bool:
-        held = np.isin(np.arange(len(calls)), core)
-        freed = replace(calls, complete=np.where(held, calls.complete, OPEN))
-        return not queues_hold(freed.select(held | ~empties), discipline)
+        in_core = np.isin(np.arange(len(calls)), core)
+        relaxed = replace(calls, complete=np.where(in_core, calls.complete, OPEN))
+        return not queues_hold(relaxed.select(in_core | ~empties), discipline)
 
     empties = (calls.kind == Kind.DEQUEUE) & (calls.value == NIL) & (calls.complete != OPEN)
     core = minimal_core(last_impossible(np.flatnonzero(calls.complete != OPEN), impossible), impossible)
     dequeues = calls.select(core[calls.kind[core] == Kind.DEQUEUE])
     sources = (calls.kind == Kind.ENQUEUE) & np.isin(calls.value, dequeues.value)
     sources[core] = False
-    minimal = bool(rules_decide(calls, discipline).all()) and _has_single_contradiction(calls, core)
-    if not minimal:
+    is_minimal = bool(rules_decide(calls, discipline).all()) and _has_single_contradiction(calls, core)
+    if not is_minimal:
         try:
-            few = Budget(min(budget.left, STATES_STEPS_MAX // 10))
-            minimal = _is_minimal(PartitionSearch(model, calls, history, few), core)
+            small_budget = Budget(min(budget.left, STATES_STEPS_MAX // 10))
+            is_minimal = _is_minimal(PartitionSearch(model, calls, history, small_budget), core)
         except TooLarge:
-            minimal = False
+            is_minimal = False
     return Explanation(
         last_call(calls),
         _describe_queue_violation(check_queue_order(calls, discipline), calls, history),
         core,
         np.flatnonzero(sources),
-        minimal,
+        is_minimal,
     )
 
 

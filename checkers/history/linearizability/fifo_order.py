@@ -126,6 +126,7 @@ class _QueueChecker:
         bounds = calls.object_bounds()
         self.base = np.repeat(np.arange(len(bounds) - 1) * SPAN, np.diff(bounds))
         """For each call, a moment before all moments of its object."""
+        # Each event has two moments, so that an invocation comes before a completion with the same number.
         self.begin = self.base + 2 * calls.invoke
         self.end = self.base + 2 * calls.complete + 1
         completed = (calls.kind == Kind.DEQUEUE) & (calls.complete != OPEN)
@@ -184,22 +185,22 @@ class _QueueChecker:
         is_put_once = times_put == 1
         is_put_once[dequeued[again | early]] = False
         is_put_once &= (dequeue >= 0) | (calls.complete[enqueue] != OPEN)
-        own = np.full(count, OPEN * SPAN)
-        np.minimum.at(own, freed, self.begin[self.open_with_value])
+        earliest_take = np.full(count, OPEN * SPAN)
+        np.minimum.at(earliest_take, freed, self.begin[self.open_with_value])
         if self.discipline == Discipline.AT_LEAST_ONCE:
-            np.minimum.at(own, dequeued, self.begin[finds])
+            np.minimum.at(earliest_take, dequeued, self.begin[finds])
             dequeue[:] = -1
-        return self._values_of(enqueue[is_put_once], dequeue[is_put_once], own[is_put_once])
+        return self._values_of(enqueue[is_put_once], dequeue[is_put_once], earliest_take[is_put_once])
 
-    def _values_of(self, enqueue: Ints, dequeue: Ints, own: Ints) -> _Values:
-        """A value without a dequeue may be taken from its time in `own` on."""
+    def _values_of(self, enqueue: Ints, dequeue: Ints, earliest_take: Ints) -> _Values:
+        """A value without a dequeue may be taken from its time in `earliest_take` on."""
         never = self.base[enqueue] + SPAN - 1
         return _Values(
             enqueue=enqueue,
             dequeue=dequeue,
             put=self.end[enqueue],
             begin=self.begin[enqueue],
-            taken=np.where(dequeue >= 0, self.begin[dequeue], np.minimum(own, never)),
+            taken=np.where(dequeue >= 0, self.begin[dequeue], np.minimum(earliest_take, never)),
             end=np.where(dequeue >= 0, self.end[dequeue], never),
         )
 

@@ -20,6 +20,10 @@ from logproof.checkers.history.linearizability.wing_gong_lowe.encoding import En
 from logproof.checkers.history.linearizability.wing_gong_lowe.kernel import NOTHING
 from logproof.checkers.history.linearizability.wing_gong_lowe.preparation import OPEN
 
+NEVER_WRITTEN, NEVER_OVERWRITTEN, INITIALLY = range(-3, 0)
+"""Times before all events. In this order, a missing write is always too old, and the initial content is too old only
+if something has overwritten it."""
+
 
 @dataclass(frozen=True, eq=False)
 class ImpossibleReads:
@@ -49,16 +53,16 @@ def find_impossible_reads(encoded: Encoded, *, overwrites: bool) -> ImpossibleRe
     single = (effects.end - effects.first) == 1
     first = np.minimum(effects.first, len(effects.requires) - 1)
     required = np.where(single, effects.requires[first], NOTHING)[encoded.effect]
-    asking = np.flatnonzero((required != NOTHING) & (encoded.complete != OPEN) & ~encoded.optional)
+    readers = np.flatnonzero((required != NOTHING) & (encoded.complete != OPEN) & ~encoded.optional)
     objects = np.repeat(np.arange(len(encoded.bounds) - 1), np.diff(encoded.bounds))
     span = int(max(effects.produces.max(initial=0), required.max(initial=0))) + 1
     written = _collect_writes(encoded, objects, span)
-    overwriter, moment = _latest_overwriters(encoded, objects, asking) if overwrites else _no_overwriters(len(asking))
-    last_written = _last_completion(written, objects[asking] * span + required[asking], encoded.complete[asking])
-    last_written = np.where((last_written < 0) & (required[asking] == INITIAL_CONTENT), -1, last_written)
+    overwriter, moment = _latest_overwriters(encoded, objects, readers) if overwrites else _no_overwriters(len(readers))
+    last_written = _last_completion(written, objects[readers] * span + required[readers], encoded.complete[readers])
+    last_written = np.where((last_written < 0) & (required[readers] == INITIAL_CONTENT), INITIALLY, last_written)
     is_impossible = last_written <= moment
     return ImpossibleReads(
-        asking[is_impossible], np.where(last_written[is_impossible] < -1, -1, overwriter[is_impossible])
+        readers[is_impossible], np.where(last_written[is_impossible] < INITIALLY, -1, overwriter[is_impossible])
     )
 
 
@@ -93,24 +97,24 @@ def _collect_writes(encoded: Encoded, objects: Ints, span: int) -> _Writes:
     return _Writes(place, invoke, np.maximum.accumulate(complete[order] + base) - base)
 
 
-def _last_completion(gifts: _Writes, place: Ints, moment: Ints) -> Ints:
-    """For each place, the latest completion of a write that was invoked before a moment; -3 if there is none."""
+def _last_completion(writes: _Writes, place: Ints, moment: Ints) -> Ints:
+    """For each place, the latest completion of a write that was invoked before a moment, or NEVER_WRITTEN."""
     span = OPEN + 1
-    ranks = np.searchsorted(gifts.place, place)
-    first = np.unique(gifts.place, return_index=True)[1] if len(gifts.place) else ranks[:0]
-    number = np.searchsorted(gifts.place[first], place)
-    keys = (np.cumsum(is_group_start(gifts.place)) - 1) * span + gifts.invoke
+    ranks = np.searchsorted(writes.place, place)
+    first = np.unique(writes.place, return_index=True)[1] if len(writes.place) else ranks[:0]
+    number = np.searchsorted(writes.place[first], place)
+    keys = (np.cumsum(is_group_start(writes.place)) - 1) * span + writes.invoke
     exists = number < len(first)
-    exists[exists] = gifts.place[first[number[exists]]] == place[exists]
+    exists[exists] = writes.place[first[number[exists]]] == place[exists]
     where = np.searchsorted(keys, number * span + moment) - 1
     exists &= where >= ranks
-    return np.where(exists, gifts.complete[np.maximum(where, 0)] if len(keys) else -3, -3)
+    return np.where(exists, writes.complete[np.maximum(where, 0)] if len(keys) else NEVER_WRITTEN, NEVER_WRITTEN)
 
 
-def _latest_overwriters(encoded: Encoded, objects: Ints, asking: Ints) -> tuple[Ints, Ints]:
+def _latest_overwriters(encoded: Encoded, objects: Ints, readers: Ints) -> tuple[Ints, Ints]:
     """For each operation, the latest write that completed before it, and the time of that write's invocation.
 
-    These are -1 and -2 if there is no such write. The latest write is the one that was invoked last.
+    These are -1 and NEVER_OVERWRITTEN if there is no such write. The latest write is the one that was invoked last.
     """
     span = OPEN + 1
     certain: Bools = ~encoded.reads & ~encoded.optional & (encoded.complete != OPEN)
@@ -119,14 +123,14 @@ def _latest_overwriters(encoded: Encoded, objects: Ints, asking: Ints) -> tuple[
     ends = objects[writes] * span + encoded.complete[writes]
     began = objects[writes] * span + encoded.invoke[writes]
     latest = np.maximum.accumulate(began)
-    where = np.searchsorted(ends, objects[asking] * span + encoded.invoke[asking]) - 1
-    base = np.searchsorted(ends, objects[asking] * span)
+    where = np.searchsorted(ends, objects[readers] * span + encoded.invoke[readers]) - 1
+    base = np.searchsorted(ends, objects[readers] * span)
     exists = where >= base
     moment = np.where(exists, latest[np.maximum(where, 0)] if len(latest) else 0, 0)
     which = np.searchsorted(latest, moment)
     which = writes[np.minimum(which, len(writes) - 1)] if len(writes) else which
-    return np.where(exists, which, -1), np.where(exists, moment - objects[asking] * span, -2)
+    return np.where(exists, which, -1), np.where(exists, moment - objects[readers] * span, NEVER_OVERWRITTEN)
 
 
 def _no_overwriters(count: int) -> tuple[Ints, Ints]:
-    return np.full(count, -1), np.full(count, -2)
+    return np.full(count, -1), np.full(count, NEVER_OVERWRITTEN)

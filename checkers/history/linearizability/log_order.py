@@ -99,7 +99,8 @@ def uncorrected_ends(calls: Calls) -> NDArray[np.intp]:
     key = calls.key[position]
     complete = calls.complete[position]
     invoke = calls.invoke[position]
-    end = calls.offset[position] + (calls.kind[position] != Kind.END)
+    offset = calls.offset[position]
+    end = np.where(calls.kind[position] == Kind.END, offset, offset + 1)
     positions: list[NDArray[np.intp]] = []
     order = np.argsort(key, kind="stable")
     for members in np.split(order, np.flatnonzero(np.diff(key[order])) + 1):
@@ -113,18 +114,18 @@ def uncorrected_ends(calls: Calls) -> NDArray[np.intp]:
 
 def _is_certain(calls: Calls) -> NDArray[np.bool_]:
     """Whether a send certainly took effect. This is unknown only for pending sends whose value nobody has read."""
-    needed = np.ones(len(calls), bool)
+    is_certain = np.ones(len(calls), bool)
     pending = np.flatnonzero((calls.kind == Kind.SEND) & (calls.complete == OPEN) & (calls.offset != NIL))
     if len(pending):
         read = np.flatnonzero((calls.kind == Kind.RECORD) & (calls.complete != OPEN))
         loose = read[calls.offset[read] == NIL]
-        at, value = (
+        offsets_read, values_read = (
             pair_columns(calls.key[selected], column[selected])
             for selected, column in ((read, calls.offset), (loose, calls.value))
         )
-        needed[pending] = np.isin(pair_columns(calls.key[pending], calls.offset[pending]), at)
-        needed[pending] |= np.isin(pair_columns(calls.key[pending], calls.value[pending]), value)
-    return needed
+        is_certain[pending] = np.isin(pair_columns(calls.key[pending], calls.offset[pending]), offsets_read)
+        is_certain[pending] |= np.isin(pair_columns(calls.key[pending], calls.value[pending]), values_read)
+    return is_certain
 
 
 def number_offsets(calls: Calls) -> Slots:
@@ -137,16 +138,16 @@ def number_offsets(calls: Calls) -> Slots:
     np.minimum.at(low, key, offset)
     np.maximum.at(high, key, offset)
     spans = np.where(high >= low, high - low + 1.0, 0.0)
-    of = np.full(len(calls), -1)
+    slot_of = np.full(len(calls), -1)
     if spans.sum() <= SPARSE * len(calls) + 1:
         sizes = np.where(high >= low, high - low + 1, 0)
         base = np.cumsum(sizes) - sizes
-        of[known] = base[key] + (offset - low[key])
-        return Slots(np.repeat(np.arange(len(sizes)), sizes), of)
+        slot_of[known] = base[key] + (offset - low[key])
+        return Slots(np.repeat(np.arange(len(sizes)), sizes), slot_of)
     order = np.lexsort((offset, key))
     new = is_group_start(key[order], offset[order])
-    of[known[order]] = np.cumsum(new) - 1
-    return Slots(key[order][new].astype(np.int64), of)
+    slot_of[known[order]] = np.cumsum(new) - 1
+    return Slots(key[order][new].astype(np.int64), slot_of)
 
 
 class _LogChecker:
@@ -168,15 +169,15 @@ class _LogChecker:
     def check(self) -> LogOrder:
         """Find the conflicts, the simplest kinds first."""
         kind = self.calls.kind
-        of = self.slots.of
-        sends = np.flatnonzero((kind == Kind.SEND) & (of >= 0))
-        records = np.flatnonzero((kind != Kind.END) & (of >= 0))
-        self.send[of[sends[::-1]]] = sends[::-1]
-        self.holder[of[records[::-1]]] = records[::-1]
+        slot_of = self.slots.of
+        sends = np.flatnonzero((kind == Kind.SEND) & (slot_of >= 0))
+        records = np.flatnonzero((kind != Kind.END) & (slot_of >= 0))
+        self.send[slot_of[sends[::-1]]] = sends[::-1]
+        self.holder[slot_of[records[::-1]]] = records[::-1]
         self._check_values(records)
         self._check_repeated_offsets(sends)
-        np.minimum.at(self.deadline, of[records], self.calls.complete[records])
-        if (kind[of < 0] != Kind.END).any():
+        np.minimum.at(self.deadline, slot_of[records], self.calls.complete[records])
+        if (kind[slot_of < 0] != Kind.END).any():
             self._place_by_value()
         self._check_unsent_records()
         self._check_order()
@@ -261,16 +262,16 @@ class _LogChecker:
     def _place_by_value(self) -> None:
         """Find the slots of sends and records without an offset, by their values."""
         calls = self.calls
-        of = self.slots.of
-        loose = np.flatnonzero((of < 0) & (calls.kind != Kind.END))
-        free = np.flatnonzero(self.holder >= 0)
-        pairs = np.concatenate([self.holder[free], loose])
+        slot_of = self.slots.of
+        loose = np.flatnonzero((slot_of < 0) & (calls.kind != Kind.END))
+        filled = np.flatnonzero(self.holder >= 0)
+        pairs = np.concatenate([self.holder[filled], loose])
         group = number_tuples(calls.key[pairs], calls.value[pairs])
-        of_slot = group[: len(free)]
-        of_loose = group[len(free) :]
+        of_slot = group[: len(filled)]
+        of_loose = group[len(filled) :]
         is_send = calls.kind[loose] == Kind.SEND
-        self._place_sends(loose[is_send], of_loose[is_send], free, of_slot)
-        self._place_reads((loose, of_loose), (free, of_slot))
+        self._place_sends(loose[is_send], of_loose[is_send], filled, of_slot)
+        self._place_reads(loose, of_loose, filled, of_slot)
 
     def _place_sends(self, sends: Ints, group: Ints, slots: Ints, slot_group: Ints) -> None:
         """Assign free slots to sends with the same value: the n-th send, by invocation, gets the n-th slot.
@@ -287,22 +288,22 @@ class _LogChecker:
             (int(group_id), rank): int(slot)
             for group_id, rank, slot in zip(slot_group, rank_in_groups(slot_group), slots, strict=True)
         }
-        for call, g, r in zip(sends, group, rank_in_groups(group), strict=True):
-            slot = chosen.get((int(g), r))
+        for call, send_group, send_rank in zip(sends, group, rank_in_groups(group), strict=True):
+            slot = chosen.get((int(send_group), send_rank))
             if slot is not None:
                 self.send[slot] = call
-                if not several[g]:
+                if not several[send_group]:
                     self.deadline[slot] = min(self.deadline[slot], self.calls.complete[call])
 
-    def _place_reads(self, loose: tuple[Ints, Ints], slots: tuple[Ints, Ints]) -> None:
+    def _place_reads(self, loose: Ints, loose_group: Ints, slots: Ints, slot_group: Ints) -> None:
         """Check records that were read without an offset against the slot or the send with their value."""
         calls = self.calls
-        slot_of: dict[int, int] = dict(zip(slots[1][::-1].tolist(), slots[0][::-1].tolist(), strict=True))
+        slot_of: dict[int, int] = dict(zip(slot_group[::-1].tolist(), slots[::-1].tolist(), strict=True))
         send_of: dict[int, int] = {}
-        for call, group in zip(loose[0].tolist(), loose[1].tolist(), strict=True):
+        for call, group in zip(loose.tolist(), loose_group.tolist(), strict=True):
             if calls.kind[call] == Kind.SEND:
                 send_of.setdefault(group, call)
-        for call, group in zip(loose[0].tolist(), loose[1].tolist(), strict=True):
+        for call, group in zip(loose.tolist(), loose_group.tolist(), strict=True):
             if calls.kind[call] == Kind.SEND:
                 continue
             slot = slot_of.get(group)

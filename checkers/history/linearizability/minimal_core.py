@@ -27,7 +27,7 @@ INITIAL_CONTENT = 0
 def minimal_core(calls: Positions, impossible: Callable[[Positions], bool]) -> Positions:
     """A minimal set of calls that are impossible together: without any one of them, the others are possible.
 
-    `is_impossible` must hold for `calls`. If it holds for a set, it must hold for every larger set.
+    `impossible` must hold for `calls`. If it holds for a set, it must hold for every larger set.
     """
 
     def without(items: Positions, start: int, end: int) -> Positions | None:
@@ -48,30 +48,30 @@ class Sources:
         owner = np.repeat(np.arange(len(counts)), counts)
         alternative = np.arange(len(owner)) + np.repeat(effects.first - np.cumsum(counts) + counts, counts)
         needs = effects.requires[alternative]
-        gives = effects.produces[alternative]
-        for effect, need, gift in zip(owner.tolist(), needs.tolist(), gives.tolist(), strict=True):
+        products = effects.produces[alternative]
+        for effect, need, product in zip(owner.tolist(), needs.tolist(), products.tolist(), strict=True):
             if need != NOTHING:
                 self._requires.setdefault(effect, set()).add(need)
-            if gift != NOTHING:
-                self._producers.setdefault(gift, set()).add(effect)
+            if product != NOTHING:
+                self._producers.setdefault(product, set()).add(effect)
         self._effect = encoded.effect
 
     def sources_of(self, calls: Positions) -> Positions:
         """The other calls that produce what these require, directly or through further calls."""
         effects = np.unique(self._effect[calls]).tolist()
         wanted = [need for effect in effects for need in self._requires.get(effect, ())]
-        met = set(wanted)
-        giving = set[int]()
+        visited = set(wanted)
+        source_effects = set[int]()
         while wanted:
             for effect in self._producers.get(wanted.pop(), ()):
-                if effect not in giving:
-                    giving.add(effect)
-                    further = self._requires.get(effect, set()) - met
-                    met |= further
+                if effect not in source_effects:
+                    source_effects.add(effect)
+                    further = self._requires.get(effect, set()) - visited
+                    visited |= further
                     wanted.extend(further)
-        giver = np.isin(self._effect, np.array(sorted(giving), np.int64))
-        giver[calls] = False
-        return np.flatnonzero(giver)
+        is_source = np.isin(self._effect, np.array(sorted(source_effects), np.int64))
+        is_source[calls] = False
+        return np.flatnonzero(is_source)
 
     def nearest_sources(self, calls: Positions, encoded: Encoded) -> Positions:
         """For each call that returned a value, the last write of this value before the call completed.
@@ -82,7 +82,8 @@ class Sources:
         for call in calls.tolist():
             needs = self._requires.get(int(self._effect[call]), set()) - {INITIAL_CONTENT}
             if len(needs) == 1:
-                gives = np.isin(self._effect, list(self._producers.get(next(iter(needs)), ())))
-                givers = np.flatnonzero(gives & (encoded.invoke < encoded.complete[call]))
-                sources.update(givers[-1:].tolist() if not np.isin(givers, calls).any() else ())
+                is_writer = np.isin(self._effect, list(self._producers.get(next(iter(needs)), ())))
+                writers = np.flatnonzero(is_writer & (encoded.invoke < encoded.complete[call]))
+                if not np.isin(writers, calls).any():
+                    sources.update(writers[-1:].tolist())
         return np.array(sorted(sources), np.intp)

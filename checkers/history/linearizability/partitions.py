@@ -85,13 +85,13 @@ class PartitionChecker:
         if self.model.encode is None:
             self._check_logs()
             return
-        left = np.ones(len(self.verdict), bool)
+        undecided = np.ones(len(self.verdict), bool)
         if self.model.has_registers:
-            left &= ~self._check_versions()
-            left &= ~self._check_zones(left)
+            undecided &= ~self._check_versions()
+            undecided &= ~self._check_zones(undecided)
         if self.model.discipline is not None:
-            left &= ~self._check_queues(self.model.discipline)
-        self._search(np.flatnonzero(left), budget)
+            undecided &= ~self._check_queues(self.model.discipline)
+        self._search(np.flatnonzero(undecided), budget)
 
     def _check_logs(self) -> None:
         """Check every log by its offsets."""
@@ -161,9 +161,9 @@ class PartitionChecker:
         """Search some objects: first all of them with few steps each, then one by one those that need more."""
         if len(objects) == 0:
             return
-        few = min(FIRST_STEPS_MAX, max(budget.left // len(objects), 1))
-        for number in objects[self._search_with_limit(objects, few, budget) == OUT_OF_STEPS]:
-            if budget.left > few:
+        first_limit = min(FIRST_STEPS_MAX, max(budget.left // len(objects), 1))
+        for number in objects[self._search_with_limit(objects, first_limit, budget) == OUT_OF_STEPS]:
+            if budget.left > first_limit:
                 self._search_with_limit(np.array([number]), budget.left, budget)
 
     def _search_with_limit(self, objects: NDArray[np.intp], steps_max: int, budget: Budget) -> NDArray[np.int64]:
@@ -229,14 +229,15 @@ class PartitionChecker:
             holds = PREFIX_CHECKS[str(self.algorithm[number])]
             self.violation_events[number] = find_violating_completion(self.calls_of(number), self.history, holds)
         earliest: FirstViolation | None = None
-        known = "unknown" not in self.verdict
+        is_exact = "unknown" not in self.verdict
         for number in violated[np.argsort(self.violation_events[violated], kind="stable")].tolist():
             if earliest is None or self.violation_events[number] < earliest.event or self.breaks_condition[number]:
                 end = self._find_violation(number, OPEN if earliest is None else earliest.event, budget)
-                known &= end.is_exact
-                earliest = end if earliest is None or end.event < earliest.event else earliest
+                is_exact &= end.is_exact
+                if earliest is None or end.event < earliest.event:
+                    earliest = end
         assert earliest is not None
-        return replace(earliest, is_exact=known)
+        return replace(earliest, is_exact=is_exact)
 
     def _find_violation(self, number: int, before: int, budget: Budget) -> FirstViolation:
         """Where an object stops being linearizable, if that is before an event."""
@@ -247,7 +248,7 @@ class PartitionChecker:
             rest = PartitionChecker(self.history, self.model, prefix, checks_conditions=False)
             rest.check(budget)
             if "violated" in rest.verdict:
-                return FirstViolation(number, *_event_and_algorithm(rest.find_first_violation(budget)))
+                return replace(rest.find_first_violation(budget), number=number)
             return FirstViolation(number, event, algorithm, is_exact="unknown" not in rest.verdict)
         if algorithm != SEARCH or (self.model.narrow is None and self.model.sources_suffice):
             return FirstViolation(number, event, algorithm)
@@ -255,10 +256,6 @@ class PartitionChecker:
         prefixes = _PrefixSearch(self, budget)
         event = find_violating_completion(self.calls_of(number), self.history, prefixes.may_hold)
         return FirstViolation(number, event, algorithm, prefixes.is_exhaustive)
-
-
-def _event_and_algorithm(end: FirstViolation) -> tuple[int, str, bool]:
-    return end.event, end.algorithm, end.is_exact
 
 
 class _PrefixSearch:

@@ -28,9 +28,10 @@ def find_violating_completion(calls: Calls, history: History, linearizable: Call
     high = len(ends) - 1
     while low < high:
         middle = (low + high) // 2
-        low, high = (
-            (middle + 1, high) if linearizable(calls.prefix_through(int(ends[middle]), history)) else (low, middle)
-        )
+        if linearizable(calls.prefix_through(int(ends[middle]), history)):
+            low = middle + 1
+        else:
+            high = middle
     return int(ends[low])
 
 

@@ -30,11 +30,11 @@ def classify_versions(calls: Calls, is_read: Bools) -> tuple[Bools, Bools]:
     number = np.repeat(np.arange(len(bounds) - 1), np.diff(bounds))
     versioned = calls.offset != NIL
     empty = calls.value == NIL
-    silent = ~versioned & (calls.complete != OPEN) & ~(is_read & empty)
+    lacks_version = ~versioned & (calls.complete != OPEN) & ~(is_read & empty)
     has_versions = np.zeros(len(bounds) - 1, bool)
     has_versions[number[versioned]] = True
     fully_versioned = has_versions.copy()
-    fully_versioned[number[silent | calls.compares | (~is_read & empty)]] = False
+    fully_versioned[number[lacks_version | calls.compares | (~is_read & empty)]] = False
     return has_versions, fully_versioned
 
 
@@ -67,8 +67,8 @@ def _may_follow_unversioned_write(calls: Calls, reads: NDArray[np.intp], is_writ
     if len(nothing) == 0:
         return follows
     # A read without a version may return any write of nothing, one with a version only those without a version.
-    for those, which in ((nothing, calls.offset[reads] == NIL), (nothing[calls.offset[nothing] == NIL], True)):
-        first = dict(zip(calls.object[those[::-1]].tolist(), calls.invoke[those[::-1]].tolist(), strict=True))
+    for writes, applies in ((nothing, calls.offset[reads] == NIL), (nothing[calls.offset[nothing] == NIL], True)):
+        first = dict(zip(calls.object[writes[::-1]].tolist(), calls.invoke[writes[::-1]].tolist(), strict=True))
         invoked = np.array([first.get(number, OPEN) for number in calls.object[reads].tolist()], np.int64)
-        follows |= which & (invoked < calls.complete[reads])
+        follows |= applies & (invoked < calls.complete[reads])
     return follows

@@ -41,8 +41,9 @@ def _pattern(separator: str) -> re.Pattern[str]:
     """The partition, the offset and the rest of a record."""
     between = re.escape(separator)
     return re.compile(
-        rf"[ \t]*(?:{TIME}{between})?(?:Partition:([0-9]{{1,10}}){between})?Offset:([0-9]{{1,19}})(?:\.0)?"
-        rf"(?:{between}Delivery:\w+)?(?:{between}Epoch:\w+)?(?:{between}(.*)| *)",
+        rf"[ \t]*(?:{TIME}{between})?(?:Partition:(?P<partition>[0-9]{{1,10}}){between})?"
+        rf"Offset:(?P<offset>[0-9]{{1,19}})(?:\.0)?"
+        rf"(?:{between}Delivery:\w+)?(?:{between}Epoch:\w+)?(?:{between}(?P<rest>.*)| *)",
         re.DOTALL,
     )
 
@@ -68,27 +69,28 @@ def read_console_consumer(file: ToolFile, start: bytes, chunks: Iterable[bytes])
     pattern = _pattern(separator)
     client = file.client()
     batch = Batch()
-    matches = [pattern.fullmatch(line.rstrip("\r")) for line in text.split("\n")[: -1 if "\n" in text else None]]
-    first = [
-        match[3]
+    whole_lines = text.split("\n")[:-1] or [text]
+    matches = [pattern.fullmatch(line.rstrip("\r")) for line in whole_lines]
+    rests = [
+        match["rest"]
         for match, following in pairwise([*matches, None])
-        if match and (following or not _ends_in_header(match[3], separator))
+        if match and (following or not _ends_in_header(match["rest"], separator))
     ]
-    columns = _count_columns([rest for rest in first if rest is not None] or first, separator)
+    columns = _count_columns([rest for rest in rests if rest is not None] or rests, separator)
     file.builder.unlabelled[client] = columns > 1
     if re.search(rf"Offset:[0-9]+{re.escape(separator)}Delivery:[0-9]", text):
         file.join_share_group(client)
     for line, match, more in _records(file, client, chunks, pattern):
-        partition = file.options.partition if match[1] is None else int(match[1])
+        partition = file.options.partition if match["partition"] is None else int(match["partition"])
         if partition is None:
             advice = "run the tool with the property print.partition=true, or name the partition with --partition"
             file.refuse(line, f"does not say which partition its offset is of; {advice}")
-        cells = [*(match[3] or "").split(separator, columns - 1), *[""] * columns][:columns]
+        cells = [*(match["rest"] or "").split(separator, columns - 1), *[""] * columns][:columns]
         headers = parse_headers(cells[0]) if columns > 1 and file.options.id else None
         key = cells[-2] if columns > 1 and cells[-2] not in ("null", "NO_HEADERS") else None
-        has_value = bool(cells) and not (columns > 1 and not cells[-1] and _ends_in_header(match[3], separator))
+        has_value = bool(cells) and not (columns > 1 and not cells[-1] and _ends_in_header(match["rest"], separator))
         value = _value(cells[-1], more) if has_value else NOT_PRINTED
-        batch.append(line, ("", partition, int(match[2])), value, key, headers)
+        batch.append(line, ("", partition, int(match["offset"])), value, key, headers)
         if len(batch.lines) == BATCH_ROWS:
             file.builder.deliveries.append(file.records(client, batch, file.status(), shares=bool(file.options.group)))
             batch = Batch()
@@ -109,7 +111,8 @@ def _records(
     for line, data in numbered_lines(chunks, file.name):
         text = data.decode("utf-8", "replace").removesuffix("\r")
         if match := pattern.fullmatch(text):
-            yield from [last] if last else []
+            if last:
+                yield last
             last = (line, match, [])
             printed += 1
         elif BEGINNING.match(text):
@@ -118,13 +121,20 @@ def _records(
         elif end := END_OF_RUN.match(text):
             counted += int(end[1])
             file.mark("assignments", client, NONE, 0, line)
-            yield from [last] if last else []
+            if last:
+                yield last
             last = None
         elif last and not LOGGED.match(text) and not DAMAGED.search(text) and not FAULT.search(text):
-            last[2].append(text)
+            _, _, continuation = last
+            continuation.append(text)
         elif text.strip():
             file.skip(line, text, "cut" if line == 1 and not is_chatter(text) else None)
-    yield from [last] if last else []
+    if last:
+        yield last
+    _note_missing_records(file, counted, printed)
+
+
+def _note_missing_records(file: ToolFile, counted: int, printed: int) -> None:
     if counted > printed:
         subject = f"{quantity(counted - printed, 'message')} of {file.name}"
         file.builder.unread.append(NotExamined(subject, f"the tool counts {counted:,}, and the file has {printed:,}"))

@@ -42,10 +42,12 @@ BEGINNING = re.compile(
 SEGMENT = re.compile(rb"Dumping ((?:.*[/\\])?([^/\\]+)-([0-9]{1,10})[/\\]|.*[/\\])?[^/\\]*?(\.log)?\s*")
 START = re.compile(rb"(?:Log s|S)tarting offset: ([0-9]{1,18})\s*")
 BATCH = re.compile(
-    rb"baseOffset: ([0-9]{1,18}) lastOffset: ([0-9]{1,18}) (?:count: ([0-9]{1,10}) )?baseSequence: (-?[0-9]{1,10}) "
-    rb"lastSequence: \S+ producerId: (-?[0-9]{1,18}) producerEpoch: (-?[0-9]{1,5}) "
-    rb"partitionLeaderEpoch: (-?[0-9]{1,10}) isTransactional: (true|false) (?:isControl: (true|false) )?"
-    rb"(deleteHorizonMs: OptionalLong\[)?.*?Time: (-?[0-9]{1,18}) .*?crc: ?([0-9]{1,10})"
+    rb"baseOffset: (?P<base>[0-9]{1,18}) lastOffset: (?P<last>[0-9]{1,18}) (?:count: (?P<count>[0-9]{1,10}) )?"
+    rb"baseSequence: (?P<sequence>-?[0-9]{1,10}) lastSequence: \S+ "
+    rb"producerId: (?P<producer>-?[0-9]{1,18}) producerEpoch: (?P<producer_epoch>-?[0-9]{1,5}) "
+    rb"partitionLeaderEpoch: (?P<epoch>-?[0-9]{1,10}) isTransactional: (?P<transactional>true|false) "
+    rb"(?:isControl: (?P<control>true|false) )?(?P<delete_horizon>deleteHorizonMs: OptionalLong\[)?"
+    rb".*?Time: (?P<time>-?[0-9]{1,18}) .*?crc: ?(?P<crc>[0-9]{1,10})"
     rb"(?: isvalid: (?:true|false))?\s*"
 )
 RECORD = re.compile(
@@ -83,9 +85,9 @@ class Entry:
     line: int
     place: tuple[str, int, int]
     status: Status
-    sizes: tuple[int, int] = (NONE, NONE)
+    sizes: tuple[int, int] = (NONE, NONE)  # of the key and the value
     text: list[bytes] = field(default_factory=list)
-    span: tuple[int, int, int] | None = None
+    span: tuple[int, int, int] | None = None  # the number of records, the first offset and the last
 
 
 class DumpReader:
@@ -121,7 +123,8 @@ class DumpReader:
         """Read a line. All may be indented alike, as in Markdown."""
         text = whole.lstrip(b" \t")
         if self._partition is not None and (match := RECORD.match(text)):
-            self._add_record(line, int(match[1]), (int(match[2]), int(match[3])), match[4])
+            offset, key_size, value_size, rest = match.groups()
+            self._add_record(line, int(offset), (int(key_size), int(value_size)), rest)
         elif self._partition is not None and (match := BATCH.fullmatch(text)):
             self._begin_batch(line, match)
         elif match := SEGMENT.fullmatch(text):
@@ -167,11 +170,12 @@ class DumpReader:
     def _begin_segment(self, line: int, match: re.Match[bytes]) -> None:
         self._end_segment()
         self._ends[self._folder] = self._next
-        self._folder = match[1] or b""
+        folder, topic, partition, log_suffix = match.groups()
+        self._folder = folder or b""
         self._leader_epoch = NONE
         self._previous_header = b""
         self._next = self._ends.get(self._folder)
-        self._partition = ((match[2] or b"").decode("utf-8", "replace"), int(match[3] or NONE)) if match[4] else None
+        self._partition = ((topic or b"").decode("utf-8", "replace"), int(partition or NONE)) if log_suffix else None
         self._file.mark("assignments", self._client, NONE, 0, line)
         if self._partition is None:
             is_known = match.string.rstrip().endswith((b"index", b".snapshot"))
@@ -235,31 +239,35 @@ class DumpReader:
         base, last, count, sequence, producer, producer_epoch, epoch = (
             int(digits or NONE) for digits in match.groups()[:7]
         )
-        self._batch = Header(line, last, count, producer, match[8] == b"true", match[9] == b"true")
+        self._batch = Header(
+            line, last, count, producer, match["transactional"] == b"true", match["control"] == b"true"
+        )
         self._check_order(line, match.string, base, epoch)
         self._go_on(line, base, last + 1, may_go_back=True)
         if self._batch.is_transactional or self._unmarked:
             self._follow_transactions(self._batch, match)
-        is_rewritten = match[10] or 0 <= count <= last - base
+        is_rewritten = match["delete_horizon"] or 0 <= count <= last - base
         if is_rewritten:
             self._file.builder.rewritten.add(self._log(line))
         copy = hash((self._file.name, self._folder))
-        crc = NONE if is_rewritten else int(match[12])
-        rest = producer, producer_epoch, sequence, int(match[11]), self._file.place(line)
+        crc = NONE if is_rewritten else int(match["crc"])
+        rest = producer, producer_epoch, sequence, int(match["time"]), self._file.place(line)
         self._file.builder.batches.extend((copy, self._log(line), base, last, epoch, crc, *rest))
         if count:
             self._range = self._add_message(line, base)
             self._range.span = (count if count > 0 else last - base + 1, base, last)
-            if match[8] == b"true" and match[9] is None:  # it may as well be a marker
+            if match["transactional"] == b"true" and match["control"] is None:  # it may as well be a marker
                 self._range.status = Status.UNCERTAIN
         if b"isvalid: false" in match.string:
             self._report_damage(line, base, "the checksum of the batch is wrong")
 
     def _follow_transactions(self, batch: Header, match: re.Match[bytes]) -> None:
         unmarked = self._unmarked.setdefault(self._folder, {})
-        time_ms = int(match[11])
+        time_ms = int(match["time"])
         # Old versions don't print isControl. There, a marker is a transactional batch without a sequence.
-        is_marker = batch.is_control or (match[9] is None and batch.is_transactional and int(match[4]) < 0)
+        is_marker = batch.is_control or (
+            match["control"] is None and batch.is_transactional and int(match["sequence"]) < 0
+        )
         for producer, transaction in unmarked.items():
             if producer != batch.producer:
                 transaction.follow(time_ms, is_of_broker=is_marker or b"LogAppendTime" in match.string)
@@ -269,14 +277,15 @@ class DumpReader:
             log = self._log(batch.line)
             place = self._file.place(batch.line)
             unmarked[batch.producer] = OpenTransaction(
-                log, int(match[1]), place, batch.producer, int(match[6]), time_ms
+                log, int(match["base"]), place, batch.producer, int(match["producer_epoch"]), time_ms
             )
 
     def _add_old_record(self, line: int, match: re.Match[bytes]) -> None:
         """A record with the fields of its batch, or a message of Kafka 0.10 that may wrap compressed ones."""
         self._end_batch()
-        offset = int(match[1])
-        fields = {name.lower(): value for name, value in FIELD.findall(match[2])}
+        digits, header, rest = match.groups()
+        offset = int(digits)
+        fields = {name.lower(): value for name, value in FIELD.findall(header)}
         value_size = b"valuesize" if b"valuesize" in fields else b"payloadsize"
         texts = (fields.get(name, b"") for name in (b"keysize", value_size, b"producerid"))
         key, value, producer = (int(text) if text.lstrip(b"-").isdigit() else NONE for text in texts)
@@ -289,7 +298,7 @@ class DumpReader:
             self._range = self._add_message(line, offset)
             self._range.span = (1, offset, offset)
         else:
-            self._add_record(line, offset, (key, value), b" " + match[3].lstrip(b" ") if match[3].strip() else b"")
+            self._add_record(line, offset, (key, value), b" " + rest.lstrip(b" ") if rest.strip() else b"")
 
     def _add_record(self, line: int, offset: int, sizes: tuple[int, int], text: bytes) -> None:
         if self._range is not None:
@@ -307,11 +316,10 @@ class DumpReader:
         entry.text = [text]
         if text.startswith(b" endTxnMarker: "):
             entry.status = Status.FAILED
-            for each in self._open.pop(
-                (self._partition or ("", NONE), self._batch.producer if self._batch else NONE), ()
-            ):
-                each.status = Status.CERTAIN if text.startswith(b" endTxnMarker: COMMIT") else Status.FAILED
-                if each.status == Status.FAILED and each.span is None and each is not entry:
+            producer = self._batch.producer if self._batch else NONE
+            for record in self._open.pop((self._partition or ("", NONE), producer), ()):
+                record.status = Status.CERTAIN if text.startswith(b" endTxnMarker: COMMIT") else Status.FAILED
+                if record.status == Status.FAILED and record.span is None and record is not entry:
                     self._aborted += 1
 
     def _end_segment(self) -> None:

@@ -91,13 +91,15 @@ class Export:
         if not rows:
             return
         for group in groups:
-            group_rows = rows if len(groups) == 1 else [row for row in rows if (row.group or None) == group]
+            group_rows = rows
+            group_lines = lines
+            if len(groups) > 1:
+                group_rows = [row for row in rows if (row.group or None) == group]
+                group_lines = [line for line, row in zip(lines, rows, strict=True) if (row.group or None) == group]
             if group not in self._clients:
                 self._clients[group] = file.client(Group(group) if group else None)
             batch = Batch(
-                lines
-                if group_rows is rows
-                else [line for line, row in zip(lines, rows, strict=True) if (row.group or None) == group],
+                group_lines,
                 topics=[row.topic for row in group_rows],
                 partitions=[row.partition for row in group_rows],
                 offsets=[row.offset for row in group_rows],
@@ -121,7 +123,7 @@ class Export:
         return parse_headers(row.headers) | ({} if row.id in (None, "") else {str(self.file.options.id): row.id})
 
     def add_all(self, rows: Iterator[tuple[int, Row]]) -> None:
-        """Add rows that come one by one, each after its line."""
+        """Add rows that come one by one, each with the number of its line."""
         while batch := list(islice(rows, BATCH_ROWS)):
             self.add([row for _, row in batch], [line for line, _ in batch])
 
@@ -165,7 +167,7 @@ def read_json_export(file: ToolFile, start: bytes, chunks: Iterable[bytes], *, i
     first = [(decoded, is_line) for decoded, is_line in first_objects(start) if is_record(decoded)]
     names = [*dict.fromkeys(name for decoded, _ in first for name in decoded), *(["headers"] if is_kcat else [])]
     export = Export(file, names, is_kcat=is_kcat)
-    if first and first[0][1]:
+    if next((is_line for _, is_line in first), False):
         names_of = {column: column for column in Row.__struct_fields__} | {"id": "(none)"} | export.columns
         fields = [
             (column.name, column.type, *([] if column.required else [column.default]))
@@ -196,7 +198,7 @@ def _rows_of_objects(export: Export, chunks: Iterable[bytes]) -> Iterator[tuple[
 def find_header(start: bytes) -> tuple[int, str, list[str]] | None:
     """The line, the delimiter and the cells of the first row that names a partition and an offset."""
     for line, text in enumerate(_decode(start).split("\n", TITLE_LINES_MAX)[:TITLE_LINES_MAX], 1):
-        if not ("offset" in text.lower() and (not text.lstrip().startswith(("{", "[")))):
+        if "offset" not in text.lower() or text.lstrip().startswith(("{", "[")):
             continue
         for delimiter in DELIMITERS:
             cells = next(csv.reader([text.replace("\r", "")], delimiter=delimiter, skipinitialspace=True), [])
@@ -240,10 +242,10 @@ def read_csv(file: ToolFile, start: bytes, chunks: Iterable[bytes]) -> None:
 
 
 def _rows_of_table(export: Export, header: tuple[int, str, list[str]], reader: Any) -> Iterator[tuple[int, Row]]:
-    above, delimiter, names = header
+    header_line, delimiter, names = header
     file = export.file
-    line = header[0] + 1
-    before: str | None = None
+    line = header_line + 1
+    previous_cell: str | None = None
     last = max(number for number, name in enumerate(names) if name.strip())
     try:
         for cells in reader:
@@ -255,8 +257,8 @@ def _rows_of_table(export: Export, header: tuple[int, str, list[str]], reader: A
             if "".join(cells).strip() and [cell.strip() for cell in cells] != [name.strip() for name in names]:
                 fields = dict.fromkeys(names, "") | dict(zip(names, cells, strict=False))
                 is_remark = not "".join(cells[1:]).strip() and not cells[0].strip().isdigit()
-                is_total = bool(TOTAL.fullmatch(cells[0].strip(" :"))) and before not in (None, cells[0])
-                before = cells[0]
+                is_total = bool(TOTAL.fullmatch(cells[0].strip(" :"))) and previous_cell not in (None, cells[0])
+                previous_cell = cells[0]
                 row = None if is_remark or is_total else export.convert(fields, line, export.columns)
                 if row is None:
                     has_cells = len([cell for cell in cells if cell.strip()]) > 1
@@ -264,6 +266,6 @@ def _rows_of_table(export: Export, header: tuple[int, str, list[str]], reader: A
                     file.skip(line, "", "unknown" if is_record_like else "remark")
                 else:
                     yield line, row
-            line = above + reader.line_num + 1
+            line = header_line + reader.line_num + 1
     except csv.Error as error:
         file.refuse(line, f"is not CSV: {error}; a quote within a quoted cell must be doubled")

@@ -32,7 +32,7 @@ def decode_blocks(
 
     An object that `decoder` refuses goes to `convert`, which returns None if it is no event. Raises UserError for a
     record that is damaged, unless it is the first or the last line, where a running system was cut off. `on_skip` is
-    told the other lines.
+    called with the other lines.
     """
     first = 1
     for block, count in counted_lines(chunks, file.name):
@@ -66,7 +66,7 @@ def decode_blocks(
 
 
 def decode_objects(file: ToolFile, chunks: Iterable[bytes]) -> Iterator[tuple[int, dict[str, Any]]]:
-    """Yield the objects of an array, or those that take several lines, each after its line. Raises UserError."""
+    """Yield the objects of an array, or those that take several lines, each with its line. Raises UserError."""
     for line, text in JsonObjects(file.name).objects(chunks):
         try:
             decoded = msgspec.json.decode(text.decode("utf-8", "replace"))

@@ -45,7 +45,8 @@ class RisingNumbers:
             return
         self._numbers.append(numbers)
         self._clients = self._clients or [self._file.client()]
-        rows.turn[begin:end], rows.client[begin:end] = numbers, self._clients[-1]
+        rows.turn[begin:end] = numbers
+        rows.client[begin:end] = self._clients[-1]
         if not self.has_start and not numbers.all():  # then the 0 may begin another run
             self._clients.append(self._file.client())
             rows.client[begin + int(np.argmin(numbers)) : end] = self._clients[-1]

@@ -97,10 +97,11 @@ class Batch:
     ) -> None:
         """Add a record with its topic, partition and offset."""
         assert isinstance(self.lines, list)
+        topic, partition, offset = place
         self.lines.append(line)
-        self.topics.append(place[0])
-        self.partitions.append(place[1])
-        self.offsets.append(place[2])
+        self.topics.append(topic)
+        self.partitions.append(partition)
+        self.offsets.append(offset)
         self.values.append(value)
         self.keys.append(key)
         self.headers.append(headers)
@@ -225,17 +226,17 @@ class ToolFile:
     def _logs(self, batch: Batch, partition: Ints) -> NDArray[np.int32]:
         topics = batch.topics[:1]
         line = int(batch.lines[0]) if len(partition) else 0
-        is_one = bool(topics) and batch.topics.count(topics[0]) == len(batch.topics)
-        if is_one and 0 <= partition.min() <= partition.max() < BATCH_ROWS:
+        has_one_topic = bool(topics) and batch.topics.count(topics[0]) == len(batch.topics)
+        if has_one_topic and 0 <= partition.min() <= partition.max() < BATCH_ROWS:
             logs = np.bincount(partition).astype(np.int32)
-            for log_code in np.flatnonzero(logs).tolist():
-                logs[log_code] = self.log(topics[0], log_code, line)
+            for number in np.flatnonzero(logs).tolist():
+                logs[number] = self.log(topics[0], number, line)
             return logs[partition]
         topics = list(dict.fromkeys(batch.topics))
         topic = np.fromiter(map({name: code for code, name in enumerate(topics)}.__getitem__, batch.topics), np.int64)
         pairs = number_pairs(topic, np.maximum(partition, NONE))
         named = zip(pairs.major.tolist(), pairs.minor.tolist(), strict=True)
-        return np.array([self.log(topics[code], log_code, line) for code, log_code in named], np.int32)[pairs.number]
+        return np.array([self.log(topics[code], number, line) for code, number in named], np.int32)[pairs.number]
 
     def _ids(self, batch: Batch) -> list[Any]:
         assert self.options.id is not None
@@ -261,7 +262,7 @@ class ToolFile:
         digests[digests == hash(NOT_PRINTED)] = UNKNOWN
         return digests
 
-    def _keep(self, client: Stream, lines: Ints, payload: Ints, values: list[Any]) -> None:
+    def _keep(self, stream: Stream, lines: Ints, payload: Ints, values: list[Any]) -> None:
         """Keep the values for evidence, packed. Records that share a line are told apart by their payloads."""
         data = b""
         with suppress(OverflowError):
@@ -271,22 +272,21 @@ class ToolFile:
             data = ENCODER.encode(
                 [text if len(text or "") <= KEPT_CHARACTERS else f"{str(text)[:KEPT_CHARACTERS]}..." for text in texts]
             )
-        self._first_lines.setdefault(client, []).append(int(lines[0]))
+        self._first_lines.setdefault(stream, []).append(int(lines[0]))
         shared = payload if np.any(lines[1:] == lines[:-1]) else None
-        self._kept.setdefault(client, []).append(
-            ((lines - lines[0]).astype(np.min_scalar_type(lines[-1] - lines[0])), shared, data)
-        )
+        relative_lines = (lines - lines[0]).astype(np.min_scalar_type(lines[-1] - lines[0]))
+        self._kept.setdefault(stream, []).append((relative_lines, shared, data))
 
     def _value_at(self, place: int, payload: int) -> Json:
         line = place & LINES
-        for client, blocks in self._kept.items():
-            firsts = self._first_lines[client]
+        for stream, blocks in self._kept.items():
+            firsts = self._first_lines[stream]
             for number in reversed(range(max(bisect_left(firsts, line) - 1, 0), bisect_right(firsts, line))):
                 lines, payloads, data = blocks[number]
-                rows = np.flatnonzero(
-                    (lines.astype(np.int64) + firsts[number] == line)
-                    & (True if payloads is None else payloads == payload)
-                )
+                is_wanted = lines.astype(np.int64) + firsts[number] == line
+                if payloads is not None:
+                    is_wanted &= payloads == payload
+                rows = np.flatnonzero(is_wanted)
                 if len(rows):
                     return _unpack(data)[int(rows[0])]
         return None

@@ -47,7 +47,9 @@ ERROR = "producer_send_error"
 CONSUMED = "records_consumed"
 COMMITTED = "offsets_committed"
 REBALANCES = ("partitions_assigned", "partitions_revoked")
-RESTARTS = ("startup_complete", "shutdown_complete")
+STARTUP = "startup_complete"
+SHUTDOWN = "shutdown_complete"
+RESTARTS = (STARTUP, SHUTDOWN)
 TOTALS = "tool_data"
 OF_SHARE_GROUPS = ("offsets_acknowledged", "offset_reset_strategy_set")
 OTHER = "shutdown_requested"
@@ -131,6 +133,7 @@ class VerifiableReader:
         names = [event.name for event in events]
         self._first_name = self._first_name or next(filter(OF_CONSUMERS.__contains__, names), "")
         self._last_name = next(filter(OF_CONSUMERS.__contains__, reversed(names[-8:])), self._last_name)
+        # Most events of a block have one name, which is guessed from the first few.
         main = SUCCESS if SUCCESS in names[:8] else RECORD
         others = _places_of_others(names, main)
         rest = [(number, events[number], int(lines[number])) for number in others]
@@ -180,19 +183,19 @@ class VerifiableReader:
         """Note whether the file has the whole life of its consumer, and of which topic its group is."""
         builder = self._file.builder
         clients = self._file.builder.clients
-        start, end = RESTARTS
         self._run.end()
         if builder.groups[clients[self._consumer].group].is_assumed and self._topics:
             group = builder.assumed_group(replace(ASSUMED_GROUP, topic=min(self._topics)), self._topics)
             clients[self._consumer] = replace(clients[self._consumer], group=group)
         clients[self._consumer] = replace(
-            clients[self._consumer], has_start=self._first_name == start, has_end=self._last_name == end
+            clients[self._consumer], has_start=self._first_name == STARTUP, has_end=self._last_name == SHUTDOWN
         )
 
     def _follow_runs(self, rows: Records | None, values: list[Any], others: list[tuple[Event, int]]) -> None:
         """Hand the acknowledgements to the runs of the producer, which begin and end among the other events."""
         done = 0
-        for event, line in (*(pair for pair in others if pair[0].name in (RESTARTS[0], TOTALS)), (None, LINES)):
+        boundaries = [(other, line) for other, line in others if other.name in (STARTUP, TOTALS)]
+        for event, line in (*boundaries, (None, LINES)):
             if rows is not None:
                 end = int(np.searchsorted(rows.place, self._file.place(line)))
                 self._run.add(rows, done, values[done:end])
@@ -269,7 +272,8 @@ def _places_of_others(names: list[str], main: str) -> list[int]:
     for name, same in groupby(names):
         begin = end
         end += len([*same])
-        places += range(begin, begin if name == main else end)
+        if name != main:
+            places += range(begin, end)
     return places
 
 

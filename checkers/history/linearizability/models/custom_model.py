@@ -99,8 +99,8 @@ class _Encoder:
             effects.setdefault(tuple(self._alternatives(event, end)), len(effects)) for event, end in ends_of_calls
         ]
         width = 1 + max(1, *(len(action.parameters) for action in self.instance.actions))
-        rows = [way + (0,) * (width - len(way)) for ways in effects for way in ways]
-        ends = np.cumsum([len(ways) for ways in effects], dtype=np.int64)
+        rows = [row + (0,) * (width - len(row)) for alternatives in effects for row in alternatives]
+        ends = np.cumsum([len(alternatives) for alternatives in effects], dtype=np.int64)
         nothing = np.full(len(rows), NOTHING)
         table = Effects(
             first=np.concatenate([[0], ends[:-1]]).astype(np.int64),

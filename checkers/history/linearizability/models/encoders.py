@@ -88,6 +88,7 @@ class SingleEffects:
 
 def encode_single_effects(machine: Stepper, calls: Calls, single: SingleEffects) -> Encoded:
     """Encode calls that have a single alternative each."""
+    # The action and its two parameters of 31 bits fit into one word, by which equal effects are found.
     code = (single.action.astype(np.uint64) << np.uint64(62)) | ((single.first << 31) | single.second).astype(np.uint64)
     _, where, effect = np.unique(code, return_index=True, return_inverse=True)
     columns = [single.action[where], single.first[where], single.second[where]][: 1 + machine.parameters_max]
@@ -195,13 +196,14 @@ def with_appends(encoded: Encoded, contents: Contents, append: int, put: int) ->
         ends.append(ends[0] + len(rows))
         effect[calls] = len(effects.first) + number
     new = np.array(rows, np.int64)
-    leads = new[:, 0] == append
+    actions, old_contents, new_contents = new.T
+    is_append = actions == append
     joined = Effects(
         first=np.concatenate([effects.first, ends[:-1]]),
         end=np.concatenate([effects.end, ends[1:]]),
         alternatives=np.concatenate([effects.alternatives, new]),
-        requires=np.concatenate([effects.requires, np.where(leads, new[:, 1], NOTHING)]),
-        produces=np.concatenate([effects.produces, np.where(leads, new[:, 2], NOTHING)]),
+        requires=np.concatenate([effects.requires, np.where(is_append, old_contents, NOTHING)]),
+        produces=np.concatenate([effects.produces, np.where(is_append, new_contents, NOTHING)]),
     )
     return replace(encoded, effects=joined, effect=effect)
 
@@ -248,13 +250,14 @@ def encode_offsets(calls: Calls, _history: History) -> Encoding:
     )
     encoded = encode_single_effects(machine, calls, single)
     encoded.effects.alternatives[:, 1:] -= 1  # NIL was 0, and is NONE in this specification
-    return Encoding(
-        encoded,
-        lambda state: (
-            f"{'nothing' if state.committed == NONE else positions[state.committed + 1]} is committed"
-            + ("" if state.generation == NONE else f" and generation {generations[state.generation + 1]} has committed")
-        ),
-    )
+
+    def show(state: Any) -> str:
+        committed = "nothing" if state.committed == NONE else positions[state.committed + 1]
+        if state.generation == NONE:
+            return f"{committed} is committed"
+        return f"{committed} is committed and generation {generations[state.generation + 1]} has committed"
+
+    return Encoding(encoded, show)
 
 
 def encode_mutex(calls: Calls, history: History) -> Encoding:

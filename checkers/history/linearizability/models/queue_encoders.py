@@ -44,7 +44,7 @@ def encode_queue(calls: Calls, history: History) -> Encoding:
     single = SingleEffects(
         action=action,
         first=np.where((action == take) | (action == dequeue_nothing), 0, value),
-        second=0 * value,
+        second=np.zeros_like(value),
         requires=np.where(action == dequeue, value, NOTHING),
         produces=np.where(enqueues, value, NOTHING),
     )
@@ -64,7 +64,7 @@ def max_length(calls: Calls) -> int:
     taken = calls.complete[(calls.kind == Kind.DEQUEUE) & (calls.complete != OPEN) & (calls.value != NIL)]
     most = 0
     bounds = calls.object_bounds()
-    if len(bounds) == 2:
+    if len(bounds) == 2:  # a single queue
         times = np.concatenate([begins, taken])
         change = np.concatenate([np.ones(len(begins), int), -np.ones(len(taken), int)])
         return int(np.cumsum(change[np.argsort(times, kind="stable")]).max(initial=0))
@@ -88,18 +88,18 @@ def encode_bag(calls: Calls, history: History, *, again: bool) -> Encoding:
     # There is one effect for each action on a value, and one for each number of values from which any may be taken.
     effect_codes = np.where(takes_any, -counts, action * CAPACITIES[-1] + np.maximum(values, 0))
     effect_codes, effect = np.unique(effect_codes, return_inverse=True)
-    ways = [
+    alternatives = [
         [(take, value) for value in range(-code)] if code < 0 else [divmod(code, CAPACITIES[-1])]
         for code in effect_codes.tolist()
     ]
-    ends = np.cumsum([len(way) for way in ways], dtype=np.int64)
-    unsaid = np.full(ends[-1] if len(ends) else 0, NOTHING)
+    ends = np.cumsum([len(rows) for rows in alternatives], dtype=np.int64)
+    no_contents = np.full(ends[-1] if len(ends) else 0, NOTHING)
     effects = Effects(
         first=np.concatenate([[0], ends[:-1]]).astype(np.int64),
         end=ends,
-        alternatives=np.array([way for each in ways for way in each], np.int64).reshape(-1, 2),
-        requires=unsaid,
-        produces=unsaid,
+        alternatives=np.array([row for rows in alternatives for row in rows], np.int64).reshape(-1, 2),
+        requires=no_contents,
+        produces=no_contents,
     )
     contents = dict(zip(values.tolist(), calls.value.tolist(), strict=True))
 

@@ -92,9 +92,9 @@ def _number_texts(contents: Contents, calls: Calls, here: slice, other: int) -> 
     borders = Borders({start, *read}, {start, *put}, pieces)
     borders.start_with(start)
     impossible = len(borders.texts)
-    for k, missing in ((Kind.GET, impossible), (Kind.PUT, other)):
+    for call_kind, missing in ((Kind.GET, impossible), (Kind.PUT, other)):
         known = np.array([borders.numbers.get(text, missing) for text in texts])
-        contents.number[here] = np.where(kind == k, known[numbers], contents.number[here])
+        contents.number[here] = np.where(kind == call_kind, known[numbers], contents.number[here])
     contents.beginnings[:] = borders.texts
     appended = np.flatnonzero(kind == Kind.APPEND)
     appended = appended[np.argsort(numbers[appended], kind="stable")]
@@ -137,7 +137,7 @@ class Borders:
             first = bisect_left(ordered, text)
             if first < len(ordered) and ordered[first].startswith(text):
                 starts.setdefault(first, []).append(text)
-        path: list[tuple[int, int]] = []
+        path: list[tuple[int, int]] = []  # the position and the number of each border of the current result
         for index, text in enumerate(ordered):
             shared = common_prefix_length(ordered[index - 1], text) if index else -1
             while path and path[-1][0] > shared:
@@ -155,7 +155,9 @@ class Borders:
 
         self.texts[0], self.texts[other] = self.texts[other], self.texts[0]
         self.numbers = {text: swap(number) for text, number in self.numbers.items()}
-        self.pairs = {piece: [(swap(a), swap(b)) for a, b in pairs] for piece, pairs in self.pairs.items()}
+        self.pairs = {
+            piece: [(swap(before), swap(after)) for before, after in pairs] for piece, pairs in self.pairs.items()
+        }
 
     def _extend(self, path: list[tuple[int, int]], text: str, shared: int, starts: Sequence[str]) -> None:
         """Find the borders of one result. Those in `path` lie in the part that it shares with the previous one."""
@@ -207,5 +209,8 @@ def common_prefix_length(one: str, other: str) -> int:
         return high
     while low < high:
         middle = (low + high + 1) // 2
-        low, high = (middle, high) if one[:middle] == other[:middle] else (low, middle - 1)
+        if one[:middle] == other[:middle]:
+            low = middle
+        else:
+            high = middle - 1
     return low

@@ -28,7 +28,7 @@ NO_RESULT: Final = "no call has a recorded result that could contradict the mode
 
 
 def check_class(history: History, model: ClassModel, steps_max: int) -> Linearizability:
-    """Raises UserError if a call does not fit the class, or the class fails."""
+    """Check each object of a history. Raises UserError if a call does not fit the class, or the class fails."""
     objects = operations_by_key(history, model)
     total = sum(len(operations) for _, operations in objects)
     if not any(operation.results for _, operations in objects for operation in operations):
@@ -61,7 +61,10 @@ def check_class(history: History, model: ClassModel, steps_max: int) -> Lineariz
 
 
 def require_own_state(model: ClassModel, operations: Sequence[Operation], shared: SharedState) -> None:
-    """The search copies objects. With a state outside of them, or with chance, its verdict would mean nothing."""
+    """Raise UserError if the results of the class depend on anything but its object and the calls.
+
+    The search copies objects. With a state outside of them, or with chance, its verdict would mean nothing.
+    """
 
     def results(*, has_twin: bool) -> list[Hashable]:
         state = model.initial()

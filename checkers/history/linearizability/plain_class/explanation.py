@@ -29,8 +29,8 @@ MINIMAL_CALLS_MAX: Final = 300
 
 def prefix_through(operations: Sequence[Operation], event: int) -> list[Operation]:
     """The calls as they are just after an event."""
-    begun = (call for call in operations if call.invoke <= event)
-    return [call if call.complete <= event else replace(call, complete=OPEN, results=()) for call in begun]
+    prefix = (call for call in operations if call.invoke <= event)
+    return [call if call.complete <= event else replace(call, complete=OPEN, results=()) for call in prefix]
 
 
 class Explainer:
@@ -48,7 +48,10 @@ class Explainer:
         self.end = 0
 
     def find_end(self, budget: Budget) -> int:
-        """The search knew the results of calls that complete later. Without them, an order may go further."""
+        """The completion at which the object stops being linearizable.
+
+        The failed search knew the results of calls that complete later. Without them, an order may go further.
+        """
         ends = sorted(
             call.complete for call in self._operations if self._failed.blocking.complete <= call.complete != OPEN
         )
@@ -71,7 +74,7 @@ class Explainer:
         return self.end
 
     def violation(self, *, is_first: bool) -> NotLinearizable:
-        """`is_first` says that no other object can have failed earlier."""
+        """The violation with its core. `is_first` says that no other object can have failed earlier."""
         calls = prefix_through(self._operations, self.end)
         is_minimal = False
         if len(calls) <= MINIMAL_CALLS_MAX:

@@ -25,7 +25,7 @@ ORDER_FREE_CALLS: Final = frozenset({
 
 
 class ClassModel:
-    """Raises UserError for what the class does wrong, with its line."""
+    """A user's class as a model. Its methods raise UserError for what the class does wrong, with its line."""
 
     def __init__(self, kind: type) -> None:
         self.kind = kind
@@ -62,7 +62,11 @@ class ClassModel:
 
     def error(self, error: BaseException, during: str) -> UserError:
         frames = [(frame, line) for frame, line in traceback.walk_tb(error.__traceback__) if is_users_frame(frame)]
-        place = describe_line(frames[-1][0].f_code.co_filename, frames[-1][1]) if frames else self.place
+        if frames:
+            frame, line = frames[-1]
+            place = describe_line(frame.f_code.co_filename, line)
+        else:
+            place = self.place
         return UserError(f"the model raises {type(error).__name__}: {error}, at {place}, in {during}")
 
 
@@ -76,7 +80,7 @@ def syntax_of(code: Any) -> list[ast.AST]:
 
 
 def may_see_dict_order(kind: type) -> bool:
-    """If a class only looks keys up, dicts that were filled in different orders count as one state."""
+    """Whether a class may iterate over a dict. If not, dicts that differ only in their order count as one state."""
 
     def iterates(node: ast.AST) -> bool:
         if isinstance(node, ast.Call):

@@ -42,7 +42,7 @@ def describe(history: History, event: int) -> str:
 
 
 def operations_by_key(history: History, model: ClassModel) -> list[tuple[Json, list[Operation]]]:
-    """Each key is an object of its own, unless the methods take it as an argument. Raises UserError."""
+    """The calls of each object. Each key is an object, unless the methods take it as an argument. Raises UserError."""
     table = operations_of(history)
     signature_of = cache(model.signature)
     objects: dict[str, tuple[Json, list[Operation]]] = {}
@@ -65,9 +65,11 @@ def operations_by_key(history: History, model: ClassModel) -> list[tuple[Json, l
             method = f"{function}{signature} of the model {model.place}"
             raise UserError(f"{describe(history, event)} does not fit {method}: {error}") from error
         operation = Operation(event, complete, function, arguments, keywords, results)
-        objects.setdefault(repr(key), (key, []))[1].append(operation)
+        _, operations = objects.setdefault(repr(key), (key, []))
+        operations.append(operation)
     if repr(None) in objects and len(objects) > 1:
-        call = describe(history, objects[repr(None)][1][0].invoke)
+        _, without_key = objects[repr(None)]
+        call = describe(history, without_key[0].invoke)
         advice = "give each call a key that no method takes, or let the methods take their keys"
         raise UserError(f"{call} is about the whole {model.name}, but others have an object for each key; {advice}")
     return [(key, with_sightings(operations)) for key, operations in objects.values()]
@@ -123,17 +125,17 @@ def call_from_value(fields: Mapping[str, Json], signature: Signature) -> tuple[J
     """The value of an invoke is the argument, or a list of several. Further fields go to parameters of their names."""
     keywords = {name: fields[name] for name in signature.parameters if name in fields and name != RAW_VALUE}
     key = None if "key" in keywords else fields.get("key")
-    left = [parameter for parameter in signature.parameters.values() if parameter.name not in keywords]
-    required = [parameter for parameter in left if parameter.default is Parameter.empty]
+    unbound = [parameter for parameter in signature.parameters.values() if parameter.name not in keywords]
+    required = [parameter for parameter in unbound if parameter.default is Parameter.empty]
     value = fields[RAW_VALUE]
-    if not left or (value is None and not required):
+    if not unbound or (value is None and not required):
         return key, [], keywords
     if key is not None and value is None:
         raise ValueError("it has a key and no value; a method that takes the key must name that parameter `key`")
     values = value if len(required) > 1 and isinstance(value, list) else [value]
-    if not keywords or len(values) > len(left):
+    if not keywords or len(values) > len(unbound):
         return key, values, keywords
-    return key, [], keywords | {parameter.name: item for parameter, item in zip(left, values, strict=False)}
+    return key, [], keywords | {parameter.name: item for parameter, item in zip(unbound, values, strict=False)}
 
 
 def results_of(

@@ -26,7 +26,11 @@ from logproof.checkers.results.verdict import VerdictName
 OPEN_CALL_PENALTY: Final = 8
 """The search goes back so many calls before it assumes that one more call with an unknown outcome took effect."""
 SIZE_PER_STEP: Final = 16
+VISITS_PER_STEP: Final = 256
+"""Copying so much of an object, or comparing with so many earlier visits, costs one more step of the budget."""
+RETURNED_MAX: Final = 8
 SKIP: Final = -1
+"""In place of the number of a call: the next call to complete is optional, and has no effect."""
 
 
 class ModelFails(Exception):
@@ -48,7 +52,7 @@ class Configuration:
 
 
 def call(state: object, operation: Operation) -> Any:
-    """The method gets copies of its arguments, since it may keep and change them."""
+    """Call the method of an operation. It gets copies of its arguments, since it may keep and change them."""
     copier = Copier()
     return getattr(state, operation.function)(*copier.copy(operation.arguments), **copier.copy(operation.keywords))
 
@@ -86,7 +90,7 @@ class OrderSearch:
         return [configuration for before, configuration in self._advances if before < level <= configuration.first]
 
     def run(self, budget: Budget, frontier: Sequence[Configuration] = ()) -> VerdictName:
-        """Raises ModelFails."""
+        """Search from a frontier, or else from a new object. Raises ModelFails if it is strict and a call raises."""
         for configuration in frontier or [Configuration(0, 0, 0, self._model.initial())]:
             self._add(configuration)
         while self._furthest < self._completed:
@@ -113,7 +117,7 @@ class OrderSearch:
             result = call(state, operation)
             if not operation.results or any(matches(result, recorded) for recorded in operation.results):
                 budget.spend(self._add(self._after(configuration, number, state)))
-            elif number == self._furthest and len(self.returned) < 8 and result not in self.returned:
+            elif number == self._furthest and len(self.returned) < RETURNED_MAX and result not in self.returned:
                 self.returned.append(result)
         except (Exception, SystemExit) as error:
             if self._is_strict:
@@ -146,10 +150,13 @@ class OrderSearch:
             if self._open_calls:
                 candidates = self._next_open_calls(configuration)
                 heappush(self._queue, (rank + OPEN_CALL_PENALTY, -next(self._numbers), configuration, candidates))
-        return len(earlier) // 256
+        return len(earlier) // VISITS_PER_STEP
 
     def _earlier_visits(self, configuration: Configuration) -> list[int]:
-        """Fingerprints are slow, and are only needed once a set of calls is reached a second time."""
+        """The masks of open calls with which the same calls and the same state were reached before.
+
+        Fingerprints are slow, and are only needed once a set of calls is reached a second time.
+        """
         calls = configuration.first, configuration.ahead
         first = self._first_visits.setdefault(calls, configuration)
         if first is configuration:

@@ -24,7 +24,7 @@ class SharedState:
         self._before = self._snapshot()
 
     def require_unchanged(self) -> None:
-        """Raises UserError."""
+        """Raise UserError if the class has changed any of it, in this check or an earlier one."""
         for name, text in self._snapshot().items():
             if text != self._before.get(name):
                 CHANGED.setdefault(self._model.kind, name)

@@ -130,7 +130,8 @@ def search(encoded: Encoded, steps_max: int, bytes_max: int) -> SearchResult:
     invoked = np.flatnonzero(events >= 0)
     operations[events[invoked], INVOKED] = invoked
     slots = place_all(events, begins, encoded.complete, operations)
-    widths = MASK + -(-slots // 64) + stepper.words
+    mask_words = (slots + 63) // 64
+    widths = MASK + mask_words + stepper.words
     at = np.zeros(AT, np.int64)
     at[STEP : DETERMINISTIC + 1] = (
         stepper.address, stepper.records.ctypes.data, stepper.scratch.ctypes.data, effects.alternatives.ctypes.data,

@@ -148,8 +148,11 @@ def search_all(problem: Problem, at: Signed, finals: Words, objects: Signed, lim
     Returns a report, a row for each; the finals are those of the last object. `limits` are steps and bytes an object.
     """
     reports = np.empty((len(objects), 4), np.int64)
-    widest = int(objects[:, 2].max(initial=MASK)) + len(problem[2])
-    words = limits[1] // 4 + FIRST_ENTRIES * 4 * widest  # each grows to twice what is allowed at the most
+    _, _, initial = problem
+    _, _, widths = objects.T
+    _, bytes_max = limits
+    widest = int(widths.max(initial=MASK)) + len(initial)
+    words = bytes_max // 4 + FIRST_ENTRIES * 4 * widest  # each grows to twice what is allowed at the most
     current = np.zeros(widest, np.uint64)
     room = (
         finals,
