@@ -165,15 +165,20 @@ class Replace(ast.NodeTransformer):
         return ast.copy_location(self.new, node) if node is self.old else self.generic_visit(node)
 
 
-def inject(mutant):
-    """Returns the code that the functions had. Results that the model has cached are dropped."""
+def tree_with(mutant):
+    """The syntax tree of its module, with the change."""
     tree = ast.parse(source_of(mutant.file))
     function = functions_of(tree)[mutant.function]
     _, node, replacement = list(mutations(function))[mutant.number]
     if "super()" in ast.unparse(node):  # new code must have the same closure as the old one
         function.body += ast.parse("if False: super()").body
     fresh = ast.parse(ast.unparse(replacement)).body[0]
-    before = install(mutant.file, Replace(node, fresh if isinstance(node, ast.stmt) else fresh.value).visit(tree))
+    return Replace(node, fresh if isinstance(node, ast.stmt) else fresh.value).visit(tree)
+
+
+def inject(mutant):
+    """Returns the code that the functions had. Results that the model has cached are dropped."""
+    before = install(mutant.file, tree_with(mutant))
     for member in (member for file in model_files() for member in members_of(module_of(file))):
         getattr(member, "cache_clear", int)()
     return before
