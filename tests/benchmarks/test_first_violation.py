@@ -12,10 +12,10 @@ import sys
 from math import inf
 from signal import SIGKILL
 from statistics import median
-from time import monotonic
 
 import pytest
 
+from logproof.checkers.host.clock import now
 from tests.mutation.__main__ import read_reasons, sample_of
 from tests.mutation.mutants import ROOT, all_mutants, source_of, tree_with
 
@@ -23,18 +23,18 @@ EDITS = 20
 SEED = 2812
 """That of the published mutation score, whose harmless mutants are known."""
 SECONDS_MAX = 20
-VERIFY = sys.executable, "-m", "logproof", "verify"
+VERIFY = sys.executable, "-c", "from logproof.cli.program import main; raise SystemExit(main())", "verify"
 PROBLEM = re.compile(r" *\d+ s  \S+: ")
 
 
 def time_first_violation(checkout):
     """Seconds, or infinity if there is none in time. None if the model crashes first, which is no violation."""
-    start = monotonic()
+    start = now()
     command = *VERIFY, "--max-seconds", str(SECONDS_MAX)
     streams = {"stdout": subprocess.DEVNULL, "stderr": subprocess.PIPE}
-    with subprocess.Popen(command, cwd=checkout, text=True, start_new_session=True, **streams) as process:
+    with subprocess.Popen(command, cwd=checkout, text=True, start_new_session=True, **streams) as process:  # noqa: S603
         line = next(filter(PROBLEM.match, process.stderr), "")
-        seconds = monotonic() - start
+        seconds = now() - start
         os.killpg(process.pid, SIGKILL)
     if not line or "internal error" in line:
         return None

@@ -151,6 +151,7 @@ OF_CLIENTS: Final = (
     "librdkafka's idempotent producer",
     "transactions of aiokafka",
     "transactions of kafka-python",
+    "transactions of librdkafka",
     "consumers of kafka-python",
     "consumers of aiokafka",
     "consumers of aiokafka or kafka-python",

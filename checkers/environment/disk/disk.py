@@ -191,9 +191,9 @@ class SimulatedDisk:
             return
         node = source.seen[name]
         replaced = target.seen.get(to_name)
+        self._change("rename", f"{path} to {to}", Entry(source, name, None), Entry(target, to_name, node))
         if isinstance(replaced, CachedFile):
             self._used -= len(replaced.content)
-        self._change("rename", f"{path} to {to}", Entry(source, name, None), Entry(target, to_name, node))
 
     def remove(self, path: str) -> None:
         """Remove a file or an empty directory."""
@@ -204,9 +204,9 @@ class SimulatedDisk:
             raise not_found_error(path)
         if isinstance(node, Directory) and node.seen:
             raise OSError(errno.ENOTEMPTY, "the directory is not empty", path)
+        self._change("remove", path, Entry(directory, name, None))
         if isinstance(node, CachedFile):
             self._used -= len(node.content)
-        self._change("remove", path, Entry(directory, name, None))
 
     def flush(self, path: str) -> None:
         """Make the content and the length of a file durable."""

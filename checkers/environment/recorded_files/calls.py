@@ -89,8 +89,12 @@ class RecordedCalls:
             self.record_write(fd, bytes(memoryview(data).cast("B")[:count]), offset)
             return count
 
-    def pwritev(self, fd: int, buffers: Sequence[Any], offset: int, _flags: int = 0, /) -> int:
-        """Write several buffers at a given position."""
+    def pwritev(self, fd: int, buffers: Sequence[Any], offset: int, flags: int = 0, /) -> int:
+        """Write several buffers at a given position. A flag that syncs covers only these bytes, so it is no flush."""
+        if self.folder.path_of(fd) is None:
+            return int(ORIGINALS["pwritev"](fd, buffers, offset, flags))
+        if flags & getattr(os, "RWF_APPEND", 0):
+            offset = os.fstat(fd).st_size
         return self.pwrite(fd, b"".join(buffers), offset)
 
     def sendfile(self, out_fd: int, in_fd: int, offset: int | None, count: int, *more: Any, **options: Any) -> int:

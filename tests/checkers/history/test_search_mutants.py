@@ -177,7 +177,7 @@ MUTANTS: dict[str, tuple[str, tuple[tuple[str, str], ...]]] = {
     ),
     "a value that is given again was lost": (
         "linearizability/fifo_order.py",
-        (("            np.minimum.at(own, dequeued, self.begin[finds])\n", ""),),
+        (("            np.minimum.at(earliest_take, dequeued, self.begin[finds])\n", ""),),
     ),
     "an open dequeue takes a value each time that the queue is empty": (
         "linearizability/fifo_order.py",
@@ -214,7 +214,7 @@ MUTANTS: dict[str, tuple[str, tuple[tuple[str, str], ...]]] = {
     ),
     "the core leaves out its sources": (
         "linearizability/minimal_core.py",
-        (("        return np.flatnonzero(giver)", "        return np.flatnonzero(giver)[:0]"),),
+        (("        return np.flatnonzero(is_source)", "        return np.flatnonzero(is_source)[:0]"),),
     ),
     "the core is not minimal": ("../counterexample/delta_debugging.py", (("if size == 1 and", "if"),)),
     "pending calls of a prefix must match their later completion": (
@@ -223,7 +223,7 @@ MUTANTS: dict[str, tuple[str, tuple[tuple[str, str], ...]]] = {
     ),
     "a prefix knows the offsets that come later": (
         "linearizability/calls.py",
-        (("        offset[cut] = invoked_offsets(history, begun.select(cut))\n", ""),),
+        (("        offset[cut] = invoked_offsets(history, prefix.select(cut))\n", ""),),
     ),
     "an operation without an invocation never happened": (
         "linearizability/calls.py",

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import partial
 
+from logproof.checkers.history.anomalies.event_fields import field_of
 from logproof.checkers.history.history import INTERNED, NIL, History, Json, Kind
 from logproof.checkers.history.linearizability.calls import Calls, calls_of
 from logproof.checkers.history.linearizability.fifo_order import Discipline
@@ -58,10 +59,9 @@ def offset_calls(history: History, kinds: tuple[Kind, ...]) -> Calls:
     calls = calls_of(history, kinds)
     groups: dict[object, int] = {}
     for position, event in enumerate(calls.event.tolist()):
-        fields = history.fields.get(event, {})
-        generation = fields.get("generation")
+        generation = field_of(history, event, "generation")
         calls.value[position] = generation if type(generation) is int and calls.kind[position] == Kind.COMMIT else NIL
-        group = groups.setdefault(repr(fields.get("group")), len(groups))
+        group = groups.setdefault(repr(field_of(history, event, "group")), len(groups))
         calls.object[position] = group * (len(history.keys.names) + 1) + calls.key[position]
     return calls
 

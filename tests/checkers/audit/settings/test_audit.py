@@ -7,7 +7,7 @@ import pytest
 from logproof.checkers.audit.settings.audit import audit_settings
 from logproof.checkers.audit.settings.clients import client_of
 from logproof.checkers.audit.settings.cluster import ELR_FEATURE, ClusterFacts, Placement, TopicFacts
-from logproof.checkers.audit.settings.exposure import CONDITIONS, findings_for
+from logproof.checkers.audit.settings.exposure import CONDITIONS, OF_CLIENTS, findings_for
 from logproof.checkers.audit.settings.properties import parse_properties
 from logproof.reports.settings_audit import as_json, as_page, lines_of
 from logproof.specs.findings import FINDINGS
@@ -167,3 +167,8 @@ def test_without_a_min_isr_the_producer_is_still_checked_and_no_bug_of_kafka_is_
 def test_librdkafka_repeats_without_retries_and_needs_some_to_be_idempotent():
     (found,) = assessments(cluster(topic("t")), client_of("f", "librdkafka", parse_properties("retries=0", "f")))
     assert (found["repeated"], found["set"]) == ("yes", {"producer": ["enable.idempotence=true", "retries=2147483647"]})
+
+
+def test_the_findings_in_clients_apply_with_any_broker():
+    in_clients = {finding.name for finding in FINDINGS if finding.system != "Apache Kafka"}
+    assert {feature for feature, (_, names) in CONDITIONS.items() if in_clients.issuperset(names)} == set(OF_CLIENTS)

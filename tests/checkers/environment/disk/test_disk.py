@@ -504,3 +504,14 @@ def test_a_watcher_sees_each_operation_before_a_flush_has_its_effect() -> None:
     disk.flush_directory("")
     disk.write("a", 0, b"1")
     assert [("create of a", 1, 2), ("flush_directory of ''", 1, 2), ("write of 1 bytes at 0 to a", 3, 4)] == seen
+
+
+@pytest.mark.parametrize("program", [lambda disk: disk.remove("b"), lambda disk: disk.rename("a", "b")])
+def test_an_operation_that_fails_makes_no_room(program):
+    disk = SimulatedDisk.from_image((("a", b"0"), ("b", b"1")), SMALL)
+    disk.capacity = 2
+    disk.error_at = disk.operations + 1
+    with pytest.raises(OSError, match="failed"):
+        program(disk)
+    with pytest.raises(DiskFull):
+        disk.write("a", 1, b"2")

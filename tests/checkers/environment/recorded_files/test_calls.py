@@ -91,6 +91,11 @@ def write_durably(folder: Path) -> None:
     os.close(descriptor)
 
 
+def append_by_a_flag(folder):
+    with (folder / "old").open("r+b") as file:
+        os.pwritev(file.fileno(), [b"z"], 0, os.RWF_APPEND)
+
+
 def write_elsewhere(folder: Path) -> None:
     with tempfile.TemporaryFile("w") as file:
         file.write("x")
@@ -143,6 +148,11 @@ def write_elsewhere(folder: Path) -> None:
         ),
         (write_durably, [("write", "old", 0, b"z"), ("flush_data", "old")]),
         (write_elsewhere, []),
+        pytest.param(
+            append_by_a_flag,
+            [("write", "old", 5, b"z")],
+            marks=pytest.mark.skipif(not hasattr(os, "RWF_APPEND"), reason="only Linux has this flag"),
+        ),
     ],
 )
 def test_changes_are_recorded(
