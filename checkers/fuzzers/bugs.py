@@ -25,7 +25,7 @@ class Bug:
     breaks: str
 
     def replay(self) -> Violation | None:
-        """The violation of its property, if its saved run still has that. Raises UserError if that no longer fits."""
+        """Replay the saved run, and return its violation of the property. Raises UserError if it no longer fits."""
         node = read_json(KNOWN_RUNS / f"{self.name}.json")
         if has_choices(node):
             saved = read_choices(node)

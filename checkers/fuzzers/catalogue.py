@@ -122,7 +122,7 @@ def modules_of(driver: Callable[[Harness], Driver]) -> tuple[str, ...]:
 
 
 def of_component(name: str, summary: str, seeds: Seeds, driver: Callable[[Harness], Driver]) -> ReferenceFuzzer:
-    """A fuzzer with the name of a spec lets that follow its runs."""
+    """A fuzzer of one component. If a spec has the same name, that spec checks its runs."""
     guarantees = guarantees_in(modules_of(driver), specs=(name,))
     return ReferenceFuzzer(name, summary, seeds, partial(run_driver, driver), guarantees, PARTS)
 

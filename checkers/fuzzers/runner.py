@@ -35,7 +35,7 @@ class Totals:
 
     runs: int = 0
     skipped_runs: int = 0
-    """How many of `runs` that had nothing to examine."""
+    """How many of `runs` had nothing to examine."""
     examined: Counter[Property] = field(default_factory=Counter)
     goals: set[str] = field(default_factory=set)
     reached: set[str] = field(default_factory=set)

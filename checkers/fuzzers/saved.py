@@ -60,7 +60,7 @@ def has_choices(node: Node) -> bool:
 
 
 def read_choices(node: Node) -> SavedChoices:
-    """Raises UserError, which shows the place, the value, and what is right."""
+    """Read a saved run. Raises UserError, which shows the place, the value, and what is right."""
     version = node.mapping().get("version")
     if version is not None and version.integer() > VERSION:
         version.refuse(f"a newer logproof has written this file; this one reads versions up to {VERSION}")

@@ -77,14 +77,20 @@ class ChoiceShrinker:
     def change_each_span(self, change: Callable[[Record, Collection[int]], Record], length: int) -> None:
         """Go from the end to the start, so that a change does not move the spans that are still to come."""
         for start in reversed(range(0, len(self.unusual_positions()), length)):
-            if self.runs_left > 0 and (span := self.unusual_positions()[start : start + length]):
+            if self.runs_left <= 0:
+                return
+            span = self.unusual_positions()[start : start + length]
+            if span:
                 self.attempt(change(self.best.record, span))
 
     def lower_choices(self) -> None:
         """Search each choice for its lowest alternative that still fails, by bisection."""
         for position in self.unusual_positions():
             low = 1
-            while self.runs_left > 0 and position < len(record := self.best.record) and low < record[position].taken:
+            while self.runs_left > 0:
+                record = self.best.record
+                if position >= len(record) or low >= record[position].taken:
+                    break
                 middle = (low + record[position].taken) // 2
                 lowered = record[position]._replace(taken=middle)
                 if not self.attempt((*record[:position], lowered, *record[position + 1 :])):

@@ -12,7 +12,7 @@ LOSS_NOTICED_MS: Final = 12
 
 
 class Appointment(NamedTuple):
-    """`owner` is the node whose restart cancels it."""
+    """An event and its time. `owner` is the node whose restart cancels it."""
 
     due_ms: int
     event: Event
@@ -20,7 +20,7 @@ class Appointment(NamedTuple):
 
 
 class Agenda:
-    """All clocks are right."""
+    """The coming events, sorted by time. No clock drifts or jumps."""
 
     def __init__(self, choices: Choices) -> None:
         self.choices = choices

@@ -32,6 +32,7 @@ REOPENED = Property(
 )
 BROKERS: Final = range(2)
 ROUNDS: Final = 60
+FIRST_EVENTS: Final = 30
 TIMEOUT_MS: Final = 40
 METADATA_AGE_MS: Final = 400
 
@@ -86,7 +87,7 @@ def draw_system(choices: Choices) -> System:
 
 
 class ClientsDriver:
-    """Two static members have the same instance id, and fence each other."""
+    """Runs applications under faults. If two members are static, they share an instance id and fence each other."""
 
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
@@ -101,7 +102,8 @@ class ClientsDriver:
     def run(self) -> None:
         self.perform(client_events.Wake(self.sender.number))
         for _ in range(ROUNDS):
-            for _ in range(self.choices.pick((20, 4, 40), "events") if self.agenda.now else 30):
+            event_count = self.choices.pick((20, 4, 40), "events") if self.agenda.now else FIRST_EVENTS
+            for _ in range(event_count):
                 self.perform(self.agenda.take_next())
             self.check_duties()
             self.choices.pick_by_weight({self.send: 4, self.disturb_client: 1, self.disturb_broker: 2}, "step")()

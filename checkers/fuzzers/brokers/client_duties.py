@@ -31,14 +31,14 @@ def led_epochs(broker: Broker, topic: str) -> dict[int, int]:
 
 
 class ClientDuties:
-    """Reads clients and the agenda."""
+    """Checks that each client has a request under way, or a timer, for all that it needs."""
 
     def __init__(self, duties: Duties) -> None:
         self.require_soon = duties.require_soon
         self.agenda = duties.agenda
 
     def require_wake(self, client: NetworkClient, due_ms: int) -> None:
-        """Only the timer that was started last counts."""
+        """Require that a client wakes up by a time. Only the timer that it started last counts."""
         if due_ms < NEVER:
             due_ms = max(due_ms, self.agenda.now)
             AWAITS.require(client.wake_ms <= due_ms, f"it has work at {due_ms} ms, and sleeps until {client.wake_ms}")

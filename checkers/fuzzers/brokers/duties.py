@@ -25,7 +25,7 @@ COORDINATORS = Property("GRP-4", "coordinators_follow_leaders", "the leader of e
 
 
 class Duties:
-    """Reads a cluster and its agenda."""
+    """Checks the brokers of a cluster against its metadata and its agenda."""
 
     def __init__(self, cluster: Cluster, agenda: Agenda) -> None:
         self.cluster = cluster
@@ -33,6 +33,7 @@ class Duties:
         self.agenda = agenda
 
     def require_soon(self, *wanted: Event, within_ms: int = NEVER // 2) -> None:
+        """Require that one of some events is due in time. By default any time will do, except NEVER."""
         if WAKES.fails_if(self.agenda.first_ms(*wanted) > self.agenda.now + within_ms):
             WAKES.require(holds=False, found=f"{wanted[0]} comes too late, or never")
 
@@ -47,8 +48,8 @@ class Duties:
         self.require_soon(events.SendHeartbeat(number), within_ms=self.settings.broker_heartbeat_interval_ms)
         self.require_soon(events.CheckLogs(number), within_ms=self.settings.log_cleanup_interval_ms)
         if broker.metadata_offset < len(self.cluster.log):
-            news = (events.ReadMetadata(number, count + 1) for count in range(len(self.cluster.log)))
-            self.require_soon(events.SendMetadata(number), *news)
+            reads = (events.ReadMetadata(number, count + 1) for count in range(len(self.cluster.log)))
+            self.require_soon(events.SendMetadata(number), *reads)
         else:
             states = {partition: replica.state for partition, replica in broker.replicas.items()}
             ROLES.require_equal(
@@ -108,9 +109,9 @@ class Duties:
     def check_coordinators(self, broker: Broker) -> None:
         contexts = broker.groups.contexts
         states = (replica.state for replica in broker.replicas.values() if replica.leads)
-        led = {state.index: state.leader_epoch for state in states if state.topic.name == OFFSETS_TOPIC}
+        led_epochs = {state.index: state.leader_epoch for state in states if state.topic.name == OFFSETS_TOPIC}
         epochs = {index: context.coordinator.epoch for index, context in contexts.items()}
-        COORDINATORS.require_equal(f"the epochs of the coordinators of broker {broker.number}", epochs, led)
+        COORDINATORS.require_equal(f"the epochs of the coordinators of broker {broker.number}", epochs, led_epochs)
         for index, context in contexts.items():
             coordinator = context.coordinator
             if not coordinator.is_active and not coordinator.is_loaded:

@@ -48,7 +48,8 @@ def fetch_result(broker: Broker, request: protocol.FetchRequest) -> Fetched:
     offsets = replica.high_watermark, replica.log.start_offset
     if part.fetch_offset not in range(replica.log.start_offset, replica.log.end_offset + 1):
         return Fetched(Error.OFFSET_OUT_OF_RANGE, b"", *offsets)
-    if (follower := read_replica(replica, request.rack_id, part.fetch_offset)) is not None:
+    follower = read_replica(replica, request.rack_id, part.fetch_offset)
+    if follower is not None:
         return Fetched(Error.NONE, b"", *offsets, follower)
     readable = range(part.fetch_offset, replica.high_watermark)
     batches = [batch.data for batch in replica.log.batches if batch.header.last_offset in readable]
@@ -57,7 +58,7 @@ def fetch_result(broker: Broker, request: protocol.FetchRequest) -> Fetched:
 
 @dataclass(slots=True)
 class PendingRequest:
-    """Create it just before the broker gets the request, which names one partition."""
+    """A request for one partition that has no response yet. Create it just before the broker gets the request."""
 
     broker: Broker
     request: Request
@@ -65,15 +66,17 @@ class PendingRequest:
     replica: Replica | None = None
     refusal: Error = Error.NONE
     offset: int = 0
-    """That of the produced batch, or of the new start of the log."""
+    """The offset of the produced batch, or the new start of the log."""
     is_new: bool = True
 
     def __post_init__(self) -> None:
         request = self.request
-        if isinstance(request, protocol.ProduceRequest) and (leader := self.find_leader(request.batches[0][0])):
-            self.offset = leader.log.end_offset
-            if request.acks == ACKS_ALL and len(leader.state.isr) < leader.state.min_isr:
-                self.refusal = Error.NOT_ENOUGH_REPLICAS
+        if isinstance(request, protocol.ProduceRequest):
+            partition, _ = request.batches[0]
+            if leader := self.find_leader(partition):
+                self.offset = leader.log.end_offset
+                if request.acks == ACKS_ALL and len(leader.state.isr) < leader.state.min_isr:
+                    self.refusal = Error.NOT_ENOUGH_REPLICAS
         if isinstance(request, protocol.DeleteRecordsRequest):
             (part,) = request.partitions
             if leader := self.find_leader(part.partition):
@@ -100,7 +103,7 @@ class PendingRequest:
         return self.sent_ms + FORWARDING_SESSIONS * self.broker.settings.broker_session_timeout_ms
 
     def check(self, response: Response | None, now: int) -> None:
-        """`response` is what the last event has sent."""
+        """Check the response that the last event has sent, or else that the request may still wait."""
         request = self.request
         TIMELY.require(now <= self.deadline_ms, f"a {type(request).__name__} waits beyond its timeout")
         if isinstance(request, protocol.FetchRequest):
@@ -112,7 +115,7 @@ class PendingRequest:
         self.is_new = False
 
     def check_fetch(self, right: Fetched, response: Response | None, now: int) -> None:
-        """Nothing wakes a fetch when a follower gets fit to serve it, or retention passes its offset."""
+        # Nothing wakes a fetch when a follower becomes able to serve it, or when retention passes its offset.
         names_follower = right.preferred_read_replica is not None
         is_due = right.records or right.error not in (Error.NONE, Error.OFFSET_OUT_OF_RANGE)
         has_news = is_due or right.error or names_follower
@@ -127,7 +130,7 @@ class PendingRequest:
             TIMELY.require(not (has_news if self.is_new else is_due), "a fetch waits although there is news for it")
 
     def write_result(self) -> Error | None:
-        """None while a Produce or a DeleteRecords must wait."""
+        """The expected error code of a Produce or a DeleteRecords, or None while it must wait."""
         leader = self.replica
         if leader is None or self.refusal:
             return self.refusal
@@ -139,12 +142,12 @@ class PendingRequest:
         return Error.NONE if all(leader.followers[other].log_start_offset >= self.offset for other in live) else None
 
     def check_write(self, response: Response | None, now: int) -> None:
-        right = self.write_result()
+        expected = self.write_result()
         kind = type(self.request).__name__
         if isinstance(response, protocol.ProduceResponse | protocol.OffsetsResponse):
             error = response.partitions[0].error
             has_timed_out = error is Error.REQUEST_TIMED_OUT and now == self.deadline_ms
-            TIMELY.require(error is right or has_timed_out, f"a {kind} gets {error.name}")
+            TIMELY.require(error is expected or has_timed_out, f"a {kind} gets {error.name}")
         elif not (isinstance(self.request, protocol.DeleteRecordsRequest) and self.broker.metadata.fenced):
             # Nothing wakes a deletion when a replica outside of the ISR is fenced.
-            TIMELY.require(right is None, f"a {kind} waits although its result is known")
+            TIMELY.require(expected is None, f"a {kind} waits although its result is known")

@@ -21,7 +21,7 @@ ISR = Property("REP-8", "the_isr_follows_the_fetches", "a leader asks for anothe
 
 
 class Reactions:
-    """Looks at the cluster after each event."""
+    """Checks the cluster after each event."""
 
     def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster

@@ -201,7 +201,7 @@ class FaultInjector:
             return False
         if self.injections[fault](arrival):
             self.waiting[kind].remove(fault)
-            if fault is not Fault.HELD_ACROSS_EPOCHS:  # that has its second part to come
+            if fault is not Fault.HELD_ACROSS_EPOCHS:  # it counts only once the next request is lost, above
                 self.struck.add((fault, kind))
         return True
 
@@ -224,7 +224,7 @@ class FaultInjector:
     # -- faults of the node
 
     def fail_disk(self, arrival: Arrival) -> bool:
-        """If the broker writes nothing for the message, its disk is spared."""
+        """Let the disk fail while the broker handles a message. It is spared if the broker writes nothing."""
         self.scheduler.perform(events.FailDisk(arrival.node, self.choices.one_of(1, 1, 2, 3)))
         self.deliver(arrival)
         if self.run.cluster.brokers[arrival.node].has_stopped:
@@ -238,7 +238,7 @@ class FaultInjector:
         return self.crash(arrival.node)
 
     def crash_after(self, arrival: Arrival) -> bool:
-        """What the node has sent by then still arrives."""
+        """Deliver a message, and crash its receiver. What the node has sent by then still arrives."""
         return self.deliver(arrival) and self.crash(arrival.node)
 
     def crash(self, node: int) -> bool:
@@ -247,7 +247,7 @@ class FaultInjector:
         return self.choices.one_of(Stop(node, DOWNTIME_MS), Kill(node, DOWNTIME_MS, "unflushed")).apply(self.run)
 
     def fence_soon(self, broker: int) -> None:
-        """Waiting for the end of its session would only add idle events."""
+        """Fence a broker early. Waiting for the end of its session would only add idle events."""
         self.scheduler.after(self.choices.pick(DOWNTIME_MS, "time until it is fenced"), events.Fence(broker))
 
     def follow_up(self, fault: Action, arrival: Arrival) -> bool:
@@ -294,4 +294,5 @@ class FaultInjector:
         back_ms = self.choices.one_of(None, range(1, 20))
         states = list(self.run.cluster.metadata.partitions.values())
         elections = [ElectLeader(Leader(state.topic.name, state.index), back_ms=back_ms) for state in states]
-        return sum(election.apply(self.run) for election in elections) > 0
+        successes = [election.apply(self.run) for election in elections]  # a list, so that all are tried
+        return any(successes)

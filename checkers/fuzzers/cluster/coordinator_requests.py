@@ -111,7 +111,7 @@ class CoordinatorRun:
         return self.choices.pick(leaders, "leader") if leaders else None
 
     def find_group(self, group_id: str) -> tuple[int, Group | None]:
-        """A broker that believes to coordinate a group, and the group if it has that. If none does, one is asked."""
+        """A broker that acts as a group's coordinator, and its copy of the group. Sends FindCoordinator if none."""
         candidates: list[tuple[int, Group | None]] = []
         for broker in self.cluster.brokers:
             if (coordinator := broker.groups.coordinator_of(group_id)) is not None:

@@ -86,8 +86,9 @@ def reason_to_exclude(fault: Fault, kind: MessageKind) -> str | None:
     is_follow_up = fault in (Fault.ELECTION_AFTER, Fault.NEW_REPLICA_AFTER)
     reasons = {
         "no simulated application sends it": kind.api == "DeleteGroup",
-        "a client keeps nothing across a crash, so for the brokers this is a lost response": is_crash
-        and goes_to_client,
+        "a client keeps nothing across a crash, so for the brokers this is a lost response": (
+            is_crash and goes_to_client
+        ),
         "in these runs, its receiver writes to no disk for it": fault is Fault.STORAGE_ERROR and not is_written,
         "a client drops a second copy, and repeats a request after a loss": (
             fault is Fault.REPETITION and not is_between_nodes

@@ -27,10 +27,11 @@ from logproof.model.protocol import (
 )
 
 Timeouts = tuple[int, int] | None
+"""A member's session and rebalance timeouts in ms, or None for those of its group."""
 
 
 def send_group_requests(choices: Choices, bug: str | None) -> Outcome:
-    """One run."""
+    """One run against the group coordinators."""
     size = Size(topics=1, partitions=3, groups=1, brokers=3)
     run = CoordinatorRun(choices, RunOptions("groups", bugs_of(bug), size=size), OFFSETS_TOPIC)
     return run.run(Members(run).send_next)
@@ -42,7 +43,7 @@ def is_unused(group: Group | None) -> bool:
 
 
 class Members:
-    """Most members do what the state of their group asks for."""
+    """Sends the requests of members. Most are those that the state of the group requires."""
 
     def __init__(self, run: CoordinatorRun) -> None:
         self.run = run
@@ -126,7 +127,7 @@ class Members:
                 yield self.consumer_request(group, number)
 
     def consumer_request(self, group: ConsumerGroup, number: int) -> GroupRequest:
-        """Every third member never gives its partitions up."""
+        """The next request of a member. Every third member never gives its partitions up."""
         one_of = self.choices.one_of
         member = group.members[number]
         held = member.assigned | member.pending_revocation

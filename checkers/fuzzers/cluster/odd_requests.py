@@ -19,7 +19,19 @@ from logproof.model.cluster.replica import Replica
 from logproof.model.log.records.batch import Batch, Producer, encode
 from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
 from logproof.model.log.records.record import Record
-from logproof.model.protocol import ACKS_ALL, EARLIEST, LATEST, NO_EPOCH, Error, GroupRequest, Replicas, Request, Topic
+from logproof.model.protocol import (
+    ACKS_ALL,
+    EARLIEST,
+    LATEST,
+    NO_EPOCH,
+    NO_GENERATION,
+    NO_MEMBER,
+    Error,
+    GroupRequest,
+    Replicas,
+    Request,
+    Topic,
+)
 
 LOWEST: Final = {"generation": 1, "member_epoch": 0, "member_id": 0, "max_records": 0}
 """The numbers that may be off by one, each with its lowest value."""
@@ -154,12 +166,15 @@ class OddRequests:
     def about_offsets(self, group_id: str) -> GroupRequest:
         """A request that reads the offsets of a group or, less often, changes them."""
         one_of = self.choices.one_of
-        request: GroupRequest = protocol.OffsetFetchRequest(-1, -1, one_of(1, 3, 15), self.choices.flag("stable"))
+        partitions = one_of(0b1, 0b11, 0b1111)
+        request: GroupRequest = protocol.OffsetFetchRequest(
+            NO_MEMBER, NO_GENERATION, partitions, self.choices.flag("stable")
+        )
         if self.choices.happens("offsets change", once_in=3):
             offsets = (protocol.PartitionOffset(one_of(0, 1), one_of(0, 1)),)
             request = one_of(
-                protocol.OffsetCommitRequest(-1, None, -1, offsets, metadata=one_of((), ("a text",))),
-                protocol.OffsetDeleteRequest(one_of(1, 2, 3)),
+                protocol.OffsetCommitRequest(NO_MEMBER, None, NO_GENERATION, offsets, metadata=one_of((), ("a text",))),
+                protocol.OffsetDeleteRequest(one_of(0b01, 0b10, 0b11)),
                 protocol.DeleteGroupRequest(),
             )
         return structs.replace(request, group_id=group_id)
@@ -170,8 +185,10 @@ class OddRequests:
         if group_id != OWN_GROUP or self.choices.happens("a request about offsets", once_in=2):
             return self.about_offsets(group_id)
         request: GroupRequest = one_of(
-            protocol.JoinGroupRequest(one_of(-1, 0), 0, None, -1, 0),
-            protocol.JoinGroupRequest(-1, one_of(1, 2), 0, -1, 0),
+            protocol.JoinGroupRequest(
+                one_of(NO_MEMBER, 0), spare=0, instance_id=None, generation=NO_GENERATION, owned=0
+            ),
+            protocol.JoinGroupRequest(NO_MEMBER, spare=one_of(1, 2), instance_id=0, generation=NO_GENERATION, owned=0),
             protocol.LeaveGroupRequest(one_of(0, 1, 2)),
             protocol.ConsumerGroupHeartbeatRequest(3, None, one_of(protocol.JOINS, protocol.LEAVES), 0, ("t",)),
         )
@@ -202,6 +219,8 @@ class OddRequests:
                 yield name, ("a text",) * len(fields["offsets"])
             elif name in OTHER_VALUES:
                 yield name, OTHER_VALUES[name]
-            elif name == "producer" and value[1] >= 0 and transactions is not None:
-                epoch = max(value[1] + self.choices.one_of(-1, 1), 0)
-                yield name, (value[0], epoch % transactions.max_epoch)  # no producer is ever told the last epoch
+            elif name == "producer" and transactions is not None:
+                producer_id, epoch = value
+                if epoch >= 0:
+                    epoch = max(epoch + self.choices.one_of(-1, 1), 0)
+                    yield name, (producer_id, epoch % transactions.max_epoch)  # no producer ever gets the last epoch

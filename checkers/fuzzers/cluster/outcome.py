@@ -107,7 +107,7 @@ def outcome_of(simulation: Simulation, violation: Violation | None, examined: Co
         if oracle.system == ("cluster" if simulation.state.has_cluster else "quorum"):
             steps = oracle.trace_check.steps_by_action()
             goals.update(f"the step {action} of the {oracle.system}" for action in steps)
-            reached.update(f"the step {action} of the {oracle.system}" for action in +steps)
+            reached.update(f"the step {action} of the {oracle.system}" for action in steps if steps[action] > 0)
     if violation is None:
         return Outcome(None, examined, frozenset(reached), goals=frozenset(goals))
     plan = Plan.of(simulation.scenario.system, simulation.events[: violation.event or None])

@@ -97,7 +97,7 @@ class OutsideClient:
             raise self.simulation.scheduler.error
 
     def check_service(self) -> Violation | None:
-        """A cluster that refuses everything breaks no other rule."""
+        """Check that the healed cluster serves requests. One that refuses everything breaks no other rule."""
         try:
             self.wait_for_responses()
             self.check_refusals()
@@ -122,7 +122,7 @@ class OutsideClient:
         return [(sent.request, counts[number]) for number, sent in enumerate(self.sent) if sent.needs_response]
 
     def wait_for_markers(self) -> None:
-        """No client may wait for a transaction, which holds its readers up all the same."""
+        """Wait until decided transactions complete. They block readers even if no producer waits for them."""
         ending = set(self.ending_transactions())
         ENDED.count(len(ending))
         for _ in range(ATTEMPTS):
@@ -131,7 +131,8 @@ class OutsideClient:
             self.simulation.run_for(PAUSE_MS)
             ending.intersection_update(self.ending_transactions())
         if ending:
-            raise PropertyViolated(ENDED.violated(f"transactional id {min(ending)[0]} still waits for its markers"))
+            name, _ = min(ending)
+            raise PropertyViolated(ENDED.violated(f"transactional id {name} still waits for its markers"))
 
     def ending_transactions(self) -> Iterator[tuple[str, int]]:
         """The ids whose outcome is decided, and since when. Left out are those that need a partition that is down."""
@@ -168,9 +169,10 @@ class OutsideClient:
     def move_and_empty(self, partition: int) -> None:
         """The partition gets another replica, and both delete its records."""
         states = self.cluster.metadata.partitions
-        both = tuple(dict.fromkeys((*states[partition].replicas, *range(len(self.cluster.brokers)))))[:2]
-        move = protocol.AlterPartitionReassignmentsRequest(((partition, both),))
-        self.insist(move, lambda _: states[partition].isr == set(both) and not states[partition].adding)
+        replicas_first = dict.fromkeys((*states[partition].replicas, *range(len(self.cluster.brokers))))
+        two_brokers = tuple(replicas_first)[:2]
+        move = protocol.AlterPartitionReassignmentsRequest(((partition, two_brokers),))
+        self.insist(move, lambda _: states[partition].isr == set(two_brokers) and not states[partition].adding)
         delete = protocol.DeleteRecordsRequest((protocol.DeletePartition(partition, 1),), 1000)
         self.insist(delete, lambda response: not response.partitions[0].error)
 

@@ -22,7 +22,7 @@ REQUESTS_PER_GROUP: Final = 40
 
 
 def send_share_requests(choices: Choices, bug: str | None) -> Outcome:
-    """One run."""
+    """One run against the share coordinators."""
     size = Size(topics=1, partitions=1, groups=0, brokers=3, transactions=0, share_groups=1)
     run = CoordinatorRun(choices, RunOptions("share_groups", bugs_of(bug), size=size), SHARE_STATE_TOPIC)
     return run.run(partial(send_next, run))
@@ -51,7 +51,7 @@ def send_next(run: CoordinatorRun) -> None:
         run.send(leader.number, ShareFetchRequest(group_id, member, leader.partition, choices.one_of(1, 3)))
     if choices.flag("a batch"):
         batch = encode(next_batch(choices, leader, run.simulation.now))
-        if len(batch) <= bytes_max(leader):  # this event passes by the leader's own checks
+        if len(batch) <= bytes_max(leader):  # this event bypasses the leader's own checks
             run.simulation.perform(OutsideAppend(leader.number, leader.partition, batch))
 
 

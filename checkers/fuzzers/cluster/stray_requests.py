@@ -25,7 +25,7 @@ from logproof.model import protocol
 from logproof.model.cluster import events
 from logproof.model.cluster.broker import Broker
 from logproof.model.deployment import OUTSIDE, System
-from logproof.model.protocol import Request, RequestId
+from logproof.model.protocol import NO_GENERATION, NO_MEMBER, Request, RequestId
 
 ROUNDS: Final = 80
 EVENTS_BETWEEN: Final = 25
@@ -61,7 +61,7 @@ def send_stray_requests(choices: Choices, bug: str | None) -> Outcome:
 
 
 class StrayRequests:
-    """What the client sends."""
+    """Draws the requests of the outside client."""
 
     def __init__(self, client: OutsideClient, choices: Choices) -> None:
         self.client = client
@@ -85,7 +85,8 @@ class StrayRequests:
                     self.client.send(log.state.leader, self.odd.about_group(name))
         self.disturb_transactions()
         if self.recent:
-            number, request = self.choices.one_of(*self.choices.one_of(*self.recent.values()))
+            requests_of_type = self.choices.one_of(*self.recent.values())
+            number, request = self.choices.one_of(*requests_of_type)
             self.client.send(number, self.odd.variant_of(request))
 
     def probe_logs(self, broker: Broker) -> None:
@@ -129,6 +130,7 @@ class StrayRequests:
         for requests in tuple(self.recent.values()):
             broker, last = requests[-1]
             if isinstance(last, protocol.TxnOffsetCommitRequest):
-                self.client.send(broker, protocol.OffsetFetchRequest(-1, -1, FIRST_PARTITIONS, group_id=last.group_id))
+                fetch = protocol.OffsetFetchRequest(NO_MEMBER, NO_GENERATION, FIRST_PARTITIONS, group_id=last.group_id)
+                self.client.send(broker, fetch)
             elif isinstance(last, protocol.EndTxnRequest) and self.choices.happens("the other outcome", once_in=3):
                 self.client.send(broker, structs.replace(last, committed=not last.committed))

@@ -24,14 +24,14 @@ PARTITIONS_MAX: Final = 12
 
 
 def send_transaction_requests(choices: Choices, bug: str | None) -> Outcome:
-    """One run."""
+    """One run against the transaction coordinators."""
     size = Size(topics=1, partitions=1, groups=0, brokers=3, share_groups=0)
     run = CoordinatorRun(choices, RunOptions("transactions", bugs_of(bug), size=size), TRANSACTIONS_TOPIC)
     return run.run(Producers(run).send_next)
 
 
 class Producers:
-    """Each has the id and the epoch that some coordinator has for it."""
+    """Sends the requests of producers. Each uses the id and the epoch that some coordinator has for it."""
 
     def __init__(self, run: CoordinatorRun) -> None:
         self.run = run
@@ -49,10 +49,13 @@ class Producers:
         candidates = []
         for broker in self.run.cluster.brokers:
             service = broker.transactions
-            if service is not None and (index := service.index_of(name)) in service.coordinators:
+            if service is None:
+                continue
+            index = service.index_of(name)
+            if index in service.coordinators:
                 candidates.append((broker.number, service.coordinators[index]))
         if not candidates:
-            self.write(0, name, (0, 0))  # its leader can ask nobody
+            self.write(0, name, (0, 0))  # no coordinator can verify this batch for its leader
             self.run.client.send(0, protocol.FindTransactionCoordinatorRequest(name))
             return
         self.advance(name, *self.choices.pick(candidates, "coordinator"))
@@ -64,7 +67,8 @@ class Producers:
         entry = coordinator.entries.get(name)
         producer = NO_PRODUCER if entry is None else entry.current.producer
         version = VERSIONS[name]
-        is_usable = producer[0] >= 0 and producer[1] < coordinator.settings.max_epoch  # the last epoch only fences
+        producer_id, epoch = producer
+        is_usable = producer_id >= 0 and epoch < coordinator.settings.max_epoch  # the last epoch only fences
         if is_usable and producer not in self.epochs[name]:
             self.epochs[name].append(producer)
         if entry is not None and entry.current.is_ending and coordinator.is_active:
@@ -86,7 +90,7 @@ class Producers:
 
     def send_as_zombie(self, broker: int, name: str) -> None:
         """A producer with the epoch before the last one tries to recover, or to end its transaction."""
-        producer = self.epochs[name][-2:][0]
+        producer = self.epochs[name][-2:][0]  # the last but one, or the only one
         if producer == NO_PRODUCER:
             return
         version = VERSIONS[name]
@@ -110,10 +114,12 @@ class Producers:
         leader = run.find_leader(self.choices.one_of("t", "x")) or run.find_leader("t")
         if leader is None:
             return
+        producer_id, epoch = producer
         if self.choices.happens("an epoch that it was never given", once_in=8):
-            producer = producer[0], producer[1] + 1
-        entry = leader.producers.states.entries.get(producer[0])
-        sequence = entry.last_sequence + 1 if entry and entry.epoch == producer[1] else 0
+            epoch += 1
+            producer = producer_id, epoch
+        entry = leader.producers.states.entries.get(producer_id)
+        sequence = entry.last_sequence + 1 if entry and entry.epoch == epoch else 0
         if self.choices.happens("a batch overtakes another one", once_in=8):
             sequence += 1
         is_open = entry is not None and entry.transaction_start is not None
@@ -133,9 +139,12 @@ class Producers:
         version = VERSIONS[name]
         run.send(broker, protocol.AddOffsetsToTxnRequest(name, producer, OWN_GROUP, version=version))
         offsets = run.new_offsets()
-        consumer = (1, None, 1) if self.choices.happens("a consumer that is no member", once_in=8) else (-1, None, -1)
+        consumer = protocol.NO_MEMBER, None, protocol.NO_GENERATION
+        if self.choices.happens("a consumer that is no member", once_in=8):
+            consumer = 1, None, 1
         commit = protocol.TxnOffsetCommitRequest(*consumer, offsets, name, producer, version, group_id=OWN_GROUP)
-        run.send(run.find_group(OWN_GROUP)[0], commit)
+        group_coordinator, _ = run.find_group(OWN_GROUP)
+        run.send(group_coordinator, commit)
 
     def write_everywhere(self) -> None:
         """One request for several partitions, whose time may be up when only some have replicated it."""
@@ -153,10 +162,11 @@ class Producers:
                 self.run.client.send(leader.number, request)
 
     def use_offsets(self) -> None:
-        self.run.client.send(self.run.find_group(OWN_GROUP)[0], self.run.odd.about_offsets(OWN_GROUP))
+        group_coordinator, _ = self.run.find_group(OWN_GROUP)
+        self.run.client.send(group_coordinator, self.run.odd.about_offsets(OWN_GROUP))
 
     def change_topics(self) -> None:
-        """A new partition is unknown to some brokers for a while."""
+        """Create or delete a topic. A new partition is unknown to some brokers for a while."""
         if self.run.cluster.metadata.next_partition >= PARTITIONS_MAX:
             return
         broker = self.choices.pick(self.run.cluster.brokers, "broker").number

@@ -1,4 +1,4 @@
-"""A topic grows, gets other leaders and is created again. Brokers tell a client of that in any order."""
+"""A topic grows, gets other leaders and is created again. Brokers report that to a client in any order."""
 
 from __future__ import annotations
 

@@ -33,7 +33,7 @@ APART = Property("OFF-4", "partitions_are_kept_apart", "a poll or a response mov
 
 
 class ConsumerDriver:
-    """The methods without parameters are steps."""
+    """Plays the application and all brokers of one consumer."""
 
     def __init__(self, harness: Harness) -> None:
         self.choices = choices = harness.choices
@@ -60,7 +60,7 @@ class ConsumerDriver:
         follow_spec(spec, is_last=True)
 
     def poll(self) -> None:
-        """A follower is asked only while it is named and has not failed. Each position that can ask does so."""
+        """Each position that can send a request does so, to a follower only while that is named and has not failed."""
         self.now += self.choices.pick((1, 6), "time in ms")
         for broker, request in self.fetcher.next_requests(self.now):
             self.under_way.append((broker, request))
@@ -147,17 +147,17 @@ class ConsumerDriver:
         epoch = max(last_epoch - 2, 0)
         data = b""
         aborted: list[tuple[int, int]] = []
-        is_open: dict[int, bool] = {}
+        will_abort: dict[int, bool] = {}  # for each producer with an open transaction
         for _ in range(self.choices.choose(6, "batches")):
-            producer = self.choices.choose(3, "producer")
+            producer = self.choices.choose(3, "producer")  # producer 0 has no transactions
             records = [Record(offset + number, 0, b"k", b"%d" % self.now) for number in range(2)]
-            is_marker = producer in is_open and self.choices.flag("a marker")
+            is_marker = producer in will_abort and self.choices.flag("a marker")
             if is_marker:
-                end = EndTransaction(ControlType.ABORT if is_open.pop(producer) else ControlType.COMMIT, 0)
+                end = EndTransaction(ControlType.ABORT if will_abort.pop(producer) else ControlType.COMMIT, 0)
                 records = [Record(offset, 0, *encode_control(end))]
-            elif producer and producer not in is_open:
-                is_open[producer] = self.choices.flag("aborted")
-                if is_open[producer]:
+            elif producer and producer not in will_abort:
+                will_abort[producer] = self.choices.flag("aborted")
+                if will_abort[producer]:
                     aborted.append((producer, offset))
             sender = batch.Producer(producer, 0, 0)
             epoch = min(epoch + self.choices.choose(2, "epochs"), last_epoch)

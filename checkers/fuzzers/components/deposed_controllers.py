@@ -1,4 +1,4 @@
-"""A leader and a controller have read different prefixes of the metadata log when the one asks the other for an ISR.
+"""A leader and a controller have read different prefixes of the metadata log when the leader requests a new ISR.
 
 Source: KAFKA-14154.
 """

@@ -60,7 +60,7 @@ def listed(partitions: PartitionSet) -> list[int]:
 
 
 class MemberRules(MemberObserver):
-    """What one process of the member was told, and the checks of what it does."""
+    """What one process of the member has got in responses, and the checks of what it does."""
 
     def __init__(self) -> None:
         self.granted = 0
@@ -168,10 +168,11 @@ class MemberDriver:
         return self.member.stage if isinstance(self.member, ClassicMember) else None
 
     def run(self) -> None:
-        steps = self.respond, self.poll, self.heartbeat, self.rebalance, self.hang, self.grow_topic, self.fetch
+        weights = {self.respond: 16, self.poll: 16, self.heartbeat: 8, self.rebalance: 4}
+        weights |= {self.hang: 1, self.grow_topic: 1, self.fetch: 6}
         for _ in range(ROUNDS):
             for _ in range(STEPS - self.choices.choose(STEPS, "steps less")):
-                steps[self.choices.choose(len(steps), "step", (16, 16, 8, 4, 1, 1, 6))]()
+                self.choices.pick_by_weight(weights, "step")()
             if not self.member.is_closed and self.choices.happens("the application closes it", once_in=3):
                 self.close()
             else:
@@ -256,7 +257,8 @@ class MemberDriver:
     def grow_topic(self) -> None:
         self.announce("the topic gets another partition")
         topics = self.member.fetcher.metadata.topics
-        topics["t"] = *topics["t"], sum(map(len, topics.values()))
+        new_partition = sum(map(len, topics.values()))
+        topics["t"] = *topics["t"], new_partition
 
     def fetch(self) -> None:
         self.announce("a record arrives for each partition")
@@ -355,8 +357,8 @@ class MemberDriver:
                 self.rules.grant(self.target)
             return protocol.SyncGroupResponse(error, self.target)
         if isinstance(request, protocol.HeartbeatRequest):
-            news = Error.REBALANCE_IN_PROGRESS if self.is_rebalancing else Error.NONE
-            return protocol.HeartbeatResponse(error or news)
+            usual_error = Error.REBALANCE_IN_PROGRESS if self.is_rebalancing else Error.NONE
+            return protocol.HeartbeatResponse(error or usual_error)
         return protocol.LeaveGroupResponse(error)
 
     def join(self, request: protocol.JoinGroupRequest, error: Error) -> Response:

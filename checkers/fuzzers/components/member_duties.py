@@ -69,7 +69,9 @@ class MemberDuties:
             self.revoking_since_ms = None
         elif self.revoking_since_ms is None:
             self.revoking_since_ms = member.now
-        self.confirmed = {own: offset for own, offset in self.confirmed.items() if own in member.processed}
+        self.confirmed = {
+            partition: offset for partition, offset in self.confirmed.items() if partition in member.processed
+        }
 
     def check_id(self, request: Request) -> None:
         if isinstance(request, protocol.JoinGroupRequest) and request.member_id == protocol.NO_MEMBER:
@@ -131,9 +133,9 @@ class MemberDuties:
             leaves = has_hung
             is_member = member.stage in (Stage.SYNCING, Stage.ASSIGNED, Stage.STABLE) and member.refusal is None
             is_due = is_member and not self.awaits(protocol.HeartbeatRequest)
-        right = [leaves] if is_due and not member.is_closed else []
+        expected = [leaves] if is_due and not member.is_closed else []
         member.heartbeat(now)
-        HEARTBEATS.require_equal("for each request, whether it leaves", list(map(is_leave, member.requests)), right)
+        HEARTBEATS.require_equal("for each request, whether it leaves", list(map(is_leave, member.requests)), expected)
 
     # -- responses
 
@@ -156,8 +158,10 @@ class MemberDuties:
             self.note_commit(request, error)
         elif isinstance(response, protocol.OffsetFetchResponse):
             staying = set(partitions_of(member.owned & ~member.revoking))
-            new = {offset.partition: offset for offset in response.offsets if offset.partition in staying and not error}
-            POSITIONS.require_equal("its positions", positions_of(member), new | positions)
+            new_positions = {
+                offset.partition: offset for offset in response.offsets if offset.partition in staying and not error
+            }
+            POSITIONS.require_equal("its positions", positions_of(member), new_positions | positions)
 
     def note_commit(self, request: protocol.OffsetCommitRequest, error: Error) -> None:
         for partition, offset, _ in request.offsets:

@@ -22,6 +22,7 @@ POSSIBLE = Property("PART-4", "impossible_placements_are_refused", "a placement 
 STICKY = Property("PART-2", "partitioners_switch_when_due", "a partitioner stays until its batch is complete")
 WEIGHTS = Property("PART-2", "short_queues_are_preferred", "a partition is as likely as its queue is short")
 BATCH_BYTES: Final = 4
+FIRST_BROKER: Final = 10
 
 
 def is_even(items: Iterable[object], among: Collection[object]) -> bool:
@@ -37,7 +38,7 @@ class PlacementDriver:
         self.announce = harness.announce
         names = "abc"[: self.choices.between(1, 3, "racks")]
         brokers = range(self.choices.between(1, 6, "brokers"))
-        self.racks = {10 + broker: self.choices.pick(names, "rack") for broker in brokers}
+        self.racks = {FIRST_BROKER + broker: self.choices.pick(names, "rack") for broker in brokers}
         self.factor = self.choices.between(0, len(self.racks) + 1, "replication factor")
         self.fenced = {broker for broker in self.racks if self.choices.happens("a broker is fenced", once_in=4)}
 

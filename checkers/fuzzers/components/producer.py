@@ -39,7 +39,7 @@ OUTCOMES = Property("CLI-3", "records_have_their_outcome", "each record gets one
 
 
 class ProducerDriver:
-    """The methods without parameters are steps."""
+    """Plays the application and all brokers of one producer."""
 
     def __init__(self, harness: Harness) -> None:
         """The producer knows all leaders. It may have sent nearly 2^31 records to each partition."""
@@ -100,7 +100,8 @@ class ProducerDriver:
             ORDER.require(tickets == sorted(tickets) and (is_new or self.was_sent(tickets)), f"it sends {tickets}")
             self.last_sent[sent.partition] = max(self.last_sent[sent.partition], tickets[-1])
             self.under_way.append(sent)
-        busiest = max(Counter(request.broker for request in self.producer.requests.values()).values(), default=0)
+        in_flight = Counter(request.broker for request in self.producer.requests.values())
+        busiest = max(in_flight.values(), default=0)
         IN_FLIGHT.require(busiest <= self.producer.settings.max_in_flight_requests, f"a broker has {busiest}")
 
     def was_sent(self, tickets: list[int]) -> bool:
@@ -135,14 +136,15 @@ class ProducerDriver:
         sent = awaited[0] if self.choices.flag("in order") else self.choices.pick(awaited, "request")
         if error is None and self.choices.happens("an error", once_in=self.failures_once_in):
             error = self.choices.pick(PRODUCE_ERRORS, "error")
+        base_offset = 100 * sent.number  # so far apart that no two batches overlap
         if not error and sent.number in self.producer.requests:
-            self.offsets.update((ticket, offset) for offset, ticket in enumerate(tickets_of(sent), 100 * sent.number))
+            self.offsets.update((ticket, offset) for offset, ticket in enumerate(tickets_of(sent), base_offset))
         self.announce(f"the batch {tickets_of(sent)} gets {(error or Error.NONE).name}")
         leader = self.leaders[sent.partition]
         is_deposed = error is Error.NOT_LEADER_OR_FOLLOWER and sent.number in self.producer.requests
         if is_deposed and self.choices.flag("the response names the next leader"):
             leader = self.leaders[sent.partition] = Leader((leader.broker + 1) % BROKERS, leader.epoch + 1)
-        self.duties.respond(sent.number, Produced(error or Error.NONE, 100 * sent.number, leader), self.now)
+        self.duties.respond(sent.number, Produced(error or Error.NONE, base_offset, leader), self.now)
         self.poll()
 
     def elect(self, partition: int | None = None) -> None:

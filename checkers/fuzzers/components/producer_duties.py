@@ -35,12 +35,12 @@ class ProducerDuties:
         before = dict(producer.requests)
         epoch = producer.epoch
         outcomes = len(producer.deliveries)
-        late = [number for number in before if now - self.sent_ms[number] >= self.settings.request_timeout_ms]
-        silent = {before[number].broker for number in late}
-        self.connections.update(silent)
+        late_requests = [number for number in before if now - self.sent_ms[number] >= self.settings.request_timeout_ms]
+        silent_brokers = {before[number].broker for number in late_requests}
+        self.connections.update(silent_brokers)
         sent = producer.poll(now, 0)
         for number, (batch, broker, _) in before.items():
-            is_over = broker in silent or now - batch.created_ms >= self.settings.delivery_timeout_ms
+            is_over = broker in silent_brokers or now - batch.created_ms >= self.settings.delivery_timeout_ms
             if is_over or producer.epoch == epoch:  # a new epoch ends the requests that are in doubt
                 TIMEOUTS.require_equal("whether a request is given up", number not in producer.requests, is_over)
         for sending in sent:
@@ -48,7 +48,7 @@ class ProducerDuties:
             CONNECTIONS.require_equal(
                 "the connection of a request", sending.connection, self.connections[sending.broker]
             )
-        if self.wake_ms is not None and (late or sent or len(producer.deliveries) > outcomes):
+        if self.wake_ms is not None and (late_requests or sent or len(producer.deliveries) > outcomes):
             TIMEOUTS.require(self.wake_ms <= now, f"it has work at {now} ms, and wanted to sleep until {self.wake_ms}")
         self.wake_ms = producer.next_poll_ms(now)
         self.check_queues(now)
@@ -77,8 +77,8 @@ class ProducerDuties:
             "whether it retries", is_queued, response.error not in FINAL and failures < settings.retries
         )
         if is_queued:
-            right_ms = backoff_ms(failures + 1, settings.retry_backoff_ms, settings.retry_backoff_max_ms, 0)
-            RETRIES.require_equal("the backoff", batch.retry_ms - now, right_ms)
+            expected_ms = backoff_ms(failures + 1, settings.retry_backoff_ms, settings.retry_backoff_max_ms, 0)
+            RETRIES.require_equal("the backoff", batch.retry_ms - now, expected_ms)
 
     def disconnect(self, broker: int, now: int) -> None:
         others = [number for number, request in self.producer.requests.items() if request.broker != broker]

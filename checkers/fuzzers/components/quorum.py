@@ -35,14 +35,18 @@ COMMITS = Property("QUO-6", "replicated_entries_commit", "what a majority has is
 STATES = Property("QUO-5", "states_stand_for_their_entries", "equal states come from equal entries")
 
 STEPS: Final = 400
+FIRST_BACKOFF_MS: Final = 50
+"""The longest backoff after one lost election. It doubles with each further one."""
 STARTS: Final = events.Restart, events.LoseDisk
 OF_NOTICES: Final = events.LearnEpoch, events.LearnLeader, events.FindLeader, events.HearResignation, events.RefuseFetch
 OF_FETCHES: Final = events.SendFetch, events.HandleFetch, events.RefuseFetch, events.TakeResponse
 
 
 def news_of(node: Node, receiver: int) -> Event:
-    """What every response reports."""
-    return (events.LearnEpoch if node.leader is None else events.LearnLeader)(receiver, node.epoch)
+    """What every response reports: the node's epoch, and its leader if it knows one."""
+    if node.leader is None:
+        return events.LearnEpoch(receiver, node.epoch)
+    return events.LearnLeader(receiver, node.epoch)
 
 
 def copy_of(node: Node) -> Node:
@@ -212,19 +216,20 @@ class QuorumDriver:
         return self.election_timer(step)
 
     def next_timer(self, step: Step) -> range:
-        """When a role may end that goes on."""
+        """When the role may end, if the step has not renewed it."""
         event = step.event
         old = step.old
         longest_ms = self.settings.election_backoff_max_ms
         if step.node.voted != old.voted:
             return self.election_timer(step)
         if step.is_defeat:
-            backoff_ms = min(longest_ms, 50 << self.lost_elections[old.number])
+            backoff_ms = min(longest_ms, FIRST_BACKOFF_MS << self.lost_elections[old.number])
             self.lost_elections[old.number] += 1
             return range(min(old.timer, step.now + 1), min(old.timer, step.now + backoff_ms) + 1)
         if isinstance(event, events.HearResignation) and step.has_happened:
             shortest_ms = longest_ms >> (event.successors - 1)
-            return exactly(step.now + (shortest_ms << (event.position - 1) if event.position else 0))
+            delay_ms = shortest_ms << (event.position - 1) if event.position else 0
+            return exactly(step.now + delay_ms)
         return exactly(NEVER if step.is_timeout else old.timer)
 
     def count_fetches(self, step: Step) -> bool:
@@ -328,6 +333,7 @@ class QuorumDriver:
 
     def check_under_way(self, node: Node) -> None:
         number = node.number
+        # In reverse, so that an event that is scheduled twice keeps its earliest time.
         pending = {scheduled.event: scheduled.due_ms for scheduled in sorted(self.network.pending, reverse=True)}
         polls = (due for event, due in pending.items() if isinstance(event, events.Poll) and event.node == number)
         needed_ms = max(min(node.timer, node.notice_ms), self.network.now)
@@ -368,7 +374,8 @@ class QuorumDriver:
             DURABLE.require(node.high_watermark <= max(step.old.high_watermark, replicated), f"{problem} with {ends}")
             if step.was(events.Flush):
                 COMMITS.require(node.high_watermark >= replicated, f"{problem}, and the logs end at {ends}")
-        if step.was(events.TakeResponse) and isinstance(response := step.fetches[node.number].response, FetchResponse):
+        response = step.fetches[node.number].response if step.was(events.TakeResponse) else None
+        if isinstance(response, FetchResponse):
             due = min(response.high_watermark, node.log.end_offset)
             COMMITS.require(node.high_watermark >= due, f"{problem}, and was told {response.high_watermark}")
         COMMITS.require_equal(f"the entries that {node.number} has applied", node.applied, node.high_watermark)

@@ -27,7 +27,7 @@ class Scheduled(NamedTuple):
 
 
 class QuorumNetwork:
-    """Timers are exact, and no clock jumps."""
+    """Schedules the messages and timers of a quorum. Timers are exact, and no clock jumps."""
 
     def __init__(self, harness: Harness) -> None:
         self.choices = choices = harness.choices
@@ -71,7 +71,7 @@ class QuorumNetwork:
             heappush(self.pending, Scheduled(self.now + delay_ms, next(self.order), event, timer_of))
 
     def next_event(self, nodes: Mapping[int, Node]) -> QuorumEvent:
-        """Mostly the one that is due."""
+        """The event that is due next or, now and then, an intervention."""
         if self.pending and not self.choices.happens("an intervention", once_in=8):
             self.now, _, event, timer_of = heappop(self.pending)
             if timer_of is None:
@@ -107,6 +107,6 @@ class QuorumNetwork:
             events.LearnEpoch(leader, nodes[anyone].epoch),
             choices.one_of(events.Resign(leader), events.Restart(leader, 2)),
             events.Restart(anyone, choices.one_of(0, 1)),
-            *self.delivered[-12::4],
+            *self.delivered[-12::4],  # up to three recent messages
         ]
         return choices.pick(candidates, "intervention")

@@ -36,7 +36,7 @@ def is_defeated(quorum: Quorum, node: Node, event: QuorumEvent) -> bool:
 
 
 def next_role(quorum: Quorum, node: Node, event: QuorumEvent, now: int) -> RoleAndEpoch:
-    """Call this before the event."""
+    """The role and epoch that an event must lead to. Call this before the event."""
     role = node.role, node.epoch
     newest = max(other.epoch for other in quorum.nodes.values())  # a lost disk may have taken a later epoch with it
     match event:
@@ -67,7 +67,7 @@ def is_new_leader(node: Node, epoch: int) -> bool:
 
 def after_winning(node: Node, role: Role) -> RoleAndEpoch:
     if role is Role.PROSPECTIVE:
-        return Role.LEADER if is_majority({node.number}, node) else Role.CANDIDATE, node.epoch + 1
+        return (Role.LEADER if is_majority({node.number}, node) else Role.CANDIDATE), node.epoch + 1
     return Role.LEADER, node.epoch
 
 
@@ -77,13 +77,13 @@ def after_timeout(node: Node) -> RoleAndEpoch:
     if node.role is Role.RESIGNED:
         return Role.UNATTACHED, node.epoch + 1
     if node.role is Role.PROSPECTIVE:
-        return Role.UNATTACHED if node.leader in (None, node.number) else Role.FOLLOWER, node.epoch
+        return (Role.UNATTACHED if node.leader in (None, node.number) else Role.FOLLOWER), node.epoch
     if node.is_voter and is_majority({node.number}, node):
         return after_winning(node, Role.PROSPECTIVE)
-    return Role.PROSPECTIVE if node.is_voter else node.role, node.epoch
+    return (Role.PROSPECTIVE if node.is_voter else node.role), node.epoch
 
 
 def after_restart(node: Node) -> RoleAndEpoch:
     if node.leader is not None:
-        return Role.RESIGNED if node.leader == node.number else Role.FOLLOWER, node.epoch
-    return Role.CANDIDATE if node.voted == node.number else Role.UNATTACHED, node.epoch
+        return (Role.RESIGNED if node.leader == node.number else Role.FOLLOWER), node.epoch
+    return (Role.CANDIDATE if node.voted == node.number else Role.UNATTACHED), node.epoch

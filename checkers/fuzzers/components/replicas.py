@@ -79,7 +79,8 @@ def last_batches(log: Log) -> dict[int, tuple[int, int]]:
     """The last epoch of each producer, and its last batch of records in that, as far as the log shows."""
     batches: dict[int, tuple[int, int]] = {}
     for header in log.headers():
-        last = header.producer_epoch, -1 if header.is_control else header.base_offset
+        offset = -1 if header.is_control else header.base_offset
+        last = header.producer_epoch, offset
         batches[header.producer_id] = max(last, batches.get(header.producer_id, last))
     return batches
 
@@ -107,7 +108,7 @@ def draw_settings(choices: Choices, bugs: Bugs) -> Settings:
 
 
 class ReplicasDriver:
-    """The controller and the brokers hear of each other at once."""
+    """Drives three replicas. The controller and the brokers hear of each other at once."""
 
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
@@ -124,13 +125,15 @@ class ReplicasDriver:
         self.compacted_to = 0
         self.has_paused_follower = False
         self.folded: dict[tuple[int, bytes], Producers] = {}
+        """The cache of `producers_of`: the state after a batch, by the id of the state before it and the batch."""
         self.announce(f"a partition {'on disks' if self.settings.disk else 'in memory'} is created: {self.topic}")
         self.perform(events.ElectFirstLeaders(CONTROLLER))
 
     def run(self) -> None:
-        steps = self.write, self.fetch_once, self.clean, self.replicate, self.pause, self.elect, self.restart
+        weights = {self.write: 3, self.fetch_once: 2, self.clean: 2, self.replicate: 2}
+        weights |= {self.pause: 1, self.elect: 1, self.restart: 1}
         for _ in range(STEPS):
-            step = steps[self.choices.choose(len(steps), "step", (3, 2, 2, 2, 1, 1, 1))]
+            step = self.choices.pick_by_weight(weights, "step")
             self.now += self.choices.pick((1, 10), "time in ms")
             step()
 
@@ -188,8 +191,8 @@ class ReplicasDriver:
         value = b"%d" % self.now
         pairs = [(one_of(b"a", b"b", b"c", b"d"), one_of(value, value, None)) for _ in range(one_of(1, 1, 2))]
         self.announce(f"{self.now} ms: producer {number} writes {pairs}")
-        written = [Record(offset, self.now, *pair) for offset, pair in enumerate(pairs)]
-        return Batch(0, written, producer=Producer(number, epoch, sequence), is_transactional=number != IDEMPOTENT)
+        new_records = [Record(offset, self.now, *pair) for offset, pair in enumerate(pairs)]
+        return Batch(0, new_records, producer=Producer(number, epoch, sequence), is_transactional=number != IDEMPOTENT)
 
     def write(self) -> None:
         leader = self.leader

@@ -33,6 +33,7 @@ UNCLEAR: Final = None, Error.NOT_COORDINATOR, Error.COORDINATOR_NOT_AVAILABLE
 """After no response, and after these errors, a request may have taken effect."""
 REFUSALS: Final = Error.PRODUCER_FENCED, Error.INVALID_PRODUCER_ID_MAPPING, Error.CONCURRENT_TRANSACTIONS
 IDLE_STEPS_MAX: Final = 9
+SLEEP_LIMIT_MS: Final = 20
 STEPS: Final = 200
 STALL_MS: Final = 400
 """Longer than the delivery timeout of a record."""
@@ -99,7 +100,7 @@ class TransactionalProducerDriver:
         wake_ms = self.producer.work(self.now)
         awaited = [exchange.request for exchange in self.client.exchanges.values() if exchange.done is not None]
         if not awaited and self.producer.phase not in (Phase.READY, Phase.FENCED):
-            GOES_ON.require(wake_ms < self.now + 20, "it has neither sent a request, nor set its timer")
+            GOES_ON.require(wake_ms < self.now + SLEEP_LIMIT_MS, "it has neither sent a request, nor set its timer")
         of_coordinators = [request for request in awaited if type(request) is not protocol.TransactionalProduceRequest]
         REACTS.require(len(of_coordinators) <= 1, "it waits for two responses of coordinators")
 
@@ -164,13 +165,13 @@ class TransactionalProducerDriver:
         producer = self.producer
         is_batch = before is Phase.WRITING
         if error in (RETRIED_BATCHES if is_batch else (*UNCLEAR, Error.CONCURRENT_TRANSACTIONS)):
-            right = before
+            expected = before
         elif error is Error.INVALID_PRODUCER_ID_MAPPING or before is Phase.STARTING:
-            right = Phase.FENCED
+            expected = Phase.FENCED
         else:
-            right = Phase.ENDING if before in (Phase.WRITING, Phase.STAGING) else Phase.STARTING
-        REACTS.require_equal("its phase after that", producer.phase, right)
-        if right is before and not is_batch:
+            expected = Phase.ENDING if before in (Phase.WRITING, Phase.STAGING) else Phase.STARTING
+        REACTS.require_equal("its phase after that", producer.phase, expected)
+        if expected is before and not is_batch:
             REACTS.require_equal("its backoff", producer.work(self.now) - self.now, self.settings.retry_backoff_ms)
         elif error is Error.NOT_LEADER_OR_FOLLOWER:
             self.client.metadata.is_needed = False
@@ -206,7 +207,7 @@ class TransactionalProducerDriver:
             WHOLE.require(all(commits == request.committed for commits, _ in self.ends), "it asks for both outcomes")
 
     def confirm(self, request: Request) -> None:
-        """Note what a request achieves that succeeds."""
+        """Note the effect of a successful request."""
         if isinstance(request, protocol.TransactionalProduceRequest):
             header = read_header(request.batch)
             self.next_sequences[header.producer_epoch, request.partition] = header.last_sequence + 1
@@ -219,7 +220,8 @@ class TransactionalProducerDriver:
         elif isinstance(request, protocol.AddOffsetsToTxnRequest):
             self.confirmed.add(request.group_id)
         elif isinstance(request, protocol.InitTransactionsRequest) or self.version == 2:
-            self.id_and_epoch = 0, self.id_and_epoch[1] + 1
+            _, epoch = self.id_and_epoch
+            self.id_and_epoch = 0, epoch + 1
 
     def response_to(self, request: Request, error: Error) -> Response:
         if isinstance(request, protocol.TransactionalProduceRequest):

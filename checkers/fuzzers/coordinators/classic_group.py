@@ -29,7 +29,7 @@ STEPS: Final = 120
 
 
 class ClassicGroupDriver:
-    """The log never refuses or loses a record. `group_offsets` has that."""
+    """Drives one group, whose log never refuses or loses a record. `group_offsets` covers those faults."""
 
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices

@@ -67,7 +67,7 @@ class ExpectedMember:
 
 
 class ConsumerGroupDriver:
-    """The log never refuses or loses a record. `group_offsets` has that."""
+    """Drives one group, whose log never refuses or loses a record. `group_offsets` covers those faults."""
 
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
@@ -126,14 +126,14 @@ class ConsumerGroupDriver:
         old_target = sum(self.group.target.values()) if self.group.target_epoch == self.group.epoch else None
         self.group.handle(REQUEST_ID, request, self.now)
         error = self.join_error(request) if request.member_epoch == JOINS else self.member_error(request)
-        right = HeartbeatResponse(error, request.member_epoch)
+        expected = HeartbeatResponse(error, request.member_epoch)
         if not error and request.member_epoch < JOINS:
             self.leave(request)
         elif not error:
             member = self.admit(request)
             self.reconcile(member, self.group.target.get(request.member_id, 0), request.owned)
-            right = HeartbeatResponse(error, member.epoch, member.assigned)
-        RESPONSES.require_equal("the responses", self.group.outbox.responses, [(REQUEST_ID, right)])
+            expected = HeartbeatResponse(error, member.epoch, member.assigned)
+        RESPONSES.require_equal("the responses", self.group.outbox.responses, [(REQUEST_ID, expected)])
         if not error and request.member_epoch >= JOINS:
             self.check_target(old_target)
 
@@ -194,7 +194,8 @@ class ConsumerGroupDriver:
         """`old_target` has the partitions of all members before the heartbeat, unless the assignor had yet to run."""
         subscribed = 0
         for number, member in self.members.items():
-            own = set_of(partition for name in member.topics or ("t",) for partition in self.topics.get(name, ()))
+            topics = member.topics or ("t",)
+            own = set_of(partition for name in topics for partition in self.topics.get(name, ()))
             TARGET.require(not self.group.target[number] & ~own, f"member {number} is to get a topic that it lacks")
             subscribed |= own
         TARGET.require_equal("the partitions of all targets", sum(self.group.target.values()), subscribed)

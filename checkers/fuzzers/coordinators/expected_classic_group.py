@@ -29,7 +29,7 @@ MemberRequest = protocol.SyncGroupRequest | protocol.HeartbeatRequest | protocol
 
 @dataclass(slots=True)
 class ExpectedMember:
-    """`claim` is what the leader must be told of it."""
+    """The expected state of a member. `claim` is its entry in the leader's JoinGroup response."""
 
     claim: ClaimingMember
     session_timeout_ms: int = 0
@@ -42,13 +42,13 @@ class ExpectedMember:
 
     @property
     def session_end_ms(self) -> int:
-        """A member can't send heartbeats while it waits for a response."""
+        """When its session ends. It does not while the member waits for a response, and so can't send heartbeats."""
         return self.heard_ms + self.session_timeout_ms if self.parked is None else NEVER
 
 
 @dataclass(slots=True)
 class ExpectedClassicGroup:
-    """The driver sets `now`, and takes the responses."""
+    """The expected state of a group. The driver sets `now`, and takes the responses."""
 
     settings: Settings
     now: int = 0

@@ -20,7 +20,7 @@ class GroupLog:
         self.position = 0
         self.groups = {0: Groups()}
         self.staged: dict[int, Staged] = {0: frozenset()}
-        """Both by the end offsets of the batches."""
+        """`groups` and `staged` have the state after each batch, by the end offset of that batch."""
 
     def catch_up(self) -> None:
         for batch in self.log.batches[len(self.groups) - 1 :]:
@@ -54,4 +54,4 @@ def staged_after(staged: Staged, batch: EncodedBatch) -> Staged:
         return staged
     if commits is None:
         return staged | {(producer_id, group_id, record.key.item) for record in records}
-    return frozenset(entry for entry in staged if entry[0] != producer_id)
+    return frozenset((owner, name, partition) for owner, name, partition in staged if owner != producer_id)

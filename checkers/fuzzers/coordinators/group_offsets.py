@@ -37,6 +37,7 @@ SESSIONS = Property("GRP-3", "sessions_begin_anew", "a new coordinator gives eac
 CONFIGURED: Final = "g"
 GROUPS: Final = CONFIGURED, "other", "other"
 STEPS: Final = 100
+LEADER_EPOCH: Final = 7
 CHECK_INTERVAL_MS: Final = 400
 RETENTION_MS: Final = 800
 
@@ -50,7 +51,7 @@ class Awaited(NamedTuple):
 
 
 class GroupOffsetsDriver:
-    """Most steps are about the same group as the last one."""
+    """Drives one coordinator. Most steps are about the same group as the last one."""
 
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
@@ -173,7 +174,10 @@ class GroupOffsetsDriver:
 
     def commit(self) -> None:
         number, generation = self.choose_member()
-        offsets = tuple(protocol.PartitionOffset(own, next(self.numbers), 7) for own in self.choose_partitions())
+        partitions = self.choose_partitions()
+        offsets = tuple(
+            protocol.PartitionOffset(partition, next(self.numbers), LEADER_EPOCH) for partition in partitions
+        )
         texts = tuple(self.choices.one_of("", "text") for _ in offsets)
         if self.choices.happens("a transaction", once_in=3):
             producer = self.choices.one_of(0, 1), 0
@@ -182,11 +186,11 @@ class GroupOffsetsDriver:
             self.send(protocol.OffsetCommitRequest(number, 0, generation, offsets, metadata=texts))
 
     def fetch(self) -> None:
-        partitions = sum(1 << own for own in self.choose_partitions())
+        partitions = sum(1 << partition for partition in self.choose_partitions())
         self.send(protocol.OffsetFetchRequest(*self.choose_member(), partitions, self.choices.flag("only stable ones")))
 
     def delete(self) -> None:
-        partitions = sum(1 << own for own in self.choose_partitions())
+        partitions = sum(1 << partition for partition in self.choose_partitions())
         request = self.choices.one_of(protocol.DeleteGroupRequest(), protocol.OffsetDeleteRequest(partitions))
         self.send(request)
         if isinstance(request, protocol.DeleteGroupRequest) and self.awaited[max(self.awaited)].is_accepted:

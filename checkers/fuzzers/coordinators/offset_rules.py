@@ -65,13 +65,13 @@ def effect_of(request: GroupRequest, group: Group | None, stored: GroupLog, meta
 def commit(effect: Effect, request: protocol.OffsetCommitRequest, group: Group | None, now: int) -> None:
     is_staged = isinstance(request, protocol.TxnOffsetCommitRequest)
     names_no_member = max(request.member_id, request.generation) < 0
-    is_allowed = request.generation < 0 if group is None else may_commit(group, request)
+    is_allowed = (request.generation < 0) if group is None else may_commit(group, request)
     effect.is_accepted = is_allowed or (is_staged and names_no_member)
     if effect.is_accepted:
         for partition, offset, leader_epoch, text in offsets_of(request):
             effect.staged.pop(partition, None)
-            written = effect.staged if is_staged else effect.offsets
-            written[partition] = CommittedOffset(offset, now, leader_epoch, text)
+            destination = effect.staged if is_staged else effect.offsets
+            destination[partition] = CommittedOffset(offset, now, leader_epoch, text)
 
 
 def check_fetch(

@@ -15,5 +15,5 @@ def read_while_compacted(records: Sequence[Record], choices: Choices) -> Sequenc
         return ()
     last_places = {record.key: place for place, record in enumerate(records)}
     intact = choices.between(0, len(records), "records that are read before the compaction")
-    left = tuple(record for place, record in enumerate(records) if place < intact or last_places[record.key] == place)
-    return decode_batch(encode_batch("g", left, 0)).records
+    survivors = [record for place, record in enumerate(records) if place < intact or last_places[record.key] == place]
+    return decode_batch(encode_batch("g", tuple(survivors), 0)).records

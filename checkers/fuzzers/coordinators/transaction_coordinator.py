@@ -51,7 +51,7 @@ class Decisions(TransactionCoordinatorObserver):
 
 
 class TransactionCoordinatorDriver:
-    """Has the time, and the partitions that get the markers."""
+    """Plays the producers, the clock, and the partitions that get the markers."""
 
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
@@ -159,10 +159,12 @@ class TransactionCoordinatorDriver:
         producer = self.current.producer
         if self.choices.happens("another producer", once_in=3):
             producer = one_of(self.producers[0], *self.producers[-3:], (self.current.producer_id, self.current.epoch))
-        if producer[1] == self.settings.max_epoch:  # no producer is given this epoch; it is only for markers
+        producer_id, epoch = producer
+        if epoch == self.settings.max_epoch:  # no producer is given this epoch; it is only for markers
+            producer_id = NO_PRODUCER_ID
             producer = NO_PRODUCER_ID, NO_EPOCH
         version = one_of(2, 2, 1)
-        if producer[0] == NO_PRODUCER_ID or self.choices.happens("InitProducerId", once_in=6):
+        if producer_id == NO_PRODUCER_ID or self.choices.happens("InitProducerId", once_in=6):
             return protocol.InitTransactionsRequest(NAME, producer, one_of(None, 6), version=version)
         if self.choices.flag("EndTxn"):
             return protocol.EndTxnRequest(NAME, producer, self.choices.flag("commit"), version=version)
@@ -207,7 +209,8 @@ class TransactionCoordinatorDriver:
             record, error, request_id = self.write
             if request_id is not None:
                 self.responses.append((request_id, TransactionResponse(error, *record.producer)))
-            if {record.state, self.current.state} != {State.ONGOING}:
+            stays_ongoing = record.state == self.current.state == State.ONGOING
+            if not stays_ongoing:
                 self.since_ms = self.now
             self.adopt(record)
 

@@ -70,25 +70,29 @@ class CleanerDriver:
         one_of = self.choices.one_of
         if self.choices.happens("an unknown control record", once_in=20):
             return Batch(0, [Record(0, self.now, OTHER_CONTROL_KEY, b"")], is_control=True)
-        written = [
+        new_records = [
             Record(offset, self.now + one_of(0, 1), one_of(b"a", b"b", b"c", b"d", None), one_of(b"v", b"v", None))
             for offset in range(one_of(1, 1, 3))
         ]
         producers = {producer.id: producer for producer in producers_of(self.appended)}
         producer_id = self.choices.pick((None, 0, 0, 1), "producer")
         if producer_id is None:
-            return Batch(0, written)
+            return Batch(0, new_records)
         known = producers.get(producer_id, ExpectedProducer(producer_id, 0))
         is_open = known.transaction_start is not None
+        # An open transaction usually gets its marker. Out of turn it goes on, or a marker comes without one.
         if self.choices.happens("out of turn", once_in=4) != is_open:
             end = EndTransaction(one_of(ControlType.COMMIT, ControlType.ABORT), 0)
             sender = Producer(producer_id, known.epoch + one_of(0, 1), -1)
             return Batch(
                 0, [Record(0, self.now, *encode_control(end))], 0, sender, is_transactional=True, is_control=True
             )
-        sequence = known.batches[-1][0] + 1 if known.batches else 0
+        sequence = 0
+        if known.batches:
+            last_sequence, _ = known.batches[-1]
+            sequence = last_sequence + 1
         is_transactional = is_open or not self.choices.happens("no transaction", once_in=4)
-        return Batch(0, written, 0, Producer(producer_id, known.epoch, sequence), is_transactional=is_transactional)
+        return Batch(0, new_records, 0, Producer(producer_id, known.epoch, sequence), is_transactional=is_transactional)
 
     def append(self, batch: Batch) -> None:
         if self.choices.happens("the leader has set a horizon", once_in=4):
@@ -155,9 +159,8 @@ class CleanerDriver:
     def compare_with_rebuilt(self) -> None:
         self.announce("open a copy that has only the files with the batches")
         files = tuple((path, data) for path, data in self.disk.image if data is None or path.endswith(LOG))
-        rebuilt = comparable_part(
-            contents(PartitionLog.open(SimulatedDisk.from_image(files), DIRECTORY, self.config, 0))
-        )
+        copy = PartitionLog.open(SimulatedDisk.from_image(files), DIRECTORY, self.config, 0)
+        rebuilt = comparable_part(contents(copy))
         cleaned = comparable_part(contents(self.log))
         REBUILT.require_equal("the producers", rebuilt.producers, cleaned.producers)
         REBUILT.require_equal("the aborted transactions", cleaned.aborted, rebuilt.aborted)

@@ -26,24 +26,26 @@ from logproof.model.log.records.record import Record
 
 ALIKE = Property("LOG-8", "control_records_are_read_alike", "two readers read the same, or both refuse")
 STEPS: Final = 60
+UUID_BYTES: Final = 16
 
 
 def read_voters(reader: Reader, version: int) -> tuple[Voter, ...]:
-    count = reader.unsigned() - 1
+    count = reader.unsigned() - 1  # a compact array stores its length plus 1
     if count < 0:
         raise Malformed
     voters = []
     for _ in range(count):
-        voters.append(Voter(reader.integer(4), reader.take(16) if version else None))
-        if reader.unsigned():
+        voters.append(Voter(reader.integer(4), reader.take(UUID_BYTES) if version else None))
+        if reader.unsigned():  # the number of tagged fields
             raise Malformed
     return tuple(voters)
 
 
 def read_plainly(key: bytes, value: bytes) -> Control:
-    """Raises Malformed."""
+    """Decode a control record without the model's reader. Raises Malformed."""
     reader = Reader(key)
-    if reader.integer(2) < 0:
+    key_version = reader.integer(2)
+    if key_version < 0:
         raise Malformed
     kind = reader.integer(2)
     if kind not in set(ControlType):
@@ -74,7 +76,7 @@ class ControlRecordsDriver:
             return EndTransaction(kind, number)
         version = self.choices.one_of(0, 1)
         nodes = self.choices.subset(range(3), "voters")
-        voters = tuple(Voter(node, bytes([node + 1]) * 16 if version else None) for node in nodes)
+        voters = tuple(Voter(node, bytes([node + 1]) * UUID_BYTES if version else None) for node in nodes)
         return LeaderChange(number, voters, voters[1:], version)
 
     def run(self) -> None:

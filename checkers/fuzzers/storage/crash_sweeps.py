@@ -71,17 +71,17 @@ class CrashSweepDriver:
 
     def crashes_in(self, disk: SimulatedDisk, operation: Callable[[], object]) -> list[tuple[SimulatedDisk, Allowed]]:
         """The different disks that are left at the points of an operation and after it, and what each may have."""
-        left = {}
+        by_image = {}
 
         def crash(_point: str) -> None:
             after = disk.crash(self.choices)
-            left[after.image] = after, self.subject.writer.allowed
+            by_image[after.image] = after, self.subject.writer.allowed
 
         disk.watch = crash
         operation()
         disk.watch = None
         crash("afterwards")
-        return list(left.values())
+        return list(by_image.values())
 
     def recover(self, disk: SimulatedDisk) -> RecoveredLog:
         self.announce(f"power fails, and leaves {', '.join(disk.names(self.subject.recovery.directory))}")
@@ -90,7 +90,7 @@ class CrashSweepDriver:
         return contents(log)
 
     def sweep_operation(self) -> None:
-        """Power also fails at each point of one of the recoveries."""
+        """Let power fail at each point of an operation, and also at each point of one of the recoveries."""
         program = self.program
         weights = {program.truncate: 4, program.compact: 4, program.apply_retention: 2, program.delete_records: 2}
         weights |= {program.truncate_fully: 1, program.roll: 1, self.subject.restart: 1}
@@ -104,7 +104,7 @@ class CrashSweepDriver:
             PREFIX.require(problem is None, f"after a recovery, {problem}")
 
     def sweep_unclean_truncation(self) -> None:
-        """It may cut what is compacted. The plain model can't follow that, so only the batches are compared."""
+        """Truncate even compacted batches. The plain model can't follow that, so only the batches are compared."""
         log = self.subject.log
         if log.log_end_offset - log.log_start_offset < 2:
             return

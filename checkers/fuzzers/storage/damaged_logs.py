@@ -44,6 +44,7 @@ ENTRY_FIELDS: Final = {OFFSET_INDEX: (4, 8), TIME_INDEX: (8, 12), TRANSACTION_IN
 """Where the fields of an entry end. The first offset of an aborted transaction is stored nowhere else, and stays."""
 BATCHES: Final = 14
 DAMAGES: Final = 12
+OFFSET_BYTES: Final = 8
 Files = dict[str, bytes | None]
 
 
@@ -59,7 +60,9 @@ class Tail(NamedTuple):
 
 def old_message(offset: int, magic: int) -> bytes:
     """An empty message of a format before Apache Kafka 0.11."""
-    body = bytes([magic, 0]) + bytes(8 * magic) + struct.pack(">ii", -1, -1)
+    timestamp = bytes(8) if magic else b""
+    null_key_and_value = struct.pack(">ii", -1, -1)
+    body = bytes([magic, 0]) + timestamp + null_key_and_value
     return struct.pack(">qiI", offset, 4 + len(body), zlib.crc32(body)) + body
 
 
@@ -95,7 +98,7 @@ def tails_at(offset: int, epoch: int, kept_bytes: int) -> Iterator[Tail]:
 
 
 def responses_of(log: PartitionLog) -> dict[str, object]:
-    """All that a reader can ask."""
+    """The results of all reads of a log."""
     end = log.log_end_offset
     aborted = log.aborted_transactions(0, end)
     return {
@@ -141,7 +144,7 @@ class DamagedLogDriver:
         self.fetch_across_a_wide_gap(epoch)
 
     def repair(self, disk: SimulatedDisk, right: dict[str, object]) -> None:
-        """Now and then, power fails during the repair or after it."""
+        """Open a damaged copy, and compare its reads. Now and then, power fails during the repair or after it."""
         crashes: list[SimulatedDisk] = []
         if self.choices.happens("power fails", once_in=3):
             disk.watch = lambda _point: crashes.append(disk.crash(self.choices))
@@ -176,7 +179,7 @@ class DamagedLogDriver:
         return Batch(0, [marker], producer=Producer(producer_id, 0, -1), is_transactional=True, is_control=True)
 
     def damage_an_index(self) -> Files:
-        """A low bit is the hardest to notice, since the entries stay in order."""
+        """The files with one damage. A flipped low bit is the hardest to notice, since the entries stay in order."""
         files = dict(self.disk.image)
         if self.choices.happens("a file is left over", once_in=8):
             return files | self.leftovers()
@@ -192,8 +195,9 @@ class DamagedLogDriver:
             del files[path]
             return files
         field_ends = ENTRY_FIELDS[kind]
-        entry = self.choices.choose(len(data) // field_ends[-1], "entry")
-        position = entry * field_ends[-1] + self.choices.pick(field_ends, "field") - self.choices.one_of(1, 1, 1, 2)
+        entry_bytes = field_ends[-1]
+        entry = self.choices.choose(len(data) // entry_bytes, "entry")
+        position = entry * entry_bytes + self.choices.pick(field_ends, "field") - self.choices.one_of(1, 1, 1, 2)
         bit = self.choices.one_of(0, 1, 2, 3, 7)
         self.announce(f"open a copy with bit {bit} of byte {position} flipped in {path}")
         files[path] = flip(data, 8 * position + bit)
@@ -245,7 +249,7 @@ class DamagedLogDriver:
         return f"{path} is gone"
 
     def lose_last_batches(self, files: Files) -> str | None:
-        """An index names one of them."""
+        """Cut off the last batches of a segment, of which an index names one."""
         segment = self.choices.pick(self.log.segments, "segment")
         starts = [
             stored.position for stored in segment.batches() if stored.header.max_timestamp == segment.max_timestamp
@@ -266,7 +270,8 @@ class DamagedLogDriver:
         segment = self.log.segments[-1]
         if self.was_closed or len(list(segment.batches())) < 2:
             return None
-        files[segment.log_path] = (segment.base_offset + 1).to_bytes(8) + segment.read(8, segment.size_bytes - 8)
+        rest = segment.read(OFFSET_BYTES, segment.size_bytes - OFFSET_BYTES)
+        files[segment.log_path] = (segment.base_offset + 1).to_bytes(OFFSET_BYTES) + rest
         return f"the first batch of {segment.log_path} begins one offset later"
 
     def move_an_epoch(self, files: Files) -> str | None:

@@ -27,6 +27,7 @@ DIRECTORIES: Final = "", "d", "d/e"
 ANY_PATHS: Final = *FILES, *DIRECTORIES, "f", "f/a", "c/x"
 INVALID_PATHS: Final = "d/../c", "d//a", "./c", "c\0"
 STEPS: Final = 30
+BYTES_PER_CALL: Final = 3
 
 
 class Call(NamedTuple):
@@ -64,11 +65,11 @@ class ShortCalls:
 
     def pread(self, descriptor: int, length: int, position: int, /) -> bytes:
         self.fail_if_due()
-        return os.pread(descriptor, min(length, 3), position)
+        return os.pread(descriptor, min(length, BYTES_PER_CALL), position)
 
     def pwrite(self, descriptor: int, data: memoryview, position: int, /) -> int:
         self.fail_if_due()
-        return os.pwrite(descriptor, data[:3], position)
+        return os.pwrite(descriptor, data[:BYTES_PER_CALL], position)
 
     def fsync(self, descriptor: int, /) -> None:
         self.fail_if_due()

@@ -64,7 +64,7 @@ class ExpectedCleaning:
 
     def result(self) -> Iterator[Remains]:
         latest, end = self.read_keys()
-        with_data = set[int]()
+        producers_with_data = set[int]()
         for data in self.batches:
             header = peek_header(data)
             before = remains_of(data)
@@ -75,14 +75,14 @@ class ExpectedCleaning:
                 live = [record for record in before.records if self.is_live(record, header, latest)]
                 removable = [record for record in live if record.value is None]
                 if header.is_transactional:
-                    with_data.add(header.producer_id)
+                    producers_with_data.add(header.producer_id)
             else:
                 live = list(before.records)
-                removable = [] if header.producer_id in with_data else live
-                with_data.discard(header.producer_id)
-            left = self.apply_horizon(before, live, removable)
-            if left.records or header.next_offset == end or header.base_offset in self.needed:
-                yield left
+                removable = [] if header.producer_id in producers_with_data else live
+                producers_with_data.discard(header.producer_id)
+            remains = self.apply_horizon(before, live, removable)
+            if remains.records or header.next_offset == end or header.base_offset in self.needed:
+                yield remains
 
     def is_live(self, record: Record, header: BatchHeader, latest: dict[bytes | None, int]) -> bool:
         is_replaced = latest.get(record.key, record.offset) > record.offset

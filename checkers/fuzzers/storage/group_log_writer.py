@@ -26,7 +26,7 @@ CLIENT = {"client_id": "consumer", "client_host": "/127.0.0.1"}
 
 
 class MemberState(IntEnum):
-    """Why a member of a KIP-848 group has not all of its target."""
+    """Why a member of a KIP-848 group does not have all of its target."""
 
     STABLE = 0
     UNREVOKED_PARTITIONS = 1
@@ -58,7 +58,8 @@ class GroupLogWriter:
     def value(self, kind: Kind, item: int, value: Any) -> Message:
         """The fields of a value."""
         if kind is Kind.OFFSET:
-            topic_id = self.names.topic_id(self.names.partitions[item][0])
+            topic, _ = self.names.partitions[item]
+            topic_id = self.names.topic_id(topic)
             position = {"offset": value.offset, "leader_epoch": value.leader_epoch, "metadata": value.metadata}
             return position | {"commit_timestamp": value.committed_ms, "topic_id": topic_id}
         if kind is Kind.CLASSIC_GROUP:

@@ -30,6 +30,7 @@ ALIKE = Property("GRP-4", "group_records_are_read_alike", "two readers read the 
 KEPT = Property("GRP-4", "group_records_round_trip", "a record of a coordinator is read as it was written")
 DEFINITIONS: Final = *messages.VALUES.values(), messages.SUBSCRIPTION, messages.ASSIGNMENT
 UNKNOWN_KIND: Final = 10
+UNKNOWN_TAG: Final = 7
 STEPS: Final = 30
 
 
@@ -63,7 +64,7 @@ def generate_struct(choices: Choices, struct: fields.Struct, form: Format) -> Me
     if form.is_flexible:
         parts += choices.subset(struct.tagged.values(), "tagged fields")
         if choices.happens("a newer field", once_in=5):
-            message[fields.UNKNOWN_TAGS] = {7: b"new"}
+            message[fields.UNKNOWN_TAGS] = {UNKNOWN_TAG: b"new"}
     return message | {part.name: generate(choices, part.type, form) for part in parts}
 
 
@@ -81,7 +82,8 @@ def read_value(reader: Reader, kind: fields.Type, form: Format) -> Any:
 
 def read_with_length(reader: Reader, kind: fields.Type, form: Format) -> Any:
     is_text = isinstance(kind, fields.Text)
-    length = reader.unsigned() - 1 if form.is_flexible else reader.integer(2 if is_text else 4)
+    length_bytes = 2 if is_text else 4
+    length = reader.unsigned() - 1 if form.is_flexible else reader.integer(length_bytes)
     if length < 0 and may_be_null(kind):
         return None
     if length >= 0 and isinstance(kind, fields.Array):
@@ -98,7 +100,8 @@ def read_struct(reader: Reader, struct: fields.Struct, form: Format) -> Message:
     for part in struct.plain:
         if part.since <= form.version <= part.until:
             message[part.name] = read_value(reader, part.type, form)
-    for _ in range(reader.unsigned() if form.is_flexible else 0):
+    tag_count = reader.unsigned() if form.is_flexible else 0
+    for _ in range(tag_count):
         tag = reader.unsigned()
         field_reader = Reader(reader.take(reader.unsigned()))
         if tag not in struct.tagged:

@@ -32,6 +32,17 @@ EPOCHS = Property("REP-4", "leader_epochs_rise", "epochs and their start offsets
 PATH: Final = "index"
 BASE_OFFSET: Final = 2
 INDEX_BYTES: Final = 48
+OFFSET_ENTRY: Final = ">ii"
+"""Relative offset, position."""
+TIME_ENTRY: Final = ">qi"
+"""Timestamp, relative offset."""
+TRANSACTION_ENTRY: Final = ">hqqqq"
+"""Version, producer id, first offset, offset of the marker, last stable offset."""
+MARKER_FIELD: Final = 3
+SNAPSHOT_ENTRY: Final = ">qhiqiqiq"
+"""Producer id, epoch, last sequence, last offset, offset delta, timestamp, coordinator epoch, transaction start."""
+OFFSET_ENTRIES_MAX: Final = INDEX_BYTES // struct.calcsize(OFFSET_ENTRY)
+TIME_ENTRIES_MAX: Final = INDEX_BYTES // struct.calcsize(TIME_ENTRY)
 ROUNDS: Final = 10
 Entry = tuple[int, ...]
 
@@ -77,13 +88,12 @@ class IndexFilesDriver:
         changed = [list(entry) for entry in entries[: self.choices.between(0, len(entries), "entries")]]
         if changed:
             entry = self.choices.pick(changed, "changed entry")
-            entry[self.choices.choose(len(entry), "changed field")] += self.choices.pick(
-                (0, 1, -1, 2, -2), "difference"
-            )
+            field = self.choices.choose(len(entry), "changed field")
+            entry[field] += self.choices.pick((0, 1, -1, 2, -2), "difference")
         return list(map(tuple, changed))
 
     def load(self, index: OffsetIndex | TimeIndex | TransactionIndex, data: bytes, *, is_valid: bool) -> bool:
-        """Returns whether the index is loaded."""
+        """Load an index from some bytes, and return whether it has accepted them."""
         rest = bytes(3) if self.choices.happens("a part of an entry", once_in=8) else b""
         self.announce(f"load a {type(index).__name__} from {(data + rest).hex(' ', -4) or 'no bytes'}")
         self.disk.write(PATH, 0, data + rest)
@@ -105,52 +115,54 @@ class IndexFilesDriver:
     def try_offset_index(self) -> None:
         entries = self.nearly((0, 1), (1, 3), (3, 4))
         index = OffsetIndex(self.new_disk(), PATH, BASE_OFFSET, INDEX_BYTES)
-        if not self.load(index, pack(">ii", entries), is_valid=rises([(-1, 0), *entries])):
+        if not self.load(index, pack(OFFSET_ENTRY, entries), is_valid=rises([(-1, 0), *entries])):
             return
         for first_new in 10, 20:
             position = self.choices.between(0, first_new - 4, "position")
-            entries = [entry for entry in entries if entry[1] < position]
+            entries = [(offset, start) for offset, start in entries if start < position]
             added = range(
-                first_new, first_new + self.choices.between(0, INDEX_BYTES // 8 - len(entries), "new entries")
+                first_new, first_new + self.choices.between(0, OFFSET_ENTRIES_MAX - len(entries), "new entries")
             )
             self.announce(f"truncate it to position {position}, and append {len(added)} entries")
             index.truncate_to(position)
             for number in added:
                 index.append(BASE_OFFSET + number, number)
                 entries.append((number, number))
-            STORED.require_equal("whether it is full", index.is_full, len(entries) == INDEX_BYTES // 8)
-            self.flush(index, pack(">ii", entries))
+            STORED.require_equal("whether it is full", index.is_full, len(entries) == OFFSET_ENTRIES_MAX)
+            self.flush(index, pack(OFFSET_ENTRY, entries))
 
     def try_time_index(self) -> None:
         entries = self.nearly((0, 0), (1, 2), (3, 3))
         index = TimeIndex(self.new_disk(), PATH, BASE_OFFSET, INDEX_BYTES)
-        if not self.load(index, pack(">qi", entries), is_valid=rises([(-1, -1), *entries])):
+        if not self.load(index, pack(TIME_ENTRY, entries), is_valid=rises([(-1, -1), *entries])):
             return
-        STORED.require_equal("whether it is full", index.is_full, len(entries) + 1 == INDEX_BYTES // 12)
+        STORED.require_equal("whether it is full", index.is_full, len(entries) + 1 == TIME_ENTRIES_MAX)
         end = self.choices.between(0, 5, "offset")
-        largest = self.choices.between(0, 3, "timestamp"), self.choices.between(0, 3, "offset")
+        max_timestamp = self.choices.between(0, 3, "timestamp")
+        offset_of_max = self.choices.between(0, 3, "offset")
+        largest = max_timestamp, offset_of_max
         self.announce(f"truncate it to the relative offset {end}; the largest timestamp and its offset are {largest}")
         index.truncate_to(BASE_OFFSET + end)
-        index.drop_last_unless(TimestampOffset(largest[0], BASE_OFFSET + largest[1]))
-        entries = [entry for entry in entries if entry[1] < end]
+        index.drop_last_unless(TimestampOffset(max_timestamp, BASE_OFFSET + offset_of_max))
+        entries = [(timestamp, offset) for timestamp, offset in entries if offset < end]
         if entries and entries[-1] != largest and not rises([entries[-1], largest]):
             entries.pop()
-        self.flush(index, pack(">qi", entries))
+        self.flush(index, pack(TIME_ENTRY, entries))
 
     def try_transaction_index(self) -> None:
         entries = self.nearly((0, 0, 0, 2, 1), (0, 1, 1, 3, 2), (0, 0, 4, 5, 6))
         index = TransactionIndex(self.new_disk(), PATH, BASE_OFFSET)
-        if self.load(index, pack(">hqqqq", entries), is_valid=are_aborted_transactions(entries)):
+        if self.load(index, pack(TRANSACTION_ENTRY, entries), is_valid=are_aborted_transactions(entries)):
             end = self.choices.between(0, 7, "offset")
             self.announce(f"truncate it to offset {end}")
             index.truncate_to(end)
-            self.flush(index, pack(">hqqqq", [entry for entry in entries if entry[3] < end]))
+            self.flush(index, pack(TRANSACTION_ENTRY, [entry for entry in entries if entry[MARKER_FIELD] < end]))
 
     def try_snapshot(self) -> None:
         producers: list[Entry] = [(1, 2, 7, 9, 3, 50, 4, 6), (2, 1, -1, -1, 0, 60, 5, -1)]
         entries = producers[: self.choices.between(0, len(producers), "entries")]
         count = len(entries) + self.choices.pick((0, 0, 1, -1), "entries that are only announced")
-        body = struct.pack(">i", count) + pack(">qhiqiqiq", entries)
+        body = struct.pack(">i", count) + pack(SNAPSHOT_ENTRY, entries)
         written = struct.pack(">hI", 1, google_crc32c.value(body)) + body
         data = self.choices.one_of(written, variant_of(self.choices, written))
         self.announce(f"read the snapshot {data.hex()}")
@@ -164,7 +176,10 @@ class IndexFilesDriver:
         self.announce(f"read the leader epochs {text!r}")
         disk = SimulatedDisk.from_image(((LEADER_EPOCH_CHECKPOINT, text.encode()),))
         epochs = result_or_refusal(CorruptCheckpoint, LeaderEpochs, disk, "")
-        is_valid = all(old[0] < new[0] and old[1] <= new[1] for old, new in pairwise([(-1, 0), *entries]))
+        is_valid = all(
+            epoch < next_epoch and start <= next_start
+            for (epoch, start), (next_epoch, next_start) in pairwise([(-1, 0), *entries])
+        )
         EPOCHS.require_equal("whether they are loaded", epochs != REFUSED, is_valid)
         if isinstance(epochs, LeaderEpochs):
             by_start = {start: epoch for epoch, start in entries}

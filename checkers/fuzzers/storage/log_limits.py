@@ -66,7 +66,7 @@ class ExpectedSegment:
 
 
 class LogLimitsDriver:
-    """No index ever fills up."""
+    """Compares the segments of a log with the expected ones. No index ever fills up."""
 
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices

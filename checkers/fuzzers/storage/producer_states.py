@@ -31,7 +31,7 @@ OTHER_CONTROL_KEY: Final = b"\0\0\0\x63"
 
 
 class Transaction(NamedTuple):
-    """One that has its marker."""
+    """A transaction that has its marker."""
 
     producer_id: int
     first_offset: int
@@ -199,7 +199,8 @@ class ProducerStatesDriver:
     def fetch_control_batch(self) -> None:
         """A marker that compaction has emptied still fences its producer. An unknown control record says nothing."""
         producer_id, epoch, known = self.choose_producer()
-        epoch += self.choices.one_of(0, 1, -1) if epoch else 0
+        if epoch:
+            epoch += self.choices.one_of(0, 1, -1)
         if known.open_since is not None:
             return
         if self.choices.flag("an unknown type"):

@@ -33,9 +33,10 @@ STEPS: Final = 30
 def read_file_name(name: str) -> object:
     if (match := FILE.fullmatch(name)) is None:
         return None
-    if not re.fullmatch("[0-9]{20}", match[1]) or int(match[1]) > LONG_MAX:
+    offset, kind, stage = match.groups()
+    if not re.fullmatch("[0-9]{20}", offset) or int(offset) > LONG_MAX:
         return REFUSED
-    return LogFile(int(match[1]), match[2], match[3])
+    return LogFile(int(offset), kind, stage)
 
 
 def read_directory_name(name: str) -> object:
@@ -48,13 +49,18 @@ def read_checkpoint(data: bytes) -> object:
         return {}
     text = data.decode(errors="replace")
     lines = text.splitlines()
-    if "\N{REPLACEMENT CHARACTER}" in text or not re.fullmatch(f"0+,0*{len(lines[2:])}", ",".join(lines[:2])):
+    version_and_count = ",".join(lines[:2])
+    entries = lines[2:]
+    if "\N{REPLACEMENT CHARACTER}" in text or not re.fullmatch(f"0+,0*{len(entries)}", version_and_count):
         return REFUSED
     offsets = {}
-    for match in map(ENTRY.fullmatch, lines[2:]):
-        if match is None or max(int(match[2]), int(match[3])) > LONG_MAX:
+    for match in map(ENTRY.fullmatch, entries):
+        if match is None:
             return REFUSED
-        offsets[TopicPartition(match[1], int(match[2]))] = int(match[3])
+        topic, index, offset = match.groups()
+        if max(int(index), int(offset)) > LONG_MAX:
+            return REFUSED
+        offsets[TopicPartition(topic, int(index))] = int(offset)
     return offsets
 
 
