@@ -20,6 +20,8 @@ from logproof.model.cluster.partition import Partition
 
 RETRY_MS: Final = 50
 """An action that is to happen once, and is not possible yet, is tried again after this long."""
+UNLIMITED: Final = -1
+"""A countdown that begins here never reaches 0."""
 
 Fire = Callable[[], bool]
 """Applies an action, and returns whether that was possible."""
@@ -29,7 +31,7 @@ Fire = Callable[[], bool]
 
 
 class Trigger(Protocol):
-    """When an action happens. None fires after the run was healed."""
+    """When an action happens. No trigger fires after the run was healed."""
 
     @property
     def times(self) -> int | None:
@@ -99,15 +101,16 @@ class Every:
         return f"{'' if self.is_exact else 'about '}every {self.ms} ms"
 
     def arm(self, run: Run, fire: Fire) -> None:
-        left = -1 if self.times is None else self.times
+        times_left = UNLIMITED if self.times is None else self.times
         after = run.scheduler.after
         choose = run.choices.choose
 
         def tick(*, fires: bool = True) -> None:
-            nonlocal left
+            nonlocal times_left
             if not run.is_healed:
-                left -= fires and fire()
-                if left:
+                if fires and fire():
+                    times_left -= 1
+                if times_left:
                     after(self.ms if self.is_exact else 1 + choose(2 * self.ms - 1, "pause in ms"), tick)
 
         after(max(self.from_ms - run.now, 0), lambda: tick(fires=self.from_ms > 0))
@@ -130,17 +133,18 @@ class OnRequest:
         return f"at {'each' if self.once_in == 1 else f'one in {self.once_in}'} {self.api}"
 
     def arm(self, run: Run, fire: Fire) -> None:
-        left = -1 if self.times is None else self.times
+        times_left = UNLIMITED if self.times is None else self.times
 
         def admit(event: HandleRequest) -> bool:
-            nonlocal left
+            nonlocal times_left
             exchange = run.deployment.clients[event.client].exchanges.get(event.correlation_id)
             if exchange is None or api_of(exchange.request) != self.api or exchange.done is None or run.is_healed:
                 return True
-            if not left or (self.once_in > 1 and not run.choices.happens("trigger", once_in=self.once_in)):
+            if not times_left or (self.once_in > 1 and not run.choices.happens("trigger", once_in=self.once_in)):
                 return True
             run.arriving = event
-            left -= fire()
+            if fire():
+                times_left -= 1
             is_kept = run.arriving is not None
             run.arriving = None
             return is_kept
@@ -164,17 +168,16 @@ class OnState:
         return f"when {self.state.value}{odds}"
 
     def arm(self, run: Run, fire: Fire) -> None:
-        left = -1 if self.times is None else self.times
+        times_left = UNLIMITED if self.times is None else self.times
 
         def strike(broker: int, partition: int | None) -> None:
-            nonlocal left
-            if (
-                left
-                and not run.is_healed
-                and (self.once_in <= 1 or run.choices.happens("trigger", once_in=self.once_in))
-            ):
+            nonlocal times_left
+            if not times_left or run.is_healed:
+                return
+            if self.once_in <= 1 or run.choices.happens("trigger", once_in=self.once_in):
                 run.affected = broker, partition
-                left -= fire()
+                if fire():
+                    times_left -= 1
                 run.affected = None
 
         run.rare_states.listeners[self.state].append(lambda *place: run.scheduler.after(0, partial(strike, *place)))
@@ -199,7 +202,7 @@ class Leader:
     def partition(self, run: Run) -> Partition | None:
         """The partition, if it exists."""
         if not run.has_cluster or self.topic not in (None, *run.cluster.metadata.topics):
-            run.find_topic(self.topic)
+            run.find_topic(self.topic)  # raises, unless the topic is only missing for now
         metadata = run.cluster.metadata
         numbers: Sequence[int] = (
             tuple(metadata.partitions) if self.topic is None else metadata.topics.get(self.topic, ())
@@ -235,7 +238,7 @@ class Affected:
 
     def partition(self, run: Run) -> Partition | None:
         """The partition, if it exists."""
-        number = None if run.affected is None else run.affected[1]
+        _, number = run.affected or (None, None)
         return run.cluster.partitions[number] if number in run.cluster.metadata.partitions else None
 
 
@@ -355,4 +358,6 @@ def show(value: object) -> str:
         return f"{value.start}..{value.stop - 1}"
     if isinstance(value, tuple):
         return "/".join(map(show, value))
-    return str(value.value if isinstance(value, Role) else f"{value:.2g}" if isinstance(value, float) else value)
+    if isinstance(value, Role):
+        return value.value
+    return f"{value:.2g}" if isinstance(value, float) else str(value)

@@ -1,6 +1,6 @@
 """The known bugs that can be injected into a simulated system, and the profile of runs that shows each soonest.
 
-This module imports nothing that runs a system, so that commands start without.
+This module imports nothing that runs a system, so that commands start quickly.
 """
 
 from __future__ import annotations
@@ -83,10 +83,10 @@ VERSIONS: Final = {
 
 def version_for(bugs: Bugs) -> int | None:
     """The version of transactions that some bugs need, if they need one."""
-    return next(
-        (version for version, names in VERSIONS.items() if any(getattr(bugs.transactions, name) for name in names)),
-        None,
-    )
+    for version, names in VERSIONS.items():
+        if any(getattr(bugs.transactions, name) for name in names):
+            return version
+    return None
 
 
 def bug_names(*profiles: str) -> tuple[str, ...]:

@@ -22,6 +22,8 @@ GroupProtocol = Literal["eager", "cooperative", "consumer"]
 ASSIGNORS: Final = {"eager": "range", "cooperative": "cooperative-sticky", "consumer": "server-uniform"}
 REQUEST_TIMEOUT_MS: Final = 300
 CLIENTS_MAX: Final = 100
+LISTED_MAX: Final = 5
+"""An error lists up to this many allowed values, and otherwise gives their range."""
 QUORUM: Final = QuorumSettings(
     election_timeout_ms=50, election_backoff_max_ms=50, fetch_timeout_ms=150, fetch_wait_max_ms=30
 )
@@ -112,9 +114,9 @@ def require(name: str, value: object, allowed: Sequence[object]) -> None:
     """Raise ValueError unless an argument has one of some values."""
     if value not in allowed:
         alternatives = f"one of {', '.join(map(repr, allowed))}"
-        raise ValueError(
-            f"{name}={value!r}: must be {f'{allowed[0]} to {allowed[-1]}' if len(allowed) > 5 else alternatives}"
-        )
+        if len(allowed) > LISTED_MAX:
+            alternatives = f"{allowed[0]} to {allowed[-1]}"
+        raise ValueError(f"{name}={value!r}: must be {alternatives}")
 
 
 def producer_with(acks: Literal["all", 1, 0]) -> ProducerSettings:

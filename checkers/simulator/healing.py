@@ -44,13 +44,12 @@ class ClusterHealing:
 
     def draw_missing(self, protected: Collection[int]) -> tuple[int, ...]:
         """As many nodes as may be missing: less than half of the brokers, and less than half of the controllers."""
-        kinds = (
-            [node for node in self.run.roles[role] if node not in protected]
-            for role in (Role.BROKERS, Role.CONTROLLERS)
-        )
-        return tuple(
-            sorted(node for nodes in kinds for node in draw_order(self.run.choices, nodes)[: (len(nodes) - 1) // 2])
-        )
+        missing: list[int] = []
+        for role in (Role.BROKERS, Role.CONTROLLERS):
+            nodes = [node for node in self.run.roles[role] if node not in protected]
+            minority = (len(nodes) - 1) // 2
+            missing += draw_order(self.run.choices, nodes)[:minority]
+        return tuple(sorted(missing))
 
     def is_hopeless(self) -> bool:
         """Whether further faults would show little, since a partition is offline for good."""
@@ -78,9 +77,11 @@ class ClusterHealing:
         """Let the system do its work without some nodes, in time."""
         run = self.run
         scheduler = self.run.scheduler
-        aftermath_ms = 2 * LATENCY_MS_MAX + scheduler.timeout_ms + max(map(abs, scheduler.clocks.values()), default=0)
+        after_effects_ms = (
+            2 * LATENCY_MS_MAX + scheduler.timeout_ms + max(map(abs, scheduler.clocks.values()), default=0)
+        )
         start = len(run.events)
-        calm_ms = run.now + aftermath_ms
+        calm_ms = run.now + after_effects_ms
         links = both_ways((a, b) for a in missing for b in (*run.nodes(), *run.deployment.clients) if a != b)
 
         def is_late(pending: Violation) -> bool:
@@ -127,9 +128,8 @@ class ClusterHealing:
         run = self.run
         stalled = convergence.find_stalled(self.run)
         orphaned = (group.group_id for group in run.system.cluster.groups if convergence.is_orphaned(run, group))
-        return {f"the convergence of {run.ledger.places[number]}": why for number, why in stalled.items()} | {
-            f"the convergence of group {name}": convergence.ORPHANED for name in orphaned
-        }
+        of_partitions = {f"the convergence of {run.ledger.places[number]}": why for number, why in stalled.items()}
+        return of_partitions | {f"the convergence of group {name}": convergence.ORPHANED for name in orphaned}
 
 
 # ---------------------------------------------------------------------------------------------------- controllers alone
@@ -191,11 +191,8 @@ class QuorumHealing:
             violation = self.commit_in_majority(missing, events_max)
         else:
             is_right = self.advance(events_max, lambda: not self.pending() or bool(self.find_expected_stalls()))
-            violation = (
-                AGREE.violated(self.pending())
-                if is_right and not self.find_expected_stalls() and AGREE.fails_if(self.pending())
-                else None
-            )
+            is_stuck = is_right and not self.find_expected_stalls() and AGREE.fails_if(self.pending())
+            violation = AGREE.violated(self.pending()) if is_stuck else None
         return violation and replace(violation, event=start, missing=missing)
 
     def commit_in_majority(self, missing: tuple[int, ...], events_max: int) -> Violation | None:
@@ -242,10 +239,10 @@ class QuorumHealing:
         if can_elect(self.run.quorum.nodes.values()):
             return {}
         for event, _ in reversed(self.run.events):
-            if isinstance(event, events.LoseDisk) or (
-                isinstance(event, events.RemoveVoter) and event.node == event.voter
-            ):
-                return {"the convergence of the quorum": LOST_DISK if isinstance(event, events.LoseDisk) else REMOVED}
+            if isinstance(event, events.LoseDisk):
+                return {"the convergence of the quorum": LOST_DISK}
+            if isinstance(event, events.RemoveVoter) and event.node == event.voter:
+                return {"the convergence of the quorum": REMOVED}
         return {}
 
 

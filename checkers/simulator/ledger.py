@@ -70,8 +70,10 @@ class Ledger(Observer):
         self._records = defaultdict[int, list[ConsumedRecord]](list)
         self.batches = 0
         """How many batches were committed, in all partitions."""
-        self.ends, self.expired = Counter[int](), Counter[int]()
-        """Up to where each partition is committed, and up to where retention or an operator may have emptied it."""
+        self.ends = Counter[int]()
+        """Up to where each partition is committed."""
+        self.expired = Counter[int]()
+        """Up to where retention or an operator may have emptied each partition."""
         self.resets = defaultdict[int, list[tuple[int, int]]](list)
         """For each partition, the clients that have asked where it ends, each with the response. See `Resets`."""
         self.on_commit: list[Callable[[Partition, EncodedBatch], None]] = []
@@ -85,9 +87,10 @@ class Ledger(Observer):
         index = partition.state.index
         number = partition.id
         self.partitions[number] = partition
-        self.creations[topic.name] += index == 0
+        if index == 0:
+            self.creations[topic.name] += 1
         count = self.creations[topic.name]
-        place = self.places[number] = Place(f"{topic.name}{f'.{count}' if count > 1 else ''}", index)
+        place = self.places[number] = Place(f"{topic.name}.{count}" if count > 1 else topic.name, index)
         if self.is_running:
             self.changed.add(topic.name)
         if topic.name not in OF_COORDINATORS_AND_PROCESSORS:
@@ -153,8 +156,7 @@ class Ledger(Observer):
     def due(self, partition: int) -> Sequence[ConsumedRecord]:
         """The records that every reader must get: those that neither retention nor compaction may remove."""
         retained = [record for record in self.records(partition) if record.offset >= self.expired[partition]]
-        return (
-            list({record.key: record for record in retained}.values())
-            if self.topics[partition].is_compacted
-            else retained
-        )
+        if not self.topics[partition].is_compacted:
+            return retained
+        last_of_key = {record.key: record for record in retained}
+        return list(last_of_key.values())

@@ -1,4 +1,4 @@
-"""What can be asked of random runs. This module imports nothing that runs a system, so that commands start without."""
+"""The options of random runs. This module imports nothing that runs a system, so that commands start quickly."""
 
 from __future__ import annotations
 

@@ -99,7 +99,10 @@ class Replay:
             for effect in new_effects:
                 is_prompt = isinstance(effect, Message) or not effect.delay_ms
                 is_meant = step.settles is Settles.EVERYTHING or not isinstance(event_of(effect), ClientEvent)
-                (queue if is_prompt and is_meant else effects).append(effect)
+                if is_prompt and is_meant:
+                    queue.append(effect)
+                else:
+                    effects.append(effect)
             first = len(effects)
             if not queue:
                 return
@@ -125,13 +128,13 @@ class Replay:
 
     def resume(self) -> None:
         """Let the scheduler go on with the messages and timers that no step has delivered."""
-        left: dict[Event, Effect] = {}
+        undelivered: dict[Event, Effect] = {}
         bounds = pairwise((0, *self.effect_starts, len(self.effects)))
         for step, (start, end) in zip((None, *self.steps), bounds, strict=True):
             if step is not None:
-                left.pop(step.event, None)
-            left |= {event_of(effect): effect for effect in self.effects[start:end]}
-        self.effects[:] = left.values()
+                undelivered.pop(step.event, None)
+            undelivered |= {event_of(effect): effect for effect in self.effects[start:end]}
+        self.effects[:] = undelivered.values()
         self.run.scheduler.now = max((step.at for step in self.steps), default=0)
         self.run.scheduler.schedule_effects()
 

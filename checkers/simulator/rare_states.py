@@ -1,6 +1,6 @@
 """The states of the model in which bugs hide, by name. Runs count them, and `OnState` aims faults at them.
 
-They are read from what the model tells its observers, so the model has no code for them.
+They are read from what the model reports to its observers, so the model has no code for them.
 
 Source: CODE_PROBE and BUGGIFY of FoundationDB (Zhou and others, 2021).
 """
@@ -147,7 +147,8 @@ def states_of_end(broker: Broker, request: protocol.EndTxnRequest) -> Iterator[R
     coordinator = None if service is None else service.coordinators.get(service.index_of(request.transactional_id))
     entry = None if coordinator is None else coordinator.entries.get(request.transactional_id)
     old = DEAD if entry is None else entry.current
-    if old.state >= State.COMPLETE_COMMIT and (old.was_of if request.version == 2 else old.is_of)(request.producer):
+    belongs_to = old.was_of if request.version == 2 else old.is_of
+    if old.state >= State.COMPLETE_COMMIT and belongs_to(request.producer):
         is_same = request.committed == (old.state is State.COMPLETE_COMMIT)
         yield RareState.TRANSACTIONS_END_REPEATED if is_same else RareState.TRANSACTIONS_OTHER_OUTCOME
 
@@ -184,7 +185,8 @@ class RareStates(Observer):
         if isinstance(request, protocol.TransactionRequest):
             return partition_of_key(self.cluster.metadata, TRANSACTIONS_TOPIC, request.transactional_id)
         if isinstance(request, protocol.ProduceRequest):
-            return request.batches[place][0]
+            partition, _ = request.batches[place]
+            return partition
         if isinstance(request, protocol.ShareGroupStateRequest):
             return partition_of_key(self.cluster.metadata, SHARE_STATE_TOPIC, key_of(request))
         is_in_parts = isinstance(request, protocol.FetchRequest | protocol.ListOffsetsRequest)

@@ -71,7 +71,7 @@ class Search:
 
     def look(self, simulation: Simulation, replay: Replay, stage: Stage) -> list[Violation]:
         """All violations that show at a stage."""
-        if simulation.scheduler.error is not None and (stage or not simulation.has_failed()):
+        if simulation.scheduler.error is not None and (stage is not Stage.AT_AN_EVENT or not simulation.has_failed()):
             return []
         if stage is Stage.IN_HISTORIES:
             return list(simulation.find_in_histories(is_drained=False))

@@ -55,7 +55,7 @@ class Result:
 
     def __add__(self, other: Result) -> Result:
         first = self if self.violation else other
-        counts = fields(self)[:-2]
+        counts = [field for field in fields(self) if field.name not in ("violation", "plan")]
         sums = {field.name: getattr(self, field.name) + getattr(other, field.name) for field in counts}
         return Result(**sums, violation=first.violation, plan=first.plan)
 
@@ -75,17 +75,18 @@ class Result:
         followed = f"the specs have followed {self.followed_share:.0%} of the events, and the other checks all"
         rule = followed if self.followed_share >= 1 - UNCHECKED_SHARE_MAX else ""
         stops = [
-            NotExamined(f"later steps in {quantity(count, 'run')}", why, rule) for why, count in self.stops.items()
+            NotExamined(f"later steps in {quantity(count, 'run')}", reason, rule)
+            for reason, count in self.stops.items()
         ]
         rule = "the spec has checked each step of their coordinators, and the other checks what they did"
-        for why, n in self.narrowings.items():
-            stops.append(NotExamined(f"later steps of a group's consumers in {quantity(n, 'run')}", why, rule))
+        for reason, runs in self.narrowings.items():
+            stops.append(NotExamined(f"later steps of a group's consumers in {quantity(runs, 'run')}", reason, rule))
         is_enough = self.idle_runs + self.stalled_runs <= UNCHECKED_SHARE_MAX * self.runs
         rule = "the injected faults explain it" if is_enough else ""
         idle = [NotExamined(quantity(self.idle_runs, "run"), IDLE, rule)] if self.idle_runs else []
         stalls = [
-            NotExamined(f"the end of {quantity(count, 'run')}, in part", why, rule)
-            for why, count in self.stalls.items()
+            NotExamined(f"the end of {quantity(count, 'run')}, in part", reason, rule)
+            for reason, count in self.stalls.items()
         ]
         return Scope(examined, (*self.gaps, *idle, *stops, *stalls))
 

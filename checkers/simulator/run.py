@@ -127,7 +127,7 @@ class Run:
             Role.MEMBERS: tuple(member.number for member in (*members, *clients.share_members)),
         }
 
-    def nodes(self, which: Iterable[Role | int] = tuple(Role)[:3]) -> list[int]:
+    def nodes(self, which: Iterable[Role | int] = (Role.BROKERS, Role.CONTROLLERS, Role.CLIENTS)) -> list[int]:
         """The numbers of some nodes. By default, all."""
         return [
             node for selector in which for node in ((selector,) if isinstance(selector, int) else self.roles[selector])
@@ -153,15 +153,17 @@ class Run:
     ) -> Callable[[], None]:
         """Note a fault that begins now, and end it after a time or with all others. Returns what ends it sooner.
 
-        Histories tell of it unless it has no text.
+        Histories show it unless it has no text.
         """
 
         def finish() -> None:
             if finish in self.lasting:
                 self.lasting.remove(finish)
                 end()
-                self.noted_faults -= text is not None
-                if text is not None and not self.noted_faults:
+                if text is None:
+                    return
+                self.noted_faults -= 1
+                if not self.noted_faults:
                     self.note("heal", "all faults ended")
 
         self.lasting.append(finish)

@@ -80,10 +80,12 @@ def describe_system(system: System | QuorumSettings) -> Iterator[str]:
     yield "logs in memory" if cluster.disk is None else "logs on disks"
     yield "a single controller" if cluster.quorum is None else f"a quorum of {cluster.quorum.voters} controllers"
     for topic in (topic for topic in cluster.topics if not topic.name.startswith("__")):
-        kinds = ("retention", topic.retention_ms), ("compacted", topic.is_compacted)
-        special = [
-            name for name, is_on in (*kinds, ("unclean elections", topic.unclean_leader_election_enable)) if is_on
-        ]
+        kinds = {
+            "retention": topic.retention_ms,
+            "compacted": topic.is_compacted,
+            "unclean elections": topic.unclean_leader_election_enable,
+        }
+        special = [name for name, is_on in kinds.items() if is_on]
         sizes = quantity(topic.partitions, "partition"), quantity(topic.replication_factor, "replica")
         yield f"topic {topic.name} ({', '.join((*sizes, *special))})"
     yield from (f"group {group.group_id} ({group.protocol.value})" for group in cluster.all_groups)

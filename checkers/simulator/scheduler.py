@@ -1,7 +1,7 @@
 """Simulated time: decides when each message arrives and each timer ends, and which nodes run.
 
-A system tells what is on its way (see `model.events`). The scheduler performs the next event, whatever it is, and lists
-it, so that the run can be repeated without a scheduler. It causes no fault by itself; `faults` uses what it offers.
+A system reports what is on its way (see `model.events`). The scheduler performs the next event, whatever it is, and
+lists it, so that the run can be repeated without a scheduler. It causes no fault by itself; `faults` does that.
 
 Source: VOPR of TigerBeetle; deterministic simulation in FoundationDB (Zhou and others, 2021).
 Left out: what was sent before a link is cut still arrives.
@@ -10,7 +10,7 @@ Left out: what was sent before a link is cut still arrives.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import partial
 from heapq import heapify, heappop, heappush
 from typing import Any, Final
@@ -77,6 +77,7 @@ class Scheduler:
         self._lives = defaultdict[int, int](int)
         """How often each node has crashed."""
         self._fates = 1
+        """The fates that are drawn and not used yet, as digits in base `FATES` behind a leading 1."""
 
     def run(self, count: int = NEVER, until_ms: int = NEVER) -> None:
         """Perform events until there have been `count` in all, or until a time."""
@@ -109,6 +110,11 @@ class Scheduler:
         if self.shell.effects:
             self.schedule_effects()
         return is_possible
+
+    def perform_all(self, events: Iterable[Event]) -> bool:
+        """Try each of some events. Returns whether any was possible."""
+        were_possible = [self.perform(event) for event in events]
+        return any(were_possible)
 
     def perform_at(self, event: Event, now: int) -> bool:
         """Perform an event at a clock reading, if it is possible, and leave its effects to the caller."""

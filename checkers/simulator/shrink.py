@@ -49,8 +49,10 @@ def shrink(
     if (failure := search.reproduce(plan)) is None:
         return None
     fast = replace(search, stages=(failure.stage,), healing_events=HEALING_EVENTS)
-    candidates = (replace(fast, checks=checks) for checks in (*((check,) for check in search.checks), search.checks))
-    if (fastest := next((candidate for candidate in candidates if candidate.reproduce(failure.plan)), None)) is None:
+    single_checks = [(check,) for check in search.checks]
+    candidates = (replace(fast, checks=checks) for checks in (*single_checks, search.checks))
+    fastest = next((candidate for candidate in candidates if candidate.reproduce(failure.plan)), None)
+    if fastest is None:
         return failure
     shrinker = Shrinker(failure.plan, fastest, budget, progress)
     shrinker.run()
@@ -84,7 +86,9 @@ class Shrinker:
                     self.in_stretches(lambda steps, level=level: settle(steps, level), max(len(self.plan) // 64, 1))  # type: ignore[misc]
                     self.leave_out_kinds()
             self.in_stretches(leave_out, smallest=max(len(self.plan) // 200, 1))
-            any(self.attempt(merged) for merged in merge_reads(self.plan))
+            for merged in merge_reads(self.plan):
+                if self.attempt(merged):
+                    break
             self.plans.append(self.plan)
             if len(self.plan) == before:
                 return
@@ -100,7 +104,8 @@ class Shrinker:
             reproduced = None
         is_better = reproduced is not None and (is_simpler or len(reproduced.plan) < len(self.plan))
         if reproduced is not None and is_better:
-            self.plan, self.events = reproduced.plan, min(len(reproduced.simulation.events), 10 * len(reproduced.plan))
+            self.plan = reproduced.plan
+            self.events = min(len(reproduced.simulation.events), 10 * len(reproduced.plan))
         if self.progress is not None:
             self.progress(len(self.plan), min(self.used / self.budget, 1))
         return is_better
@@ -113,7 +118,9 @@ class Shrinker:
         """Find a beginning of the plan that is enough. One that fails at an event ends there already."""
         steps = self.plan.steps
         if self.search.stages[0] is not Stage.AT_AN_EVENT:
-            any(self.attempt_steps(steps[: len(steps) * part // 16]) for part in range(16))
+            for sixteenths in range(16):
+                if self.attempt_steps(steps[: len(steps) * sixteenths // 16]):
+                    break
 
     def leave_out_kinds(self) -> None:
         """Leave out all steps of a client, of a partition, or of a kind."""
@@ -169,7 +176,8 @@ def kind_of(step: Step) -> object:
 
 def simpler_systems(plan: Plan) -> Iterator[Plan]:
     """Variants of a plan with logs in memory, or with a single controller in place of a quorum."""
-    if not isinstance(system := plan.system, System):
+    system = plan.system
+    if not isinstance(system, System):
         return
     if system.cluster.quorum is not None:
         steps = list[Step]()

@@ -125,12 +125,14 @@ class Simulation:
     def _apply(self, action: Action) -> bool:
         is_possible = action.apply(self.state)
         self.state.applied[type(action).__name__] += is_possible
-        self._checked = None if is_possible else self._checked
+        if is_possible:
+            self._checked = None
         return is_possible
 
     def _fire(self, number: int) -> bool:
         is_possible = self._apply(self._actions[number])
-        self._counts[number] += is_possible
+        if is_possible:
+            self._counts[number] += 1
         return is_possible
 
     def perform(self, event: Event) -> bool:
@@ -224,7 +226,9 @@ class Simulation:
         for check in self.checks:
             for checker in check.spec_checkers:
                 is_due = is_last or len(checker.states.journal) > checker.checked + NEWS_MIN
-                if is_due and checker not in self._refused and (wrong_step := checker.find_wrong_step(is_last=is_last)):
+                if not is_due or checker in self._refused:
+                    continue
+                if wrong_step := checker.find_wrong_step(is_last=is_last):
                     self._refused[checker] = wrong_step, checker.violation_of(wrong_step)
         names = [*self.state.violations, *(violation.property for _, violation in self._refused.values())]
         return self.scheduler.error is not None or (self.wanted in names if self.wanted else bool(names))
@@ -265,12 +269,16 @@ class Simulation:
 
     def refused_position(self, checker: SpecChecker) -> int:
         """Where the step that a spec has refused begins in its journal."""
-        return self._refused[checker][0].position
+        wrong_step, _ = self._refused[checker]
+        return wrong_step.position
 
     def explain(self, violation: Violation) -> Violation:
         """One of `violations`, with all details."""
         checker = self.spec_checker_of(violation)
-        return checker.describe(self._refused[checker][0]) if checker and violation.check == "spec" else violation
+        if not checker or violation.check != "spec":
+            return violation
+        wrong_step, _ = self._refused[checker]
+        return checker.describe(wrong_step)
 
     @property
     def violation(self) -> Violation | None:

@@ -66,7 +66,7 @@ class Write(Action):
             return False
         leaders = [number for number, replica in partition.replicas.items() if replica.leads]
         return bool(leaders) and run.scheduler.perform(
-            Produce(partition.id, run.choices.pick(leaders, "leader"), 1 if self.acks == 1 else -1)
+            Produce(partition.id, run.choices.pick(leaders, "leader"), 1 if self.acks == 1 else ACKS_ALL)
         )
 
 
@@ -163,9 +163,8 @@ class MoveReplicas(Action):
             return False
         topic = partition.state.topic
         brokers = draw_order(choices, topic.replicas or range(len(run.cluster.brokers)))
-        size = max(
-            (len(topic.replicas) or topic.replication_factor) - choices.choose(2, "fewer"), partition.state.min_isr
-        )
+        first_size = len(topic.replicas) or topic.replication_factor
+        size = max(first_size - choices.choose(2, "fewer"), partition.state.min_isr)
         is_back = not self.replicas and choices.happens("a reassignment is taken back", once_in=5)
         replicas = None if is_back else self.replicas or tuple(brokers[:size])
         return run.scheduler.perform(client_events.MoveReplicas(run.deployment.operator, partition.id, replicas))
@@ -181,7 +180,8 @@ class DeleteRecords(Action):
         partition = self.target.partition(run)
         if partition is None or partition.state.topic.retention_ms is None or partition.state.leader is None:
             return False
-        offset = run.choices.pick((LATEST, *range(partition.committed_offset + 2)[-12:]), "offset")
+        recent_offsets = range(partition.committed_offset + 2)[-12:]  # the last one is beyond what is committed
+        offset = run.choices.pick((LATEST, *recent_offsets), "offset")
         return run.scheduler.perform(
             client_events.DeleteRecords(run.deployment.operator, partition.id, offset, partition.state.leader)
         )

@@ -56,7 +56,8 @@ def find_anomalies(
             gaps.append(NotExamined(f"whether {broken.expected}", result.reason))
         broken.count(sum(part.verdict != "unknown" for part in result.partitions))
         keys = (str(part.key) for part in result.partitions if part.verdict == "violated")
-        if (key := next((name for name in keys if not is_expected(broken.name, name)), None)) is not None:
+        key = next((name for name in keys if not is_expected(broken.name, name)), None)
+        if key is not None:
             yield broken.violated("no order of the operations explains them", place_of(key, group))
 
 

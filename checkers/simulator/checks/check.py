@@ -56,11 +56,8 @@ def combine(kind: type[T], observers: Sequence[T]) -> T:
     """
     combined: Any = kind()
     for name, default in hooks_of(cast("type", kind)):
-        listeners = [
-            method
-            for observer in observers
-            if getattr(method := getattr(observer, name), "__func__", None) is not default
-        ]
+        methods = [getattr(observer, name) for observer in observers]
+        listeners = [method for method in methods if getattr(method, "__func__", None) is not default]
         if name.startswith("observe_"):
             setattr(combined, name, partial(combine_parts, {}, partial(default, combined), listeners))
         elif listeners:
@@ -77,7 +74,7 @@ def hooks_of(kind: type) -> list[tuple[str, Callable[..., Any]]]:
 def combine_parts(
     known: dict[object, T], default: Callable[..., T], providers: Sequence[Callable[..., T]], *names: object
 ) -> T:
-    """The observers that several checks have for one part. They are asked once."""
+    """The observers that several checks have for one part. They are created once."""
     if names not in known:
         known[names] = combine(type(default(*names)), [provide(*names) for provide in providers])
     return known[names]

@@ -128,9 +128,9 @@ class Clients(Check):
         run = self.run
         self.is_drained = is_drained
         is_exact = all(settings.enable_idempotence for settings in run.system.producers) and not self.is_unclean
-        allowed = (
-            () if is_exact else ALLOWED_WITHOUT_GUARANTEES | ({"inconsistent_offsets"} if self.is_unclean else set())
-        )
+        allowed = frozenset[str]() if is_exact else ALLOWED_WITHOUT_GUARANTEES
+        if self.is_unclean:
+            allowed |= {"inconsistent_offsets"}
         for recorder in self.recorders():
             settings = HistorySettings(drained=is_drained and not run.ledger.deleted)
             violations = find_anomalies(recorder.build(), settings, gaps=run.gaps)
@@ -162,7 +162,7 @@ class Writes(Check):
         self.recorder.add(Event("invoke", value, "send", [["send", self.run.ledger.keys[partition.id], value]]), 0)
 
     def commit(self, partition: Partition, batch: EncodedBatch) -> None:
-        """The producer is told that its record is there; once."""
+        """Acknowledge a record when it is first committed."""
         (record,) = records_of([batch])
         if (value := int(record.value or b"")) not in self.acknowledged:
             self.acknowledged.add(value)
@@ -220,10 +220,10 @@ def find_misplaced(run: Run) -> Iterator[Violation]:
             yield COMMITTED.violated(
                 f"message {ticket} was acknowledged, and never committed", ledger.places[partition]
             )
-        is_steady = sent.key is not None and sent.topic not in ledger.changed
-        if is_steady and KEYED.fails_if(
-            (home := homes.setdefault((sent.topic, sent.key or 0), partition)) != partition
-        ):
+        if sent.key is None or sent.topic in ledger.changed:
+            continue
+        home = homes.setdefault((sent.topic, sent.key), partition)
+        if KEYED.fails_if(home != partition):
             yield KEYED.violated(f"key {sent.key} is here and in {ledger.keys[home]}", ledger.places[partition])
 
 
@@ -250,7 +250,7 @@ def find_missed(run: Run, received: Got, who: Consumer | GroupSettings, *, is_dr
 
     values = {record.value for _, record in received}
     offsets = {(partition, record.offset) for partition, record in received}
-    ends = dict(sorted(offsets))
+    ends = dict(sorted(offsets))  # keeps the highest offset of each partition
     for partition in (partition for name in topics for partition in cluster.metadata.topics.get(name, ())):
         due = ledger.due(partition) if partition not in ledger.unclean else ()
         if not is_drained:
@@ -286,10 +286,11 @@ def find_disorder(run: Run, received: Got, place_of: Callable[[int], Place]) -> 
         (partition, int(record.value or b"")) for partition, record in received if partition in ordered
     ):
         if ticket in known:
-            line = partition, known[ticket][0].client, known[ticket][0].key
-            if line in last and ORDERED.fails_if(last[line] > ticket):
-                yield ORDERED.violated(f"it has got message {ticket} after {last[line]}", place_of(partition))
-            last[line] = ticket
+            sent, _ = known[ticket]
+            stream = partition, sent.client, sent.key
+            if stream in last and ORDERED.fails_if(last[stream] > ticket):
+                yield ORDERED.violated(f"it has got message {ticket} after {last[stream]}", place_of(partition))
+            last[stream] = ticket
 
 
 def is_overlooked(record: ConsumedRecord, position: Position) -> bool:

@@ -69,9 +69,10 @@ def find_pending(run: Run, missing: Collection[int] = (), stalled: Collection[in
     is_blocked = bool(stalled) or any(len(partition.state.isr) < partition.state.min_isr for partition in partitions)
     is_retrying = is_blocked and run.system.cluster.transactions is not None
     endless = OF_COORDINATORS_AND_PROCESSORS if is_retrying else (OFFSETS_TOPIC,)
-    return next(
-        filter(None, (pending_in(partition, missing, places[partition.id], endless) for partition in partitions)), None
-    )
+    for partition in partitions:
+        if violation := pending_in(partition, missing, places[partition.id], endless):
+            return violation
+    return None
 
 
 def pending_in(
@@ -116,18 +117,18 @@ def find_stalled(run: Run, missing: Collection[int] = ()) -> dict[int, str]:
         may_lose = state.topic.unclean_leader_election_enable and set(state.replicas) - set(missing)
         if may_lose or candidates(state, state.isr, frozenset(missing)):
             continue
-        hit = set(missing)
+        damaged = set(missing)
         for event, _ in run.events:
             is_unclean = isinstance(event, FailDisk) or (isinstance(event, Restart) and event.loss is not None)
             if is_unclean or (isinstance(event, Readd) and event.partition == number):
-                hit.add(event.broker)  # type: ignore[attr-defined]
+                damaged.add(event.broker)  # type: ignore[attr-defined]
         partition = run.cluster.partitions[number]
-        if len(hit.intersection(partition.replicas)) >= state.min_isr:
+        if len(damaged.intersection(partition.replicas)) >= state.min_isr:
             stalled[number] = "min.insync.replicas of its replicas were killed, lost data or were moved"
-        elif hit.issuperset(broker for state in partition.states for broker in state.isr):
+        elif damaged.issuperset(broker for state in partition.states for broker in state.isr):
             stalled[number] = "it began with a small ISR, all of whose members were killed, lost data or were moved"
         elif any(
-            hit.issuperset(new.isr | new.elr)
+            damaged.issuperset(new.isr | new.elr)
             for old, new in pairwise(partition.states)
             if len(new.replicas) < len(old.replicas)
         ):

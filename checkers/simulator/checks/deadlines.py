@@ -38,7 +38,7 @@ DEADLINE = Property("TXN-6", "transactions_keep_their_deadline", "the timeout of
 
 def has_gone_back(events: Sequence[TimedEvent]) -> bool:
     """Whether the clocks of a run have jumped, or differ."""
-    return any(one[1] > following[1] for one, following in pairwise(events))
+    return any(time_ms > next_ms for (_, time_ms), (_, next_ms) in pairwise(events))
 
 
 def mistimed_members(group: Group, now: int) -> Iterator[int]:
@@ -54,7 +54,8 @@ def mistimed_members(group: Group, now: int) -> Iterator[int]:
     for number, member in group.members.items():
         is_awaited = member.must_sync or (group.state is GroupState.PREPARING_REBALANCE and member.join is None)
         is_endless = is_awaited and group.rebalance_end > now + max(group.rebalance_timeout_ms, TIMEOUT_MS_MAX)
-        if is_endless or member.session_end > now + (member.timeouts_ms or group.settings.timeouts_ms)[0]:
+        session_timeout_ms, _ = member.timeouts_ms or group.settings.timeouts_ms
+        if is_endless or member.session_end > now + session_timeout_ms:
             yield number
 
 
@@ -88,9 +89,11 @@ class GroupDeadlines(GroupObserver):
 
     def fence(self, group: Group, member: int) -> None:
         """Note a removal that no request has caused."""
-        heard = self.heard.pop(member, None)
-        if heard is not None and heard[0] is group and not self.check.is_handling:
-            self.removals.append((member, heard[1], len(self.events), heard[2]))
+        if member not in self.heard:
+            return
+        heard_by, heartbeat_event, timeout_ms = self.heard.pop(member)
+        if heard_by is group and not self.check.is_handling:
+            self.removals.append((member, heartbeat_event, len(self.events), timeout_ms))
 
     def expel(self, group: Generations, member: int) -> None:
         self.fence(group, member)
@@ -158,7 +161,7 @@ class Deadlines(Check):
                 self.check_group(broker, hosted.group, request, now)
 
     def check_group(self, broker: int, group: Group, request: protocol.GroupRequest, now: int) -> None:
-        """A deadline may be later if the clock was set back."""
+        """Check the deadlines of a group. One may be later if the clock was set back."""
         rules = self.groups.get(request.group_id)
         if rules and isinstance(request, protocol.HeartbeatRequest) and isinstance(group, Generations):
             rules.hear(group, request)
@@ -187,10 +190,10 @@ class Deadlines(Check):
         for coordinator in service.coordinators.values():
             for name, entry in coordinator.entries.items():
                 key = (name, coordinator.log.partition_id, coordinator.epoch)
-                is_open = entry.current.state is State.ONGOING
-                if is_open and DEADLINE.fails_if(
-                    (since_ms := self.began.setdefault(key, entry.since_ms)) != entry.since_ms
-                ):
+                if entry.current.state is not State.ONGOING:
+                    continue
+                since_ms = self.began.setdefault(key, entry.since_ms)
+                if DEADLINE.fails_if(since_ms != entry.since_ms):
                     problem = f"it began at {since_ms} ms, and its time counts from {entry.since_ms} ms"
                     self.run.report(DEADLINE.violated(problem, Place(member=f"transactional id {name}")))
 
@@ -221,7 +224,7 @@ class Deadlines(Check):
                 self.run.report(TIMEOUT.violated(problem, Place(member=f"transactional id {name}")))
 
     def finish(self, *, is_drained: bool) -> Iterator[Violation]:
-        """The time of an event is known only after it.
+        """Check the removals of members. This waits for the end, since the time of an event is known only after it.
 
         If a clock is set back, a later request renews the session until an earlier time. So the earliest time counts.
         """
@@ -230,6 +233,8 @@ class Deadlines(Check):
         for name, group in self.groups.items():
             for member, heard, removed, timeout_ms in group.removals:
                 heard_ms = min(time_ms for _, time_ms in events[heard : removed + 1])
-                if SESSION.fails_if((silent_ms := events[removed][1] - heard_ms) < timeout_ms):
+                _, removed_ms = events[removed]
+                silent_ms = removed_ms - heard_ms
+                if SESSION.fails_if(silent_ms < timeout_ms):
                     problem = f"it was removed {silent_ms} ms after a heartbeat, and had {timeout_ms} ms"
                     yield SESSION.violated(problem, Place(group=name, member=f"member {member}"))

@@ -86,7 +86,7 @@ class GroupRules(GroupObserver):
         self.void = ""
         """Why two members may own a partition from now on, if they may."""
         self.late_event = -1
-        """The last one in which a request has arrived that its member had given up."""
+        """The last event in which a request has arrived that its member had given up."""
         self.held: dict[int, tuple[ConsumerGroup, PartitionSet]] = {}
         """The coordinator that has last heard each member, and the partitions that it has kept for it."""
         self.sent: dict[tuple[int, int], int] = {}
@@ -118,7 +118,14 @@ class GroupRules(GroupObserver):
             self.sent.pop((consumer.client, partition), None)
             generation, owner, turn = self.turns.get(partition, (0, consumer.client, 0))
             if consumer.generation >= generation:
-                self.turns[partition] = consumer.generation, consumer.client, turn + (owner != consumer.client)
+                if owner != consumer.client:
+                    turn += 1
+                self.turns[partition] = consumer.generation, consumer.client, turn
+
+    def turn_of(self, partition: int) -> int:
+        """How often a partition has gone to another client."""
+        _, _, turn = self.turns[partition]
+        return turn
 
     def revoke(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """The coordinator has taken partitions away, so it must refuse earlier commits of them."""
@@ -129,7 +136,9 @@ class GroupRules(GroupObserver):
         """The coordinator must refuse commits for what a member had before it was removed."""
         del group
         clients = {client for client, owner in self.history.owners.items() if owner["member"] == str(member)}
-        self.revoked |= {key: since for key, since in self.history.since.items() if key[0] in clients}
+        self.revoked |= {
+            (client, partition): since for (client, partition), since in self.history.since.items() if client in clients
+        }
 
     def hand_over(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """Whether the last commit succeeds is not up to the consumer. If not, the next owner may repeat records."""
@@ -156,7 +165,7 @@ class GroupRules(GroupObserver):
             since = self.history.since
             partitions = (commit.partition for commit in request.offsets)
             turns = {
-                partition: (self.turns[partition][2], since[consumer.client, partition]) for partition in partitions
+                partition: (self.turn_of(partition), since[consumer.client, partition]) for partition in partitions
             }
             self.turns_of_commits[RequestId(consumer.client, number)] = turns
             exact = (commit for commit in request.offsets if commit.partition in self.history.exact)
@@ -170,7 +179,7 @@ class GroupRules(GroupObserver):
         """
         for partition, (turn, since) in self.turns_of_commits.get(request_id, {}).items():
             self.committed.add(partition)
-            if request_id not in self.history.former and FORMER_OWNER.fails_if(self.turns[partition][2] > turn):
+            if request_id not in self.history.former and FORMER_OWNER.fails_if(self.turn_of(partition) > turn):
                 self.report(FORMER_OWNER, "the commit of a former owner was accepted", request_id.client, partition)
             elif self.history.settings.protocol is Protocol.CONSUMER:
                 key = request_id.client, partition
@@ -215,9 +224,11 @@ class GroupRules(GroupObserver):
         for partition, position in consumer.positions.items():
             if (consumer.client, partition) in self.without_position:
                 self.without_position.remove((consumer.client, partition))
-                if RESUMES.fails_if((begun := position.reached[1:]) != reported.get(partition)):
+                _, offset, epoch = position.reached
+                start = offset, epoch
+                if RESUMES.fails_if(start != reported.get(partition)):
                     expected = reported.get(partition, response.error.name)
-                    problem = f"it begins at (offset, epoch) {begun}, and was told {expected}"
+                    problem = f"it begins at (offset, epoch) {start}, and was told {expected}"
                     self.report(RESUMES, problem, consumer.client, partition)
 
     def expire(self, before_ms: int, partitions: Collection[int]) -> None:
@@ -242,9 +253,10 @@ class GroupRules(GroupObserver):
         """A coordinator takes an old heartbeat of KIP-848 for news of what the member owns, as Apache Kafka's does."""
         if not error:
             known, held = self.held.get(member, (None, 0))
-            self.held[member] = group, group.members[member].assigned | group.members[member].pending_revocation
+            held_now = group.members[member].assigned | group.members[member].pending_revocation
+            self.held[member] = group, held_now
             is_late = self.late_event == len(self.run.events) and bool(group.outbox.records)
-            if is_late and (known is not group or held & ~self.held[member][1]):
+            if is_late and (known is not group or held & ~held_now):
                 self.void = "a heartbeat of KIP-848 was delivered after a later one, and has released partitions"
 
     def undo(self) -> None:
@@ -259,12 +271,12 @@ class GroupRules(GroupObserver):
         partition = next(number for number, name in ledger.keys.items() if name == key)
         ends = [offset for _, offset in ledger.resets[partition]]
         is_reset = self.skips and anomaly == "committed_offset_regression" and ends != sorted(ends)
-        why = RESET_AGAIN if is_reset else ""
+        reason = RESET_AGAIN if is_reset else ""
         if partition in self.late_commits:
-            why = LATE_COMMIT
-        if why and partition not in ledger.deleted:
-            self.run.expected_stalls[f"the offsets of group {self.group_id} in {key}"] = why
-        return bool(why) or partition in ledger.deleted
+            reason = LATE_COMMIT
+        if reason and partition not in ledger.deleted:
+            self.run.expected_stalls[f"the offsets of group {self.group_id} in {key}"] = reason
+        return bool(reason) or partition in ledger.deleted
 
 
 def is_use(consumer: GroupMember, request: Request) -> bool:
@@ -330,8 +342,7 @@ class Groups(Check):
                 settings = HistorySettings(drained=is_whole)
                 yield from find_anomalies(recorder.build(), settings, name, rules.is_expected, self.run.gaps)
                 done = {event.function for _, _, event in recorder.entries if event.type == "ok"}
-                if (
-                    is_whole and "send" in done and not rules.skips and POLLED.fails_if("poll" not in done)
-                ):  # checkers need a poll
+                # The history checkers notice unseen records only if there is a poll.
+                if is_whole and "send" in done and not rules.skips and POLLED.fails_if("poll" not in done):
                     yield POLLED.violated("no member has polled anything", Place(group=name))
             yield from find_missed(self.run, history.processed, history.settings, is_drained=is_drained)

@@ -72,7 +72,7 @@ class Replicas(Check):
         header = batch.header
         for member in sorted(partition.state.isr):
             replica = partition.replicas[member]
-            end_offset = replica.log.end_of_epoch(header.leader_epoch)[1]
+            _, end_offset = replica.log.end_of_epoch(header.leader_epoch)
             may_be_removed = header.base_offset < replica.log.intact_offset <= replica.log.end_offset
             if not may_be_removed and STRONG_ISR.fails_if(end_offset < header.next_offset):
                 problem = f"it is in the ISR, and lacks offset {header.last_offset} of epoch {header.leader_epoch}"

@@ -60,8 +60,10 @@ class Rules(Check):
         last = dict[int, tuple[int, list[int]]]()
         for header in (batch.header for batch in replica.log.batches if batch.header.producer_id >= 0):
             epoch, offsets = last.get(header.producer_id, (header.producer_epoch, []))
-            last[header.producer_id] = header.producer_epoch, offsets if epoch == header.producer_epoch else []
-            last[header.producer_id][1].append(header.base_offset)
+            if epoch != header.producer_epoch:
+                offsets = []
+            offsets.append(header.base_offset)
+            last[header.producer_id] = header.producer_epoch, offsets
         for producer, (_, offsets) in last.items():
             entry = replica.producers.states.entries.get(producer)
             known = [] if entry is None else [batch.first_offset for batch in entry.batches]

@@ -60,9 +60,8 @@ class Services(Check):
         """Check a batch."""
         self.where = None, partition.id
         leader = partition.leader_in(batch.header.leader_epoch)
-        self.rules.append(
-            partition, batch, self.run.now + (self.run.scheduler.clocks.get(leader.number, 0) if leader else 0)
-        )
+        ahead_ms = self.run.scheduler.clocks.get(leader.number, 0) if leader else 0
+        self.rules.append(partition, batch, self.run.now + ahead_ms)
 
     def commit(self, partition: Partition, batch: EncodedBatch) -> None:
         """Note outcomes of transactions, and markers."""

@@ -48,12 +48,10 @@ class ShareGroups(Check):
         cluster = self.run.cluster
         ledger = self.run.ledger
         topics = self.run.system.cluster.share.topics if self.run.system.cluster.share and not stalled else ()
-        for partition in (
-            partition
-            for name in topics
-            for partition in cluster.metadata.topics.get(name, ())
-            if not ledger.is_lost(partition)
-        ):
+        partitions = (partition for name in topics for partition in cluster.metadata.topics.get(name, ()))
+        for partition in partitions:
+            if ledger.is_lost(partition):
+                continue
             service = cluster.brokers[cluster.partitions[partition].state.leader or 0].shares
             for group_id in self.run.system.share_members:
                 share = service.shares.get((group_id, partition)) if service else None
@@ -67,7 +65,8 @@ class ShareGroups(Check):
 
 
 def violation_at(ledger: Ledger, broken: Property, key: Key, offset: int, problem: str) -> Violation:
-    return broken.violated(f"offset {offset} {problem}", replace(ledger.places[key[1]], group=key[0]))
+    group_id, partition = key
+    return broken.violated(f"offset {offset} {problem}", replace(ledger.places[partition], group=group_id))
 
 
 def find_violations(reported: Sequence[Shared], ledger: Ledger, *, is_drained: bool) -> Iterator[Violation]:
@@ -92,7 +91,12 @@ def find_violations(reported: Sequence[Shared], ledger: Ledger, *, is_drained: b
                 values.get((request.partition, record.offset)) != record.value
             ):
                 yield violated(COMMITTED, key, record.offset, "was delivered with a record that is not committed there")
-            elif FINAL.fails_if(any(at < since and by <= epoch for at, by in confirmed.get((key, record.offset), ()))):
+            elif FINAL.fails_if(
+                any(
+                    confirmed_at < since and confirming_epoch <= epoch
+                    for confirmed_at, confirming_epoch in confirmed.get((key, record.offset), ())
+                )
+            ):
                 yield violated(FINAL, key, record.offset, "was delivered again after its acknowledgement was confirmed")
     if is_drained:
         yield from find_skipped(reported, ledger, accepted)
@@ -100,9 +104,10 @@ def find_violations(reported: Sequence[Shared], ledger: Ledger, *, is_drained: b
 
 def find_skipped(reported: Sequence[Shared], ledger: Ledger, accepted: set[tuple[Key, int]]) -> Iterator[Violation]:
     for key, start in starts_of(reported).items():
-        kept = ledger.due(key[1]) if key[1] in ledger.topics else ()
-        end = ledger.ends[key[1]]
+        _, partition = key
+        kept = ledger.due(partition) if partition in ledger.topics else ()
+        end = ledger.ends[partition]
         due = (record.offset for record in kept if record.offset >= start)
         skipped = [end] if start > end else [offset for offset in due if (key, offset) not in accepted]
-        if not ledger.is_lost(key[1]) and COMPLETE.fails_if(skipped):
+        if not ledger.is_lost(partition) and COMPLETE.fails_if(skipped):
             yield violation_at(ledger, COMPLETE, key, skipped[0], "was skipped")

@@ -39,6 +39,8 @@ CHECK_QUORUM = Property("QUO-3", "leaders_need_a_majority", "a leader gets more 
 COORDINATOR = Property(
     "GRP-1", "coordinators_keep_to_the_spec", "each step of a coordinator is one that the spec allows", "service"
 )
+RECENT_EFFECTS = 50
+"""How many of the last effects are searched for the refusal of a fetch."""
 
 
 class PartitionSpecs(Check):
@@ -80,11 +82,12 @@ class WatchedQuorum(QuorumStates):
         self.hear(leader, follower)
 
     def hear(self, leader: int, follower: int) -> None:
-        """The spec has no time, and lets a leader stay for as long as it likes."""
+        """Check that only a majority renews a leader's time. The spec has no time, and lets a leader stay for ever."""
         node = self.quorum.nodes[leader]
         voters = node.log.voters
         end_ms, heard = self.contacts.setdefault(node.epoch, (node.timer, {leader}))
-        heard |= set() if self.quorum.fetches[follower].request.is_impostor else {follower}
+        if not self.quorum.fetches[follower].request.is_impostor:
+            heard.add(follower)
         if node.timer != end_ms:
             self.contacts[node.epoch] = node.timer, {leader}
             if CHECK_QUORUM.fails_if(2 * len(heard & voters) <= len(voters)):
@@ -101,7 +104,8 @@ class WatchedQuorum(QuorumStates):
             fetch = self.waiting.pop(follower)
             refusal = RefuseFetch(follower)
             is_refused = any(
-                isinstance(effect, Message) and effect.delivery == refusal for effect in quorum.effects[-50:]
+                isinstance(effect, Message) and effect.delivery == refusal
+                for effect in quorum.effects[-RECENT_EFFECTS:]
             )
             if fetch is quorum.fetches.get(follower) and fetch.response is None and COMPLETED.fails_if(not is_refused):
                 place = Place(member=f"controller {fetch.receiver}")
@@ -187,7 +191,7 @@ class GroupSpecs(Check):
         self.delete_partition(partition)
 
     def commit_first(self, partition: Partition, batch: EncodedBatch) -> None:
-        """Tell groups what counts of their own records."""
+        """Report to each group's journal how far its log is committed."""
         if partition.state.topic.name != OFFSETS_TOPIC:
             return
         for name, group in self.groups.items():
@@ -197,7 +201,10 @@ class GroupSpecs(Check):
     def receive_request(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
         """Show a request to the spec of a group that has no journal any more."""
         del request_id, now
-        if isinstance(request, GroupRequest) and (group := self.groups.get(request.group_id)) and group.journal.in_part:
+        if not isinstance(request, GroupRequest):
+            return
+        group = self.groups.get(request.group_id)
+        if group and group.journal.in_part:
             self.shown = group
             group.show(self.run.cluster, broker, request)
 
@@ -228,7 +235,7 @@ class ShareSpecs(Check):
         return run.has_cluster and run.system.cluster.share is not None
 
     def observe_share(self, group_id: str, partition: int) -> ShareObserver:
-        """Another journal."""
+        """Begin the journal of a share group in a partition."""
         run = self.run
         states = self.journals[f"{group_id}:{partition}".encode()] = ShareStates(
             run.cluster.partitions[partition], run.events
@@ -241,7 +248,7 @@ class ShareSpecs(Check):
         return states
 
     def commit_first(self, partition: Partition, batch: EncodedBatch) -> None:
-        """Tell the journals of the states that are committed."""
+        """Report the committed states to their journals."""
         if partition.state.topic.name == SHARE_STATE_TOPIC:
             for record in records(batch.data):
                 self.journals[record.key].commit(SNAPSHOTS.decode(record.value or b""))

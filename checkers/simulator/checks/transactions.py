@@ -103,7 +103,8 @@ class TransactionRules(TransactionObserver):
 
     def decide(self, change: Change) -> None:
         """The spec must decide the same."""
-        if DECIDED.fails_if(problem := objection_to(change, self.settings.version, self.settings.max_epoch)):
+        problem = objection_to(change, self.settings.version, self.settings.max_epoch)
+        if DECIDED.fails_if(problem):
             self.run.report(DECIDED.violated(problem, Place(member=f"transactional id {change.transactional_id}")))
 
     def write(self, partition: int, offset: int, epoch: int, old: TransactionMetadata) -> None:
@@ -117,9 +118,8 @@ class TransactionRules(TransactionObserver):
         header = batch.header
         if partition.state.topic.name == TRANSACTIONS_TOPIC:
             for name, record in decode_records(batch.data):
-                if LOADED.fails_if(
-                    self.bases[partition.id, header.base_offset, header.leader_epoch] != self.metadata.get(name, DEAD)
-                ):
+                base = self.bases[partition.id, header.base_offset, header.leader_epoch]
+                if LOADED.fails_if(base != self.metadata.get(name, DEAD)):
                     self.report(
                         LOADED, f"a record of transactional id {name} does not follow the last one", partition.id
                     )
@@ -128,7 +128,8 @@ class TransactionRules(TransactionObserver):
             key = partition.id, header.producer_id
             if FENCED.fails_if(header.producer_epoch < self.epochs.get(key, 0)):
                 problem = (
-                    f"producer id {key[1]} has written with epoch {header.producer_epoch}, after {self.epochs[key]}"
+                    f"producer id {header.producer_id} has written with epoch {header.producer_epoch}, "
+                    f"after {self.epochs[key]}"
                 )
                 self.report(FENCED, problem, partition.id)
             self.epochs[key] = header.producer_epoch
@@ -141,12 +142,11 @@ class TransactionRules(TransactionObserver):
         """A transaction has another batch. Its coordinator must know, or no marker will come."""
         header = batch.header
         key = (partition.id, batch.header.producer_id)
-        if KNOWN.fails_if(
-            not any(
-                stored.producer_id == key[1] and stored.partitions >> partition.id & 1
-                for stored in self.metadata.values()
-            )
-        ):
+        is_known = any(
+            stored.producer_id == header.producer_id and stored.partitions >> partition.id & 1
+            for stored in self.metadata.values()
+        )
+        if KNOWN.fails_if(not is_known):
             self.report(KNOWN, f"offset {header.base_offset} is in a transaction that no marker will end", partition.id)
         if key not in self.open:
             self.open[key] = Stretch(header.base_offset)
@@ -182,14 +182,15 @@ class TransactionRules(TransactionObserver):
                 for stretch in self.stretches[partition.id]
                 if (stretch.marker_offset or end) >= end
             )
-            if STABLE.fails_if(leader.last_stable_offset != (expected := min((end, *starts)))):
+            expected = min((end, *starts))
+            if STABLE.fails_if(leader.last_stable_offset != expected):
                 problem = f"broker {leader.number} has {leader.last_stable_offset}, where {expected} would be right"
                 self.report(STABLE, problem, partition.id)
 
     # -- applications
 
     def end(self, attempt: Attempt) -> None:
-        """What a processor has asked for and is told must agree with the markers."""
+        """The outcome that a processor has requested, and the one that it has got, must agree with the markers."""
         commits = self.outcomes.get(attempt.number)
         transaction = attempt.transaction
         if commits and REQUESTED.fails_if(not transaction.commits):
@@ -206,9 +207,15 @@ class TransactionRules(TransactionObserver):
                 if other.transaction.outcome is not SendOutcome.FAILED
             )
             reached = {(partition, records[-1].offset + 1) for other in earlier for partition, records in other.inputs}
-            for p, (first, *_) in attempt.inputs:
-                if first.offset and self.keeps_all(p) and CONTIGUOUS.fails_if((p, first.offset) not in reached):
-                    self.report(CONTIGUOUS, f"transaction {attempt.number} has skipped to offset {first.offset}", p)
+            for source, (first, *_) in attempt.inputs:
+                if (
+                    first.offset
+                    and self.keeps_all(source)
+                    and CONTIGUOUS.fails_if((source, first.offset) not in reached)
+                ):
+                    self.report(
+                        CONTIGUOUS, f"transaction {attempt.number} has skipped to offset {first.offset}", source
+                    )
 
     def read(self, partition: int, records: Sequence[ConsumedRecord]) -> None:
         """The reader must get the committed outputs, in their order."""
@@ -217,9 +224,8 @@ class TransactionRules(TransactionObserver):
         if ledger.is_lost(partition):
             return
         for record in records:
-            for offset in [
-                offset for offset in due if offset < record.offset and self.may_be_removed(partition, offset)
-            ]:
+            removed = [offset for offset in due if offset < record.offset and self.may_be_removed(partition, offset)]
+            for offset in removed:
                 del due[offset]
             if VISIBLE.fails_if(due.get(record.offset) != record.value):
                 self.report(VISIBLE, f"a consumer has got offset {record.offset}, which is not committed", partition)
@@ -248,19 +254,21 @@ class TransactionRules(TransactionObserver):
         )
         coordinator = cluster.active_coordinator(group.group_id)
         offsets = coordinator.groups[group.group_id].offsets.committed if coordinator else {}
-        for p in (
-            partition
-            for name in group.topics
-            for partition in cluster.metadata.topics.get(name, ())
-            if not ledger.is_lost(partition)
-        ):
-            due = [record.offset for record in ledger.due(p)]
-            if are_known and (
-                PROCESSED.fails_if(left := [offset for offset in due if (p, offset) not in self.processed])
-            ):
-                return PROCESSED.violated(f"the input at offset {left[0]} has no committed output", ledger.places[p])
-            if due and (PROCESSED.fails_if(p not in offsets or not max(due) < offsets[p].offset <= ledger.ends[p])):
-                return PROCESSED.violated(f"the offset after {max(due)} is not committed", ledger.places[p])
+        inputs = (partition for name in group.topics for partition in cluster.metadata.topics.get(name, ()))
+        for source in inputs:
+            if ledger.is_lost(source):
+                continue
+            due = [record.offset for record in ledger.due(source)]
+            unprocessed = [offset for offset in due if (source, offset) not in self.processed]
+            if are_known and PROCESSED.fails_if(unprocessed):
+                return PROCESSED.violated(
+                    f"the input at offset {unprocessed[0]} has no committed output", ledger.places[source]
+                )
+            if not due:
+                continue
+            is_committed = source in offsets and max(due) < offsets[source].offset <= ledger.ends[source]
+            if PROCESSED.fails_if(not is_committed):
+                return PROCESSED.violated(f"the offset after {max(due)} is not committed", ledger.places[source])
         READ.count(len(self.due))
         unread = (
             (partition, offset)
@@ -268,14 +276,10 @@ class TransactionRules(TransactionObserver):
             for offset in due
             if not self.may_be_removed(partition, offset)
         )
-        return next(
-            (
-                READ.violated(f"offset {offset} is not read", ledger.places[partition])
-                for partition, offset in unread
-                if not ledger.is_lost(partition)
-            ),
-            None,
-        )
+        for partition, offset in unread:
+            if not ledger.is_lost(partition):
+                return READ.violated(f"offset {offset} is not read", ledger.places[partition])
+        return None
 
 
 class Transactions(Check):

@@ -79,7 +79,7 @@ class Waits(Check):
     # -- followers
 
     def last_fetch(self, leader: Replica, follower: int) -> LastFetch | None:
-        """The last one in the leader's epoch."""
+        """The follower's last fetch in the leader's epoch."""
         epoch, fetch = self.fetches.get((leader.partition, follower), (None, None))
         return fetch if epoch == leader.state.leader_epoch else None
 
@@ -127,7 +127,7 @@ class Waits(Check):
         else:
             return
         waited_ms = self.run.now + self.run.scheduler.clocks.get(broker, 0) - since_ms
-        if is_idle and PATIENT.fails_if(waited_ms < limit_ms > 0):
+        if is_idle and PATIENT.fails_if(limit_ms > 0 and waited_ms < limit_ms):
             problem = f"it responds without news after {waited_ms} of {limit_ms} ms"
             self.run.report(PATIENT.violated(problem, Place(member=f"broker {broker}")))
 
@@ -161,12 +161,11 @@ class Waits(Check):
                     if PROMPT.fails_if(has_news(replica, part, is_read_committed=request.is_read_committed)):
                         self.report(PROMPT, replica, f"it has news for the fetch of client {request_id.client}")
             elif isinstance(request, protocol.DeleteRecordsRequest):
-                if PROMPT.fails_if(
-                    all(
-                        not replica.leads or replica.low_watermark(frozenset()) == replica.log.start_offset
-                        for replica in replicas
-                    )
-                ):
+                is_decided = all(
+                    not replica.leads or replica.low_watermark(frozenset()) == replica.log.start_offset
+                    for replica in replicas
+                )
+                if PROMPT.fails_if(is_decided):
                     self.report(
                         PROMPT, replicas[0], f"it knows the outcome of the deletion of client {request_id.client}"
                     )

@@ -39,7 +39,7 @@ class CloseConsumer(Action):
     def apply(self, run: Run) -> bool:
         downtime_ms = run.draw(self.downtime_ms, "downtime in ms")
         nodes = filter(run.scheduler.is_running, nodes_among(run, self.target, Role.MEMBERS))
-        return any([run.scheduler.perform(events.Close(node, downtime_ms)) for node in nodes])  # noqa: C419 - all close
+        return run.scheduler.perform_all(events.Close(node, downtime_ms) for node in nodes)
 
 
 @dataclass(frozen=True)
@@ -55,7 +55,7 @@ class Stall(Action):
         if self.phase is not None:
             nodes = [processor.number for processor in processors_in(run, self.phase) if processor.number in nodes][:1]
         stalls = [events.KeepBusy(node, run.draw(self.duration_ms, "time of a poll in ms")) for node in nodes]
-        return any(list(map(run.scheduler.perform, stalls)))
+        return run.scheduler.perform_all(stalls)
 
 
 def processors_in(run: Run, *phases: Phase) -> list[Processor]:

@@ -17,6 +17,12 @@ PEERS = Role.BROKERS, Role.CONTROLLERS
 EVERYBODY = *PEERS, Role.CLIENTS
 
 
+def count_fates(share: float) -> int:
+    """How many of the scheduler's fates a share of the messages gets. Even the smallest share gets one."""
+    fates = round(share * FATES)
+    return max(fates, 1) if share > 0 else fates
+
+
 @dataclass(frozen=True)
 class Network(Action):
     """From now on, messages take 1 to `latency_ms` ms, and shares of them are slow, are lost, or arrive twice.
@@ -37,7 +43,7 @@ class Network(Action):
             raise ValueError(f"{self}: times must be at least 1 ms, and the shares must add up to between 0 and 1")
 
     def apply(self, run: Run) -> bool:
-        slow, lost, repeated = (max(round(share * FATES), share > 0) for share in (self.slow, self.lost, self.repeated))
+        slow, lost, repeated = map(count_fates, (self.slow, self.lost, self.repeated))
         odd = [
             *(LATENCY_MS_MAX * (number + 1) // slow for number in range(slow)),
             *[LOST] * lost,
@@ -65,7 +71,7 @@ class Isolate(Action):
         nodes = nodes_of(run, self.target)
         pairs = [(node, other) for other in nodes_of(run, self.from_) if other not in nodes for node in nodes]
         sent = [] if self.only == "received" else pairs
-        received = [] if self.only == "sent" else [(b, a) for a, b in pairs]
+        received = [] if self.only == "sent" else [(other, node) for node, other in pairs]
         name = name_nodes(run, self.target, nodes)
         others = "the other brokers" if self.from_ == PEERS else show(self.from_)
         closing_comma = "," if "," in name else ""

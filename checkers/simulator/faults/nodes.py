@@ -77,7 +77,9 @@ def restart_after(run: Run, loses: Loss | None, node: int) -> Event:
         loses = "nothing"
     if lost and run.system.cluster.disk is not None:
         lost = run.choices.between(1, CRASHES - 1, "what the disk loses")
-    return events.Restart(node, None if loses is None else WIPED if loses == "disk" else lost)
+    if loses is None:
+        return events.Restart(node, None)
+    return events.Restart(node, WIPED if loses == "disk" else lost)
 
 
 @dataclass(frozen=True)
@@ -119,4 +121,4 @@ class FailDisk(Action):
     def apply(self, run: Run) -> bool:
         brokers = nodes_among(run, self.target, Role.BROKERS)
         failures = [events.FailDisk(broker, run.choices.choose(DISK_FAULTS, "fault")) for broker in brokers]
-        return any(list(map(run.scheduler.perform, failures)))
+        return run.scheduler.perform_all(failures)

@@ -37,8 +37,9 @@ class ElectLeader(Action):
 
     def apply(self, run: Run) -> bool:
         partition = self.target.partition(run)
-        if partition is None or (former := partition.state.leader) is None:
+        if partition is None or partition.state.leader is None:
             return False
+        former = partition.state.leader
         others = [candidate for candidate in sorted(partition.state.isr - {former}) if self.broker in (None, candidate)]
         if not others:
             return False
@@ -72,7 +73,7 @@ class ShutDown(Action):
 
     def apply(self, run: Run) -> bool:
         brokers = nodes_among(run, self.target, Role.BROKERS)
-        return any(list(map(run.scheduler.perform, map(events.ShutDown, brokers))))
+        return run.scheduler.perform_all(map(events.ShutDown, brokers))
 
 
 @dataclass(frozen=True)
@@ -86,7 +87,8 @@ class RestartInTurn(Action):
             return False
         if not (brokers := nodes_among(run, self.brokers, Role.BROKERS)):
             return False
-        return run.scheduler.perform(events.ShutDown(brokers[run.applied[type(self).__name__] % len(brokers)]))
+        restarts = run.applied[type(self).__name__]
+        return run.scheduler.perform(events.ShutDown(brokers[restarts % len(brokers)]))
 
 
 @dataclass(frozen=True)
@@ -119,7 +121,7 @@ class Resign(Action):
 
     def apply(self, run: Run) -> bool:
         nodes = nodes_among(run, self.target, Role.CONTROLLERS)
-        return any(list(map(run.scheduler.perform, map(quorum_events.Resign, nodes))))
+        return run.scheduler.perform_all(map(quorum_events.Resign, nodes))
 
 
 @dataclass(frozen=True)
@@ -130,7 +132,7 @@ class TakeSnapshot(Action):
 
     def apply(self, run: Run) -> bool:
         nodes = nodes_among(run, self.target, Role.CONTROLLERS)
-        return any(list(map(run.scheduler.perform, map(quorum_events.TakeSnapshot, nodes))))
+        return run.scheduler.perform_all(map(quorum_events.TakeSnapshot, nodes))
 
 
 @dataclass(frozen=True)
@@ -145,4 +147,4 @@ class ChangeVoters(Action):
         change = quorum_events.AddVoter if self.adds else quorum_events.RemoveVoter
         voters = nodes_among(run, self.target, Role.CONTROLLERS)
         changes = [change(run.choices.pick(leaders, "leader"), voter) for voter in voters if leaders]
-        return any(list(map(run.scheduler.perform, changes)))
+        return run.scheduler.perform_all(changes)

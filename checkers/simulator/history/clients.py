@@ -83,6 +83,7 @@ def client_entries(
         if isinstance(item, Delivered)
         for ticket in item.delivery.tickets
     }
+    default_home = 0 if len(keys) == 1 else -1  # among several partitions, nobody knows which one a record was for
     for place, item in enumerate(seen):
         process = processes.setdefault(item.client, item.client)
         if isinstance(item, Polled):
@@ -93,23 +94,20 @@ def client_entries(
             yield item.since - 0.5, item.since_ms, Event("invoke", process, "poll", [["poll"]])
             yield place, item.now, Event("ok", process, "poll", [["poll", {keys[item.partition]: records}]])
         elif isinstance(item, Sent):
-            named = {
-                ticket: keys[home]
-                for ticket in item.tickets
-                if (home := homes.get(ticket, 0 if len(keys) == 1 else -1)) in keys
-            }
-            if named:
-                operations[item.client] = Operation(process, named)
+            partitions = {ticket: homes.get(ticket, default_home) for ticket in item.tickets}
+            keys_by_ticket = {ticket: keys[partition] for ticket, partition in partitions.items() if partition in keys}
+            if keys_by_ticket:
+                operations[item.client] = Operation(process, keys_by_ticket)
                 yield (
                     place,
                     item.now,
-                    Event("invoke", process, "send", [["send", key, ticket] for ticket, key in named.items()]),
+                    Event("invoke", process, "send", [["send", key, ticket] for ticket, key in keys_by_ticket.items()]),
                 )
         elif item.delivery.partition in keys and operations[item.client].learn(item):
-            done = operations.pop(item.client).completion(is_durable=is_durable)
-            if done.type == "info":
+            completion = operations.pop(item.client).completion(is_durable=is_durable)
+            if completion.type == "info":
                 processes[item.client] += NEXT_PROCESS
-            yield place, item.now, done
+            yield place, item.now, completion
 
 
 def read_all(

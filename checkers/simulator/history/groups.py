@@ -92,22 +92,10 @@ class GroupHistory(GroupObserver):
     def write_records(self) -> None:
         """Write down the records that were produced since the last time."""
         if self.unwritten:
-            self.add(
-                Event(
-                    "invoke",
-                    PRODUCER,
-                    "send",
-                    [["send", self.keys[partition], offset] for partition, offset in self.unwritten],
-                )
-            )
-            self.add(
-                Event(
-                    "ok",
-                    PRODUCER,
-                    "send",
-                    [["send", self.keys[partition], [offset, offset]] for partition, offset in self.unwritten],
-                )
-            )
+            sends: Json = [["send", self.keys[partition], offset] for partition, offset in self.unwritten]
+            results: Json = [["send", self.keys[partition], [offset, offset]] for partition, offset in self.unwritten]
+            self.add(Event("invoke", PRODUCER, "send", sends))
+            self.add(Event("ok", PRODUCER, "send", results))
             self.unwritten.clear()
 
     def poll(self, consumer: GroupMember, records: list[Records]) -> None:
@@ -120,11 +108,11 @@ class GroupHistory(GroupObserver):
         if records:
             self.write_records()
             polls = self.unprocessed[consumer.client] = []
-            for news in records:
-                process = self.readers[consumer.client, news.partition]
-                if news.partition in self.exact:
+            for part in records:
+                process = self.readers[consumer.client, part.partition]
+                if part.partition in self.exact:
                     self.add(Event("invoke", process, "poll", [["poll"]]))
-                polls.append((process, news))
+                polls.append((process, part))
 
     def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """A consumer begins to read partitions."""
@@ -187,14 +175,11 @@ class GroupHistory(GroupObserver):
             commits = defaultdict[int, dict[str, Json]](dict)
             for committed in (commit for commit in request.offsets if commit.partition in self.exact):
                 commits[self.since[client, committed.partition]][self.keys[committed.partition]] = committed.offset
-            self.pending[client, number] = [
-                self.add(
-                    Event(
-                        "invoke", self.next_process(client), "commit", offsets, None, self.identity_of(consumer, number)
-                    )
-                )
-                for number, offsets in commits.items()
-            ]
+            self.pending[client, number] = []
+            for generation, offsets in commits.items():
+                identity = self.identity_of(consumer, generation)
+                invocation = Event("invoke", self.next_process(client), "commit", offsets, None, identity)
+                self.pending[client, number].append(self.add(invocation))
         elif isinstance(request, OffsetFetchRequest) and (requested := request.partitions & set_of(self.exact)):
             group = {"group": self.settings.group_id}
             fetch = Event("invoke", self.next_process(client), "fetch", self.keys_of(requested), fields=group)
@@ -205,12 +190,12 @@ class GroupHistory(GroupObserver):
 
         That is also so if the coordinator has been replaced before it could respond.
         """
-        for begun in self.pending.pop((consumer.client, number), ()):
+        for invocation in self.pending.pop((consumer.client, number), ()):
             end: Completion = "info"
             is_former = isinstance(request, OffsetFetchRequest) and (consumer.client, number) in self.former
             if response is not None and response.error is not Error.NOT_COORDINATOR and not is_former:
                 end = "ok" if response.error is Error.NONE else "fail"
-            value = begun.value
+            value = invocation.value
             if isinstance(response, OffsetFetchResponse) and end == "ok":
                 commits = (commit for commit in response.offsets if commit.partition in self.exact)
                 value = {
@@ -219,4 +204,4 @@ class GroupHistory(GroupObserver):
                     else commit.offset
                     for commit in commits
                 }
-            self.add(Event(end, begun.process, begun.function, value, None, begun.fields))
+            self.add(Event(end, invocation.process, invocation.function, value, None, invocation.fields))

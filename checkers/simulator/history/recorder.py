@@ -15,7 +15,10 @@ from logproof.checkers.history.missing_faults import FAULTS
 
 NANOSECONDS_PER_MS: Final = 1_000_000
 Entry = tuple[float, int, Event]
-"""The place of an event in the order of the history, its time in ms, and the event."""
+"""The place of an event in the order of the history, its time in ms, and the event.
+
+Whole places are positions in what the clients have seen. A fraction, as in `place - 0.25`, puts an event between two.
+"""
 
 
 class Recorder:
@@ -59,7 +62,7 @@ class Recorder:
 
 
 def build_history(objects: Iterable[dict[str, Json]], source: str) -> History:
-    """The history with these events. Raises UserError if one is none."""
+    """The history with these events. Raises UserError if one is invalid."""
     builder = HistoryBuilder(source, lambda: f"{source}, event {len(builder)}")
     add = Events(FieldEncoder(builder)).add
     for fields in objects:

@@ -38,13 +38,16 @@ def event_of(attempt: Attempt, process: int, keys: Mapping[int, str], *, is_end:
     ]
     fields = {"group": offsets.group_id, "transactional_id": attempt.transactional_id, **COMMITTED}
     fields |= dict(zip(("producer_id", "producer_epoch"), transaction.producer, strict=True))
+    if not is_end:
+        return Event("invoke", process, "txn", value, None, fields)
     type_ = TYPES.get(transaction.outcome, "info")
-    error = None if type_ == "ok" else "_FENCED" if transaction.is_fenced else "aborted" if type_ == "fail" else "crash"
-    return (
-        Event(type_, process, "txn", value, error, fields)
-        if is_end
-        else Event("invoke", process, "txn", value, None, fields)
-    )
+    if type_ == "ok":
+        error = None
+    elif transaction.is_fenced:
+        error = "_FENCED"
+    else:
+        error = "aborted" if type_ == "fail" else "crash"
+    return Event(type_, process, "txn", value, error, fields)
 
 
 def place_reports(supervisor: Supervisor, keys: Mapping[int, str], inputs: list[Json]) -> Iterator[Entry]:
@@ -65,7 +68,8 @@ def place_reports(supervisor: Supervisor, keys: Mapping[int, str], inputs: list[
             events.append(event_of(item, process, keys, is_end=what == "end"))
         elif what != "fenced":
             events.append(Event("info", process, what))
-        processes[client] += NEXT_PROCESS * (not events or events[-1].type == "info")
+        if not events or events[-1].type == "info":
+            processes[client] += NEXT_PROCESS
         yield from ((place - 0.25, now, event) for event in events)
 
 

@@ -57,9 +57,9 @@ def draw_scenario(seed: int, options: RunOptions = DEFAULTS, checks: Checks = AL
     )
     is_majority_first = options.profile == "replication" or choices.happens("a majority converges first", once_in=4)
     workload += tuple(draw_administration(choices, system))
-    events = options.events * (
-        TRANSACTION_FACTOR if options.profile == "transactions" or options.size.transactions else 1
-    )
+    events = options.events
+    if options.profile == "transactions" or options.size.transactions:
+        events *= TRANSACTION_FACTOR
     return Scenario(system, workload, faults, checks, events, protected if is_majority_first else None, is_drawn=True)
 
 

@@ -180,7 +180,9 @@ def draw_crashes(swarm: Swarm, system: System, brokers: tuple[int, ...]) -> Iter
     count = min((topic.min_insync_replicas - 1 for topic in clean), default=len(brokers))
     first = choices.choose(len(brokers), "first broker that may lose data")
     is_reckless = choices.happens("any may lose data", once_in=40 if system.producers or system.consumers else 16)
-    fragile = (brokers * 2)[first : first + (len(brokers) if is_reckless else count)]
+    if is_reckless:
+        count = len(brokers)
+    fragile = (brokers * 2)[first : first + count]  # doubled, so that the slice wraps around
     yield from swarm.some(Stop(AnyOf(*mortals), USUAL, when=swarm.every(100, 1000)))
     if choices.happens("all nodes stop at once", once_in=8):
         yield Stop(mortals, USUAL, when=swarm.every(500, 4000))

@@ -111,8 +111,8 @@ def draw_cluster(choices: Choices, bugs: Bugs, brokers: int, *, has_clients: boo
 
 def draw_first_sequence(choices: Choices) -> int:
     """In some runs, the sequence numbers of producers are about to wrap around."""
-    left = choices.between(1, 20, "numbers left")
-    return SEQUENCES - left if choices.happens("old producers", once_in=3) else 0
+    numbers_left = choices.between(1, 20, "numbers left")
+    return SEQUENCES - numbers_left if choices.happens("old producers", once_in=3) else 0
 
 
 def draw_topic(choices: Choices, name: str, partitions: int, brokers: int, profile: Profile) -> Topic:
@@ -133,8 +133,10 @@ def draw_producer(choices: Choices, bugs: Bugs, acks: int | None = None) -> Prod
     is_weak = choices.happens("weaker producers", once_in=8) if acks is None else acks != ACKS_ALL
     timeout_ms = choices.pick((50, 100, 200, 400), "request timeout in ms")
     linger_ms = choices.between(0, 10, "linger")
+    if acks is None:
+        acks = choices.pick((ACKS_ALL, 1, 0), "acks") if is_weak else ACKS_ALL
     return ProducerSettings(
-        acks=acks if acks is not None else choices.pick((ACKS_ALL, 1, 0), "acks") if is_weak else ACKS_ALL,
+        acks=acks,
         enable_idempotence=not is_weak,
         batch_size=choices.pick((1, 1, 1, 1, 100, 300, 300), "batch size"),
         linger_ms=linger_ms,
@@ -221,7 +223,8 @@ def add_group(choices: Choices, system: System, bugs: Bugs, members_max: int) ->
     members = choices.between(2, members_max, "members")
     is_modern = group.protocol is Protocol.CONSUMER
     is_static = choices.flag("static members")
-    least = int(is_modern and choices.flag("two consumers with the same instance id"))
+    has_rivals = is_modern and choices.flag("two consumers with the same instance id")
+    first_instance = 1 if has_rivals else 0  # consumers 0 and 1 then share the id 1
     if members_max > 3 and choices.flag("no room for more members"):
         group = replace(group, group_max_size=members if is_modern else max(2, members - 1))
     if choices.happens("an empty group is removed", once_in=12):
@@ -231,9 +234,10 @@ def add_group(choices: Choices, system: System, bugs: Bugs, members_max: int) ->
         reset, None, group.request_timeout_ms, 10, 1000, 300, group_id=name, switches=bugs.consumer
     )
     consumers = [
-        replace(consumer, group_instance_id=max(number, least) if is_static else None) for number in range(members)
+        replace(consumer, group_instance_id=max(number, first_instance) if is_static else None)
+        for number in range(members)
     ]
-    if len(group.topics) > 1 and group.group_max_size >= members and not (is_static and least):
+    if len(group.topics) > 1 and group.group_max_size >= members and not (is_static and has_rivals):
         subscriptions = None, None, *((topic,) for topic in group.topics)
         consumers[1:] = (
             replace(member, subscription=choices.pick(subscriptions, "subscription")) for member in consumers[1:]
@@ -310,9 +314,8 @@ def add_groups(choices: Choices, system: System, bugs: Bugs, count: int, members
         system = add_group(choices, system, bugs, members_max)
     others = replace(draw_group(choices, "", (), bugs), protocol=Protocol.EAGER, assignor="range")
     system = replace(system, cluster=replace(system.cluster, group_defaults=others))
-    odds = (
-        24 if any(group.protocol is Protocol.CONSUMER for group in system.cluster.groups) else 6
-    )  # see `GroupRules.void`
+    has_kip_848 = any(group.protocol is Protocol.CONSUMER for group in system.cluster.groups)
+    odds = 24 if has_kip_848 else 6  # see `GroupRules.void`
     return replace(system, delivers_abandoned=bool(count) and choices.happens("abandoned requests", once_in=odds))
 
 
@@ -324,7 +327,8 @@ def draw_system(choices: Choices, options: RunOptions) -> System:
     brokers = size.brokers or choices.pick((3, 3, 3, 2, 4), "brokers")
     if profile == "groups":
         return draw_group_system(choices, options, brokers)
-    is_requested = any((*size[:3], size.transactions, size.share_groups)) or profile in ("transactions", "share_groups")
+    has_size = any((size.topics, size.partitions, size.groups, size.transactions, size.share_groups))
+    is_requested = has_size or profile in ("transactions", "share_groups")
     if is_requested or (profile == "cluster" and choices.flag("several partitions")):
         return draw_large_system(choices, options, brokers)
     is_unclean = choices.happens("unclean elections", once_in=6 if profile == "cluster" else 2)
@@ -357,8 +361,10 @@ def draw_large_system(choices: Choices, options: RunOptions, brokers: int) -> Sy
     is_special = bool(size.transactions or size.share_groups) or profile != "cluster"
 
     def count_of(requested: int | None, feature: Profile, most: int) -> int:
-        if requested is not None or profile == feature:
-            return choices.between(1, most, feature) if requested is None else requested
+        if requested is not None:
+            return requested
+        if profile == feature:
+            return choices.between(1, most, feature)
         is_drawn = profile != "replication" and choices.happens(feature, once_in=8 if is_special else ODDS[feature])
         return choices.between(1, most, feature) if is_drawn else 0
 

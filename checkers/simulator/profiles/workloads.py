@@ -55,7 +55,8 @@ def draw_workload(choices: Choices, system: System, profile: Profile) -> tuple[A
 def draw_writes(choices: Choices, system: System, topics: list[Topic]) -> Iterator[Action]:
     """Records for each topic. Those for processors are few, so that transactions are small."""
     is_busy = not (system.cluster.groups or system.processors or system.share_members)
-    interval_ms = len(topics) * choices.between(*((1, 6) if is_busy else (3, 15)), "interval of writes in ms")
+    least_ms, most_ms = (1, 6) if is_busy else (3, 15)
+    interval_ms = len(topics) * choices.between(least_ms, most_ms, "interval of writes in ms")
     for topic in topics:
         if not system.producers:
             kinds = (ACKS_ALL, *choices.subset((1,), "acks"))

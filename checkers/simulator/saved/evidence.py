@@ -159,7 +159,8 @@ def read_instance(subject: Subject, node: Node) -> Instance:
     given = node.fields((), bounds)
     for bound in subject.spec.bounds:
         if bound.name in given:
-            bounds[bound.name], high = given[bound.name].integer(), subject.bounds_max.get(bound.name, bound.high)
+            bounds[bound.name] = given[bound.name].integer()
+            high = subject.bounds_max.get(bound.name, bound.high)
             if not bound.low <= bounds[bound.name] <= high:
                 given[bound.name].refuse(f"must be from {bound.low} to {high}")
     instance = Instance(subject.spec, bounds, variants(subject.spec)[FIXED])
@@ -185,7 +186,9 @@ def describe_difference(
     """The fields that a step has changed in another way than the spec; nothing if there are none."""
     differences = []
     for path in {**expected, **reported}:
-        if reported.get(path) != expected.get(path) and path.partition("[")[0].partition(".")[0] not in history:
+        variable = path.partition("[")[0].partition(".")[0]
+        if reported.get(path) != expected.get(path) and variable not in history:
+            # A change is (old, new). The side that has not changed the field still has the old value.
             actual = reported[path][1] if path in reported else expected[path][0]
             wanted = expected[path][1] if path in expected else reported[path][0]
             differences.append(f"{path} is {actual}, where {wanted} would be right")

@@ -2,7 +2,7 @@
 
 A file has two parts. The settings and the events repeat the run, but only on a cluster that has the same events, which
 `cluster_version` says. The `evidence` is in the terms of the specs and of histories, and is checked without any
-cluster. docs/internals/reference-cluster.md lists the fields. Whoever edits a file is told the first wrong place.
+cluster. docs/internals/reference-cluster.md lists the fields. An error names the first wrong place in a file.
 
 Version 1 had the format name of counterexamples, and neither `cluster_version`, nor `origin`, nor evidence. Its runs,
 and all of cluster version 1, are translated (`first_cluster`). Version 2 had no `violation`, and no events that settle.
@@ -58,7 +58,9 @@ class Origin(NamedTuple):
     set: tuple[str, ...] = ()
 
 
-ORIGIN_KEYS: Final = "seed", "events", "mutant", "recipe", "subject", "set"
+REQUIRED_ORIGIN_KEYS: Final = "seed", "events", "mutant", "recipe"
+OPTIONAL_ORIGIN_KEYS: Final = "subject", "set"
+ORIGIN_KEYS: Final = *REQUIRED_ORIGIN_KEYS, *OPTIONAL_ORIGIN_KEYS
 """The keys under which a file has the fields of `Origin`."""
 
 
@@ -163,10 +165,10 @@ def read_run(node: Node) -> SavedRun:
     if not is_first and "version" in fields and fields["version"].value in (2, 3):
         version = fields["version"].integer()
     fields = node.fields(FIELDS[version], ("missing",) if is_first else ("missing", "clients"))
-    for name, value in zip(
-        COMMON, (file_format.FORMAT if is_first else FORMAT, version, KIND, "violated"), strict=False
-    ):
-        fields[name].require(value)
+    fields["format"].require(file_format.FORMAT if is_first else FORMAT)
+    fields["version"].require(version)
+    fields["kind"].require(KIND)
+    fields["verdict"].require("violated")
     if fields["judge"].value not in CHECKER_KINDS:
         fields["judge"].refuse(f"must be one of {', '.join(CHECKER_KINDS)}")
     cluster_version = 1 if is_first else fields["cluster_version"].integer()
@@ -187,7 +189,7 @@ def read_origin(node: Node) -> Origin | None:
     """The options that gave a run, if the file knows them."""
     if node.value is None:
         return None
-    fields = node.fields(ORIGIN_KEYS[:4], ORIGIN_KEYS[4:])
+    fields = node.fields(REQUIRED_ORIGIN_KEYS, OPTIONAL_ORIGIN_KEYS)
     bug, recipe = (None if fields[name].value is None else fields[name].text() for name in ("mutant", "recipe"))
     seed = fields["seed"].value  # seeds may have more than 64 bits
     subject = fields["subject"].text() if "subject" in fields else "cluster"

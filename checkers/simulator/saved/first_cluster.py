@@ -59,12 +59,12 @@ def translate(fields: Mapping[str, Node], *, is_quorum: bool) -> Plan:
 def system_of(settings: Node, clients: Node | None) -> System:
     """The description of the cluster and its clients."""
     given = settings.mapping()
-    replicas, least, is_unclean = (
+    replicas, min_isr, is_unclean = (
         read(given[name], type(value)) if name in given else value for name, value in OF_TOPICS.items()
     )
     if not 1 <= replicas <= REPLICAS_MAX:
         settings.refuse(f"replicas must be from 1 to {REPLICAS_MAX}")
-    topic = {"replication_factor": replicas, "min_insync_replicas": least, "replicas": list(range(replicas))}
+    topic = {"replication_factor": replicas, "min_insync_replicas": min_isr, "replicas": list(range(replicas))}
     cluster = {name: node.value for name, node in given.items() if name not in OF_TOPICS}
     cluster |= {"brokers": replicas, "topics": [topic | {"unclean_leader_election_enable": is_unclean}]}
     parts = (
@@ -123,13 +123,13 @@ def client_event_of(run: Run, name: str, numbers: list[int]) -> Iterator[Event]:
     elif name == "disconnect":
         yield client_events.Disconnect(client.number, numbers[1])
     elif name == "take_leader":
-        knows = (
+        informed_brokers = (
             number
             for number, replica in run.cluster.partitions[0].replicas.items()
             if replica.state.leader_epoch >= numbers[2]
         )
         yield client_events.Wake(client.number)
-        yield from respond_at_once(client, MetadataRequest, next(knows, 0))
+        yield from respond_at_once(client, MetadataRequest, next(informed_brokers, 0))
     elif name not in {"ask_leader", "tell_leader"}:
         yield from next_of_connection(client, numbers[1:3] if "produce" in name else [], has_arrived="take" in name)
     yield from respond_at_once(client, InitProducerIdRequest, 0)

@@ -101,19 +101,20 @@ def cost_of(course: RebalanceResult, partitions: Iterable[int] | None = None) ->
     """What some partitions, or all of them, have cost from the first disturbance on."""
     start = course.start_ms
     moved = 0
-    ownerless = 0
+    ownerless_ms = 0
     repeated = 0
-    still = [0]
+    standstills_ms = [0]
     for number in range(course.settings.partitions) if partitions is None else partitions:
         reading = course.readers.partitions[number]
         repeated += sum(repetition.records for repetition in reading.repetitions if repetition.at >= start)
         owners = [span.client for span in reading.owners if span.end is None or span.end >= start]
         moved += sum(a != b for a, b in pairwise(owners))
-        still.append(0)
+        standstills_ms.append(0)
         for stretch in course.stretches(number, start, course.end_ms):
             if stretch.is_read:
-                still.append(0)
+                standstills_ms.append(0)
             else:
-                still[-1] += stretch.duration_ms
-                ownerless += 0 if stretch.client else stretch.duration_ms
-    return Cost(moved, ownerless, sum(still), max(still), repeated)
+                standstills_ms[-1] += stretch.duration_ms
+                if not stretch.client:
+                    ownerless_ms += stretch.duration_ms
+    return Cost(moved, ownerless_ms, sum(standstills_ms), max(standstills_ms), repeated)

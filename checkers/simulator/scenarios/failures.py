@@ -202,7 +202,7 @@ def leader_restarts(run: FailureRun) -> None:
 
 
 def leader_cut_off(run: FailureRun) -> None:
-    """The producer is on the leader's side."""
+    """Cut the leader off. The producer is on the leader's side."""
     run.report("broker 0, the leader, is cut off from the other brokers and the controller; the producer reaches it")
     run.isolate([LEADER])
     run.until(lambda: run.state.leader != LEADER)
@@ -211,7 +211,7 @@ def leader_cut_off(run: FailureRun) -> None:
 
 
 def unclean_election(run: FailureRun) -> None:
-    """If every write needs all replicas, one can lack messages only by losing them."""
+    """Leave only a replica that lacks messages. If every write needs all replicas, it must lose them first."""
     *others, last = run.brokers
     if not others:
         return
@@ -233,7 +233,7 @@ def unclean_election(run: FailureRun) -> None:
 
 
 def last_replica(run: FailureRun) -> None:
-    """The followers come back only after the leader has."""
+    """The last replica in sync loses its data. The followers come back only after the leader has."""
     if run.setup.replicas > 1:
         run.report("the followers are cut off, until only broker 0, the leader, is in sync")
         run.isolate(run.brokers[1:])
@@ -247,14 +247,14 @@ def last_replica(run: FailureRun) -> None:
 
 
 def lost_response(run: FailureRun) -> None:
-    """Requests still arrive."""
+    """The leader's responses are lost. Requests still arrive."""
     run.report("the responses of the leader are lost, until a request of the producer has timed out")
     run.simulation.apply(Isolate(LEADER, from_=Role.CLIENTS, only="sent"))
     run.wait(REQUEST_TIMEOUT_MS + SEND_INTERVAL_MS)
 
 
 def refused_request(run: FailureRun) -> None:
-    """With a single replica, the same broker leads again at once."""
+    """A fenced leader refuses one request. With a single replica, the same broker leads again at once."""
     first, *later = run.hold_requests()
     run.report("the leader is fenced for a moment, and refuses the first of the requests that are under way")
     run.scheduler.perform(Fence(LEADER))
@@ -269,7 +269,7 @@ def refused_request(run: FailureRun) -> None:
 
 
 def slow_request(run: FailureRun) -> None:
-    """The second election is that of the preferred leader."""
+    """Requests arrive after two elections. The second one is that of the preferred leader."""
     if run.setup.replicas == 1:
         return
     held = run.hold_requests()

@@ -82,9 +82,13 @@ def restart_all(members: int) -> Sequence[Disturbance]:
     """Each consumer restarts in turn, which takes 5 s."""
     return tuple(
         Disturbance(
-            START_MS + 15 * SECOND * k, f"consumer {name_of(CLIENT + k)} restarts", "close", CLIENT + k, 5 * SECOND
+            START_MS + 15 * SECOND * turn,
+            f"consumer {name_of(CLIENT + turn)} restarts",
+            "close",
+            CLIENT + turn,
+            5 * SECOND,
         )
-        for k in range(members)
+        for turn in range(members)
     )
 
 

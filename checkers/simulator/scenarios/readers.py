@@ -87,8 +87,8 @@ class Reading:
         else:
             pieces[-1] = pieces[-1]._replace(end=end)
         for (client, is_read), same in groupby(pieces, lambda piece: (piece.client, piece.is_read)):
-            first, *rest = same
-            yield Stretch(first.start, (rest or [first])[-1].end, client, is_read)
+            adjacent = list(same)
+            yield Stretch(adjacent[0].start, adjacent[-1].end, client, is_read)
 
     def still(self, start: int, end: int) -> Iterator[Stretch]:
         """Who owns the partition while nobody reads it."""
@@ -145,8 +145,9 @@ class Readers(GroupObserver):
         for partition in partitions_of(consumer.owned & ~consumer.revoking):
             if partition in consumer.positions:
                 polls = self.partitions[partition].polls
-                if polls and polls[-1][2] == client and now - polls[-1][1] <= 2 * self.poll_ms:
-                    polls[-1] = polls[-1][0], now, client
+                first_ms, last_ms, last_client = polls[-1] if polls else (0, 0, None)
+                if last_client == client and now - last_ms <= 2 * self.poll_ms:
+                    polls[-1] = first_ms, now, client
                 else:
                     polls.append((now, now, client))
         for partition, read in records:

@@ -79,7 +79,10 @@ def play(recipe: GroupRecipe, settings: Settings) -> RebalanceResult:
         static_members=recipe.static_members,
         processing_ms=RECORD_INTERVAL_MS,
     )
-    starts = {CLIENT + k: round(GOLDEN_RATIO * k % 1 * settings.heartbeat_interval_ms) for k in range(settings.members)}
+    starts = {
+        CLIENT + member: round(GOLDEN_RATIO * member % 1 * settings.heartbeat_interval_ms)
+        for member in range(settings.members)
+    }
     starts |= {disturbance.node: disturbance.at_ms for disturbance in disturbances if disturbance.kind == "join"}
     faults = (
         Network(timeout_ms=SECOND),

@@ -69,7 +69,10 @@ class PauseLastReplica(Action):
             run.begin_fault(text, self.duration_ms, partial(run.scheduler.resume, nodes[0]))
 
         def wait() -> None:
-            run.scheduler.after(*((ALONE_MS, pause) if partition.state.isr == set(nodes) else (RETRY_MS, wait)))
+            if partition.state.isr == set(nodes):
+                run.scheduler.after(ALONE_MS, pause)
+            else:
+                run.scheduler.after(RETRY_MS, wait)
 
         wait()
         return True
@@ -118,7 +121,8 @@ class Members(GroupObserver):
 
     def poll(self, _consumer: GroupMember, records: list[Records]) -> None:
         """An application has polled."""
-        self.run.polls += bool(records)
+        if records:
+            self.run.polls += 1
 
     def stop(self, consumer: GroupMember) -> None:
         """An application stops, and is about to start again."""

@@ -94,17 +94,16 @@ class Narrator:
     def begin_line(self, line: Line | None, states: States) -> None:
         """End the last line in some states, and begin another one."""
         if self.lines:
-            changes = (
-                change for change in changes_between(self.before, states) if not self.is_detail(*change[:2], states)
+            changes = tuple(
+                (node, f"{subject}: {text}")
+                for node, subject, text in changes_between(self.before, states)
+                if not self.is_detail(node, subject, states)
             )
-            self.lines[-1] = replace(
-                self.lines[-1],
-                changes=tuple((node, f"{subject}: {text}") for node, subject, text in changes),
-                states=states,
-            )
+            self.lines[-1] = replace(self.lines[-1], changes=changes, states=states)
         self.before = states
         self.has_settled = False
-        self.lines += filter(None, [line])
+        if line is not None:
+            self.lines.append(line)
 
     def is_detail(self, node: int, subject: str, states: States) -> bool:
         """Whether a change is only replication that has gone well: of followers, or of the logs of coordinators."""
@@ -120,12 +119,14 @@ def build_story(failure: Failure) -> Story:
     place = failure.violation.place
     narrator = Narrator(run, str(Place(place.topic, place.partition)))
     replay = Replay(run, narrator.perform)
-    for narrator.number, step in enumerate(failure.plan.steps, 1):
+    for number, step in enumerate(failure.plan.steps, 1):
+        narrator.number = number
         replay.take(step)
     if failure.stage is Stage.AFTER_HEALING:
         absent = [run.name_of(node) for node in failure.violation.missing if node in run.nodes()]
         text = ENDING.format(quantity(len(failure.simulation.events) - len(run.events), "event"))
-        text += f", without {' and '.join(absent)}" if absent else ""
+        if absent:
+            text += f", without {' and '.join(absent)}"
         narrator.begin_line(Line(None, run.now, text, None, None), states_of(run))
         run = failure.simulation.state
     narrator.begin_line(None, states_of(run))

@@ -29,7 +29,7 @@ def repeat_with(failure: Failure, simulation: Simulation, perform: Callable[[Eve
 def last_events(failure: Failure) -> list[int]:
     """The numbers of the events that a story ends with: those of its last steps, and that of the violation."""
     ends = repeat_with(failure, Simulation(Scenario(failure.plan.system, checks=())), None).ends
-    numbers = {end + 1 for end in [0, *ends][:-1]}
+    numbers = {end + 1 for end in [0, *ends][:-1]}  # the first event of each step
     if failure.stage is Stage.AT_AN_EVENT and failure.violation.event:
         numbers.add(failure.violation.event)
     return sorted(numbers)[-EVENTS_SHOWN:]

@@ -27,6 +27,7 @@ SILENT: Final = frozenset({
 SETS: Final = frozenset({"owned", "assignment", "partitions"})
 """The fields that are sets of partitions, if they are numbers."""
 LISTED_MAX: Final = 6
+NO_PRODUCER: Final = protocol.NO_PRODUCER_ID, protocol.NO_EPOCH
 
 
 def name_partition(run: Run, number: int) -> str:
@@ -54,9 +55,8 @@ def describe_response(run: Run, request: Request, response: Response) -> str:
     """A response as text, such as `Produce response: orders-0: base_offset=0`."""
     if isinstance(response, protocol.MetadataResponse):
         parts = (part for topic in response.topics if not topic.name.startswith("__") for part in topic.partitions)
-        fields = [
-            f"leaders {listed([f'{name_partition(run, part.partition)}: {part.leader.broker}' for part in parts])}"
-        ]
+        leaders = [f"{name_partition(run, part.partition)}: {part.leader.broker}" for part in parts]
+        fields = [f"leaders {listed(leaders)}"]
     elif isinstance(response, protocol.ProduceResponse | protocol.FetchResponse | protocol.OffsetsResponse):
         pairs = zip(partitions_in(request), response.partitions, strict=False)
         fields = [
@@ -86,7 +86,7 @@ def fields_of(run: Run, message: Struct | Any) -> Iterator[str]:
             yield f"acks={'all' if value == protocol.ACKS_ALL else value}"
         elif name == "committed":
             yield "commit" if value else "abort"
-        elif name not in SILENT and not is_absent and value != (-1, -1):
+        elif name not in SILENT and not is_absent and value != NO_PRODUCER:
             yield describe_field(run, name, value)
 
 
@@ -116,9 +116,8 @@ def describe_value(run: Run, name: str, value: Any) -> str:
     if isinstance(value, Struct) or hasattr(value, "_asdict"):
         return " ".join(fields_of(run, value))
     if isinstance(value, tuple | frozenset):
-        return listed(
-            [describe_value(run, "", item) for item in (sorted(value) if isinstance(value, frozenset) else value)]
-        )
+        items = sorted(value) if isinstance(value, frozenset) else value
+        return listed([describe_value(run, "", item) for item in items])
     if isinstance(value, protocol.Topic | Enum):
         return str(value.name)
     return name_partitions(run, value) if name in SETS and isinstance(value, int) else str(value)

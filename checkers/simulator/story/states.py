@@ -19,6 +19,7 @@ Facts = tuple[str, tuple[str, ...]]
 """A subject, such as a partition or a group, and what a node knows of it. Each fact has its place in the tuple."""
 States = dict[int, dict[str, tuple[str, ...]]]
 """The subjects of each node."""
+EPOCHS_SHOWN = 3
 
 
 def states_of(run: Run) -> States:
@@ -94,16 +95,22 @@ def of_replica(replica: Replica) -> tuple[str, ...]:
     state = replica.state
     stretches = list[str]()
     for epoch, batches in groupby(replica.log.batches, lambda batch: batch.header.leader_epoch):
-        first, *others = (batch.header for batch in batches)
-        last = (others or [first])[-1].next_offset - 1
-        offsets = f"{first.base_offset}-{last}" if last > first.base_offset else str(first.base_offset)
+        headers = [batch.header for batch in batches]
+        first = headers[0].base_offset
+        last = headers[-1].next_offset - 1
+        offsets = f"{first}-{last}" if last > first else str(first)
         stretches.append(f"{offsets} of epoch {epoch}")
-    role = "leads" if replica.leads else f"follows {state.leader}" if replica.follows else "neither leads nor follows"
+    if replica.leads:
+        role = "leads"
+    elif replica.follows:
+        role = f"follows {state.leader}"
+    else:
+        role = "neither leads nor follows"
     is_open = replica.leads and replica.last_stable_offset < replica.high_watermark
-    earlier = "..., " if len(stretches) > 3 else ""
+    earlier = "..., " if len(stretches) > EPOCHS_SHOWN else ""
     return (
         f"{role} in epoch {state.leader_epoch}",
-        f"log [{earlier}{', '.join(stretches[-3:])}]",
+        f"log [{earlier}{', '.join(stretches[-EPOCHS_SHOWN:])}]",
         f"high watermark {replica.high_watermark}",
         f"last stable offset {replica.last_stable_offset}" if is_open else "",
     )

@@ -45,7 +45,8 @@ class Transit:
     def __init__(self, run: Run, hardware: Hardware) -> None:
         self.run = run
         self.hardware = hardware
-        self.links_free, self.disks_free = dict[int, float](), dict[int, float]()
+        self.links_free = dict[int, float]()
+        self.disks_free = dict[int, float]()
         """When each node can send, and write, the next bytes."""
 
     def arrival_of(self, message: Message) -> int:

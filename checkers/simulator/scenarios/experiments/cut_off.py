@@ -52,8 +52,9 @@ LEADER: Final = 0
 """The leader at first."""
 SEND_INTERVAL_MS: Final = 10
 """Each application sends a record this often, unless it waits for the outcome of the last one."""
-PRODUCERS, CONSUMERS = (CLIENT, CLIENT + 1), (CLIENT + 2, CLIENT + 3)
-"""The clients of the small side, and of the large one."""
+PRODUCERS = CLIENT, CLIENT + 1
+CONSUMERS = CLIENT + 2, CLIENT + 3
+"""In each pair, the first client is on the small side, and the second on the large one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -161,7 +162,10 @@ class Configuration:
         parts = [f"acks={'all' if self.acks == ACKS_ALL else self.acks}"]
         if self.acks == ACKS_ALL:
             parts.append(f"min ISR {self.min_insync_replicas}")
-        parts += ["unclean elections"] * self.unclean_leader_election_enable + ["follower reads"] * self.follower_reads
+        if self.unclean_leader_election_enable:
+            parts.append("unclean elections")
+        if self.follower_reads:
+            parts.append("follower reads")
         return ", ".join(parts)
 
     def settings(self) -> Settings:
@@ -243,13 +247,13 @@ def acknowledgements(cluster: Deployment) -> Iterator[tuple[int, int, int]]:
 
 def side_of(cluster: Deployment, ends: Sequence[EndRead], producer: int, consumer: int) -> Side:
     """For how much of the partition a producer and a consumer were served. Requests that began before don't count."""
-    began = {ticket: item.now for item in cluster.seen if isinstance(item, Sent) for ticket in item.tickets}
+    sent_ms = {ticket: item.now for item in cluster.seen if isinstance(item, Sent) for ticket in item.tickets}
     writes = [
         item.now
         for item in cluster.seen
         if isinstance(item, Delivered)
         and (item.client, item.delivery.outcome) == (producer, SendOutcome.ACKNOWLEDGED)
-        and began[item.delivery.tickets[0]] >= CUT_MS
+        and sent_ms[item.delivery.tickets[0]] >= CUT_MS
     ]
     reads = [end.now for end in ends if end.client == consumer and end.since_ms >= CUT_MS]
     return Side(served_share(writes), served_share(reads))

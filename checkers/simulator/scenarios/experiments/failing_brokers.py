@@ -60,8 +60,10 @@ class InstantCluster:
         self.down = set[int]()
         self.lagging = set[int]()
         """The brokers that will have lost their records when they are back."""
-        self.last_offset, self.has_replaced = -1, False
-        """The offset of the last acknowledged record, and whether one before it was replaced."""
+        self.last_offset = -1
+        """The offset of the last acknowledged record."""
+        self.has_replaced = False
+        """Whether an earlier acknowledged record was replaced."""
         self.cluster.elect(0, 0)
         self.settle()
         self.write()
@@ -138,27 +140,27 @@ def observe(scheme: Scheme, failures: Failures, changes: int, seed: int, switche
     """Let brokers fail and return, so many times in all."""
     chance = np.random.default_rng(seed)
     cluster = InstantCluster(scheme, switches)
-    writes = True
+    is_writable = True
     hours = unavailable = 0.0
     losses = 0
-    fail = 1 / failures.hours_between_failures
-    repair = 1 / failures.hours_to_repair
+    failure_rate = 1 / failures.hours_between_failures
+    repair_rate = 1 / failures.hours_to_repair
     for _ in range(changes):
         down = sorted(cluster.down)
-        rates = [fail] * scheme.replicas + [repair] * len(down)
-        passed = chance.exponential(1 / sum(rates))
-        hours = hours + passed
-        if not writes:
-            unavailable += passed
+        rates = [failure_rate] * scheme.replicas + [repair_rate] * len(down)
+        elapsed_hours = chance.exponential(1 / sum(rates))
+        hours = hours + elapsed_hours
+        if not is_writable:
+            unavailable += elapsed_hours
         number = bisect_right(list(accumulate(rates))[:-1], chance.random() * sum(rates))
         if number >= scheme.replicas:
             cluster.repair(down[number - scheme.replicas])
         else:
             cluster.fail(number, loses_records=bool(chance.random() < failures.lost_share))
-        writes = cluster.write()
+        is_writable = cluster.write()
         if cluster.has_lost():
             cluster = InstantCluster(scheme, switches)
-            writes = True
+            is_writable = True
             losses = losses + 1
             hours = hours + failures.hours_to_repair
             unavailable = unavailable + failures.hours_to_repair

@@ -102,26 +102,26 @@ def measure_latency(load: Load, hardware: Hardware, records: int, seed: int = 0)
     simulation = start(hardware, settings, load.replicas, seed + 1)
     watched = WatchedLeader(simulation, load.refused, choices)
     cluster = simulation.deployment
-    given = list[int]()
-    read = list[int]()
+    send_times = list[int]()
+    read_times = list[int]()
     sender = cluster.senders[0]
 
     def send(at: float) -> None:
-        sender.producer.send(0, len(given), Record(0, simulation.now, None, bytes(load.record_bytes)))
-        given.append(simulation.now)
+        sender.producer.send(0, len(send_times), Record(0, simulation.now, None, bytes(load.record_bytes)))
+        send_times.append(simulation.now)
         sender.run(simulation.now)
         simulation.scheduler.schedule_effects()
-        if len(given) < records:
+        if len(send_times) < records:
             at -= log((1 + choices.choose(DRAWS, "time until the next record")) / DRAWS) / load.rate
             simulation.scheduler.after(round(at) - simulation.now, partial(send, at))
 
     send(simulation.now)
-    while len(read) < records:
+    while len(read_times) < records:
         simulation.run_events(100)
-        read += [item.now for item in cluster.seen if isinstance(item, Polled) for _ in item.records]
+        read_times += [item.now for item in cluster.seen if isinstance(item, Polled) for _ in item.records]
         cluster.seen.clear()
-    began = fmean(given)
-    ended = fmean(read)
+    began = fmean(send_times)
+    ended = fmean(read_times)
     sent, appended, committed = map(fmean, (watched.sent, watched.appended, watched.committed))
     return Measured(sent - began, appended - sent + ended - committed, committed - appended)
 

@@ -1,6 +1,6 @@
 """Runs a producer alone, and compares when it sends, repeats, blocks and gives up with what its settings promise.
 
-Nothing here looks into the producer: only what it is given, what it sends and what it tells the application counts.
+Nothing here looks into the producer: only what it is given, what it sends and what it reports counts.
 
 Source: Apache Kafka's documentation of batch.size, linger.ms, retry.backoff.ms, delivery.timeout.ms, buffer.memory and
 max.block.ms; KIP-91, KIP-580.
@@ -100,7 +100,8 @@ def wrong_batches(seed: int, make: MakeProducer = make_producer) -> str | None:
         while (later := producer.next_poll_ms(now)) <= arrival:
             now = later
             poll()
-        now, value = arrival, bytes(choices.choose(120, "size"))
+        now = arrival
+        value = bytes(choices.choose(120, "size"))
         arrivals.append((now, size_of(None, value)))
         producer.send(0, ticket, Record(0, now, None, value))
         poll()
@@ -110,7 +111,7 @@ def wrong_batches(seed: int, make: MakeProducer = make_producer) -> str | None:
     if sent == expected:
         return None
     first_difference = next(
-        (number for number, pair in enumerate(zip(sent, expected, strict=False)) if pair[0] != pair[1]),
+        (number for number, (actual, wanted) in enumerate(zip(sent, expected, strict=False)) if actual != wanted),
         min(len(sent), len(expected)),
     )
     differing = slice(first_difference, first_difference + 1)
@@ -134,6 +135,7 @@ def wrong_retries(seed: int, make: MakeProducer = make_producer) -> str | None:
         for request in producer.poll(now, choices.choose(DRAWS, "jitter")):
             if failures:
                 usual = min(settings.retry_backoff_ms * 2 ** (failures - 1), settings.retry_backoff_max_ms)
+                # Jitter changes a backoff by up to a fifth.
                 if not usual * 4 // 5 <= now - failed <= min(usual * 6 // 5, settings.retry_backoff_max_ms):
                     return f"seed {seed}: {now - failed} ms passed after failure {failures}; the backoff is {usual} ms"
             failures = failures + 1
@@ -145,7 +147,7 @@ def wrong_retries(seed: int, make: MakeProducer = make_producer) -> str | None:
             late = now - settings.delivery_timeout_ms
             return f"seed {seed}: the outcome is {late} ms late" if late > 0 else None
         now = min(producer.next_poll_ms(now), *(time for time, _ in refusals), NEVER)
-        for _, number in [refusal for refusal in refusals if refusal[0] == now]:
+        for number in [number for time, number in refusals if time == now]:
             refusals.clear()
             refusal = Produced(Error.NOT_ENOUGH_REPLICAS)
             producer.handle_response(number, refusal, now, choices.choose(DRAWS, "jitter"))
@@ -182,7 +184,7 @@ def wrong_backpressure(seed: int, make: MakeProducer = make_producer) -> str | N
         now = min(
             producer.next_poll_ms(now), now + choices.between(1, 9, "time"), *(time for time, _ in due if time > now)
         )
-        for time, number in [item for item in due if item[0] <= now]:
+        for time, number in [(time, number) for time, number in due if time <= now]:
             due.remove((time, number))
             producer.handle_response(number, Produced(Error.NONE, 0), now, 0)
     return None

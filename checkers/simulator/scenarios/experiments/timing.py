@@ -96,11 +96,11 @@ def measure_producer(
     simulation.perform(Send(PRODUCER, batches * (producer.batch_size // SMALLEST_RECORD)))
     while cluster.senders[0].pending:
         simulation.run_events(10)
-    done = [item.now for item in cluster.seen if isinstance(item, Delivered)]
-    first = len(done) // 5
-    last = len(done) * 9 // 10
+    ack_times = [item.now for item in cluster.seen if isinstance(item, Delivered)]
+    first = len(ack_times) // 5
+    last = len(ack_times) * 9 // 10
     sizes = [len(batch.data) for batch in cluster.cluster.partitions[0].replicas[0].log.batches]
-    return Measured((last - first) / (done[last] - done[first]), sum(sizes) / len(sizes))
+    return Measured((last - first) / (ack_times[last] - ack_times[first]), sum(sizes) / len(sizes))
 
 
 def measure_consumer(hardware: Hardware, producer: ProducerSettings, batches: int, seed: int) -> tuple[float, float]:
@@ -112,18 +112,16 @@ def measure_consumer(hardware: Hardware, producer: ProducerSettings, batches: in
     while cluster.senders[0].pending:
         simulation.run_events(1)
     assert simulation.now < PAUSE_US, "the log must be there before the consumer reads"
-    left = cluster.applications.tickets - sum(len(item.records) for item in cluster.seen if isinstance(item, Polled))
-    while left > 0:
+    unread = cluster.applications.tickets - sum(len(item.records) for item in cluster.seen if isinstance(item, Polled))
+    while unread > 0:
         known = len(cluster.seen)
         simulation.run_events(10)
-        left -= sum(len(item.records) for item in cluster.seen[known:] if isinstance(item, Polled))
+        unread -= sum(len(item.records) for item in cluster.seen[known:] if isinstance(item, Polled))
     times = [item.now for item in cluster.seen if isinstance(item, Polled)]
-    response = (
-        FETCH_BATCHES_MAX
-        * sum(len(batch.data) for batch in cluster.cluster.partitions[0].replicas[0].log.batches)
-        / len(cluster.cluster.partitions[0].replicas[0].log.batches)
-    )
-    return response * (len(times) - 3) / (times[-2] - times[1]), response
+    sizes = [len(batch.data) for batch in cluster.cluster.partitions[0].replicas[0].log.batches]
+    response_bytes = FETCH_BATCHES_MAX * sum(sizes) / len(sizes)
+    # The first and the last response may not be full, so only the intervals between the others count.
+    return response_bytes * (len(times) - 3) / (times[-2] - times[1]), response_bytes
 
 
 def measure_latencies(

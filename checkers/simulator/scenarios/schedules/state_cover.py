@@ -137,9 +137,9 @@ class Offers:
 
     def offer(self, run: Simulation) -> int:
         """Offer a cluster all events for which the spec allows no step. Returns how many there were."""
-        refused = np.flatnonzero(
-            ~(self.members & run.spec_checkers[0].trace_check.allowed(self.steps)).any(axis=1)
-        ).tolist()
+        allowed_steps = run.spec_checkers[0].trace_check.allowed(self.steps)
+        has_allowed_step = (self.members & allowed_steps).any(axis=1)
+        refused = np.flatnonzero(~has_allowed_step).tolist()
         for number in refused:
             run.scheduler.perform_at(self.events[number], 0)
         return len(refused)
