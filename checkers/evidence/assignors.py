@@ -62,7 +62,7 @@ def checks() -> Iterator[GuaranteeCheck]:
 
 
 def evidence_of(assignor: str, label: str) -> Evidence:
-    """The label of a promise begins with its guarantee."""
+    """The evidence that a promise gives. The label of a promise begins with its guarantee."""
     return Evidence(label.partition(" ")[0], "S", assignor, PROMISES[assignor][label].__name__)
 
 

@@ -12,6 +12,10 @@ from logproof.specs.guarantees import Kind
 Effort = Literal["quick", "gate", "default", "deep"]
 EFFORTS: Final[tuple[Effort, ...]] = get_args(Effort)
 """The budgets, from the least to the most: `verify --quick`, `pytest tests/guarantees`, `verify`, `verify --deep`."""
+PASSED: Final = 0
+FAILED: Final = 1
+UNKNOWN: Final = 2
+"""The exit codes of a check."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,13 +87,13 @@ class CheckOutcome:
     def exit_code(self) -> int:
         """0 if it passed, 2 if it is unknown, 1 otherwise."""
         if self.problem is None:
-            return 0
-        return 2 if self.verdict == "unknown" else 1
+            return PASSED
+        return UNKNOWN if self.verdict == "unknown" else FAILED
 
     def exit_code_for(self, guarantee: str) -> int:
         """The exit code for one guarantee: 2 if another one is broken first, or an injected bug is not found."""
         is_refuted = self.caught is None and self.breaks in (None, guarantee)
-        return self.exit_code if is_refuted or self.problem is None else 2
+        return self.exit_code if is_refuted or self.problem is None else UNKNOWN
 
 
 @dataclass(frozen=True, slots=True)

@@ -87,7 +87,7 @@ def producer_keeps_to_the_spec() -> TrialResult:
 
 
 def replica_that_accepts_any_first_batch() -> TrialResult:
-    """KAFKA-15591."""
+    """A replica that takes any sequence number from an unknown producer (KAFKA-15591)."""
     return walk_all(ProducerStateSwitches(any_first_sequence=True))
 
 

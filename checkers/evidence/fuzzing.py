@@ -79,7 +79,7 @@ def fuzz(name: str, seeds: range) -> CheckOutcome:
 
 
 def outcome_of(name: str, totals: Totals) -> CheckOutcome:
-    """Runs that had nothing to examine are skipped, and support nothing."""
+    """The outcome of a fuzzer's runs. Those that had nothing to examine are skipped, and support nothing."""
     if (failure := totals.failure) is not None:
         violation = failure.violation
         seed = FailingSeed(name, failure.seed, violation.property)
@@ -110,7 +110,7 @@ def list_examinations(examined: Mapping[Property, int]) -> tuple[Examination, ..
 
 
 def catch_bug(bug: Bug) -> CheckOutcome:
-    """A saved run that no longer fits the model shows nothing, so it is no failure."""
+    """Replay the saved run of a bug. If it no longer fits the model, it shows nothing, and the verdict is unknown."""
     try:
         violation = bug.replay()
     except UserError as error:
@@ -125,10 +125,10 @@ def catch_bug(bug: Bug) -> CheckOutcome:
 
 def check_of_goals(goals: Sequence[Goals]) -> GuaranteeCheck:
     """The check that follows all runs of a budget, from what each of their checks has reached and missed."""
-    reached = {goal for each in goals for goal in each.reached}
+    reached = {goal for of_check in goals for goal in of_check.reached}
     missed: dict[str, set[str]] = {}
-    for each in goals:
-        missed.setdefault(each.fuzzer, set()).update(set(each.missed) - reached)
+    for of_check in goals:
+        missed.setdefault(of_check.fuzzer, set()).update(set(of_check.missed) - reached)
     wanted = {name: sorted(own) for name, own in sorted(missed.items()) if own}
     run = partial(reach_goals, wanted, len(reached))
     return GuaranteeCheck("fuzz-goals", "fuzz-goals", "logproof verify", (), run, "gate", OF_CLUSTER, FAMILY)

@@ -120,11 +120,11 @@ def check_recording(recording: Recording) -> CheckOutcome:
 def difference(recording: Recording, result: CheckResult) -> str | None:
     """How the result differs from what is known."""
     known = (recording.verdict, list_names(recording.anomalies), recording.linearizable)
-    now = (result.verdict, list_names(result.anomalies), result.linearizability.verdict)
-    if known == now:
+    actual = (result.verdict, list_names(result.anomalies), result.linearizability.verdict)
+    if known == actual:
         return None
     sentence = "verdict {}, anomalies {}, linearizability {}"
-    return f"{recording.name} must have {sentence.format(*known)}; but has {sentence.format(*now)}"
+    return f"{recording.name} must have {sentence.format(*known)}; but has {sentence.format(*actual)}"
 
 
 def list_names(names: Iterable[str]) -> str:

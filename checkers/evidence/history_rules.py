@@ -168,7 +168,9 @@ def outages(history: History, replicas: Completed) -> Iterator[tuple[int, int]]:
     since = None
     for event in completed_events(history, "down", "up"):
         broker = event.rows[0].value
-        down = [other for other in down if other != broker] + ([broker] if event.function == "down" else [])
+        down = [other for other in down if other != broker]
+        if event.function == "down":
+            down.append(broker)
         is_short = sum(broker not in down for broker in brokers) < minimum
         if is_short and since is None:
             since = event.end

@@ -34,7 +34,7 @@ class Case:
 def kafka_cases(file: str) -> tuple[Case, ...]:
     """The cases of a file."""
     document: Any = json.loads((FOLDER / file).read_text(encoding="utf-8"))
-    return tuple(case_of(i, entry) for i, entry in enumerate(document["cases"]))
+    return tuple(case_of(number, entry) for number, entry in enumerate(document["cases"]))
 
 
 def case_of(number: int, entry: dict[str, Any]) -> Case:

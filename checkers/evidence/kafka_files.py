@@ -83,8 +83,8 @@ def group_records_are_written_as_by_kafka() -> TrialResult:
             return TrialResult(inputs, f"{stored} is written with other bytes")
         if (record := reader.translate(stored)) is not None:
             values[record.key] = record.value
-    left = [f"{key} outlives its tombstone" for key, value in values.items() if value is not None]
-    return TrialResult(inputs, "; ".join(left))
+    problems = [f"{key} outlives its tombstone" for key, value in values.items() if value is not None]
+    return TrialResult(inputs, "; ".join(problems))
 
 
 def checks() -> Iterator[GuaranteeCheck]:

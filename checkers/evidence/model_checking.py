@@ -60,9 +60,8 @@ def checks() -> Iterator[GuaranteeCheck]:
         yield fixed
         for expected in expected_violations(spec):
             check = violation_check(expected, evidence)
-            is_compiled = check.group == fixed.group and expected.expect.breaks not in (
-                eventually.name for eventually in spec.liveness
-            )
+            is_liveness = any(promise.name == expected.expect.breaks for promise in spec.liveness)
+            is_compiled = check.group == fixed.group and not is_liveness
             yield check if is_compiled else replace(check, effort="default")
         if spec.liveness:
             yield liveness_check(spec, evidence)
@@ -185,7 +184,7 @@ def explore_variant(expected: ExpectedViolation) -> CheckOutcome:
 
 
 def verdict_on(expected: ExpectedViolation) -> Verdict:
-    """The verdict of that search. It is not repeated if this process has just done it."""
+    """The verdict of `search_violation`. It is not repeated if this process has just done it."""
     return _verdicts.pop(repr(expected), None) or search_violation(expected).verdict
 
 

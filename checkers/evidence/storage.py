@@ -123,9 +123,9 @@ def log_that_does_not_stop() -> TrialResult:
 def fail_disks(all_bounds: Sequence[ErrorBounds]) -> TrialResult:
     """Run programs on failing disks."""
     results = [error_points(bounds) for bounds in all_bounds]
-    programs, errors, outcomes = (
-        sum(getattr(result, name) for result in results) for name in ("programs", "errors", "outcomes")
-    )
+    programs = sum(result.programs for result in results)
+    errors = sum(result.errors for result in results)
+    outcomes = sum(result.outcomes for result in results)
     findings = [finding for result in results for finding in result.findings]
     summary = f"{programs} programs on failing disks: {errors:,} errors, {outcomes:,} outcomes"
     return TrialResult(summary, "".join(findings[:1]))

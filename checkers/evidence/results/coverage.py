@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from logproof.checkers.evidence.check import Evidence, GuaranteeCheck
+from logproof.checkers.evidence.check import FAILED, UNKNOWN, Evidence, GuaranteeCheck
 from logproof.checkers.evidence.results.runner import Result
 from logproof.checkers.results.verdict import VerdictName
 from logproof.specs.guarantees import GUARANTEES, KINDS, Guarantee, Kind
@@ -107,14 +107,14 @@ def verdict_of(covered: Coverage, results: Sequence[Result]) -> VerdictName:
     """A guarantee holds if all its checks have passed, and it has the evidence that it needs."""
     name = covered.guarantee.id
     codes = {result.outcome.exit_code_for(name) for result in results if result.concerns(name)}
-    if 1 in codes:
+    if FAILED in codes:
         return "violated"
-    return "unknown" if 2 in codes or covered.lacking or not covered.evidence else "holds"
+    return "unknown" if UNKNOWN in codes or covered.lacking or not covered.evidence else "holds"
 
 
 def overall_verdict(results: Sequence[Result], *, has_enough_evidence: bool) -> VerdictName:
     """The verdict on a whole run. A check can fail without violating a guarantee, and an expected failure passes."""
     codes = {result.outcome.exit_code for result in results}
-    if 1 in codes:
+    if FAILED in codes:
         return "violated"
-    return "holds" if has_enough_evidence and 2 not in codes else "unknown"
+    return "holds" if has_enough_evidence and UNKNOWN not in codes else "unknown"

@@ -25,9 +25,7 @@ from logproof.checkers.results.verdict import UserError
 Group = list[GuaranteeCheck]
 
 
-@dataclass(
-    frozen=True,
-)
+@dataclass(frozen=True)
 class Result:
     """What came out of a check."""
 
@@ -134,8 +132,8 @@ def run_checks(
             while backlog.groups and len(running) < submitted_max:
                 group = backlog.groups.pop(0)
                 running[executor.submit(task_of(group, find_code))] = group
-            left = None if resources.seconds_max is None else max(0.0, started + resources.seconds_max - now())
-            done = wait(running, left, FIRST_COMPLETED).done
+            timeout = None if resources.seconds_max is None else max(0.0, started + resources.seconds_max - now())
+            done = wait(running, timeout, FIRST_COMPLETED).done
             if not done:
                 break
             for future in done:
@@ -164,7 +162,8 @@ def groups_of(checks: Sequence[GuaranteeCheck], kept: KeptResults | None) -> lis
 
 
 def task_of(group: Group, find_code: Callable[[], CacheKey | list[str]]) -> FamilyTask[GroupOutcome]:
-    """A group of mixed families has none, or later results would depend on modules that they don't use."""
+    """The task that runs a group."""
+    # A group of mixed families has no family. Otherwise later results would depend on modules that they don't use.
     families = {check.family for check in group}
     family = families.pop() if len(families) == 1 else None
     return FamilyTask(family, partial(run_group, [check.run for check in group], find_code))

@@ -22,8 +22,9 @@ from logproof.model.theory.entropy import CompressionRow, compression_table
 from logproof.model.theory.performance import records_per_batch
 
 TOLERANCE: Final = 0.1
-GAP_MS, RECORDS = 1000, 4000
-"""The mean time between two records, and how many there are."""
+RECORDS = 4000
+GAP_MS = 1000
+"""The mean time between two records."""
 CASES = ((500, 1000), (5_000, 1000), (5_000, 4), (20_000, 12), (0, 5))
 """linger.ms, and how many records fit a batch."""
 BATCH_SIZES = (1, 30, 100, 300, 1000)
@@ -69,11 +70,11 @@ def compare_batches(change: Callable[[ProducerSettings], ProducerSettings]) -> T
         formula = records_per_batch(1 / GAP_MS, linger, room)
         simulated = mean_batch(change(settings), seed=1)
         if abs(simulated / formula - 1) > TOLERANCE:
-            subject = (
+            problem = (
                 f"linger.ms={linger}, room for {room}: "
                 f"{formula:.2f} records per batch by the formula, {simulated:.2f} sent"
             )
-            return TrialResult(f"{len(CASES)} settings", subject)
+            return TrialResult(f"{len(CASES)} settings", problem)
     return TrialResult(f"{len(CASES)} settings, {RECORDS:,} records each, within {TOLERANCE:.0%}")
 
 
@@ -105,15 +106,15 @@ def compare_compression(size_with: Callable[[dict[int, int], int], float]) -> Tr
     few = BATCH_SIZES[1]
     many = BATCH_SIZES[-1]
     for (payload, codec), measured in sizes.items():
-        found = {count: size_with(measured, count) for count in BATCH_SIZES[1:]}
-        per_record = (found[many] - found[few]) / (many - few)
-        for count, size in found.items():
-            line = found[few] + per_record * (count - few)
+        batch_bytes = {count: size_with(measured, count) for count in BATCH_SIZES[1:]}
+        per_record = (batch_bytes[many] - batch_bytes[few]) / (many - few)
+        for count, size in batch_bytes.items():
+            line = batch_bytes[few] + per_record * (count - few)
             if abs(size / line - 1) > TOLERANCE:
                 return TrialResult(
                     "", f"{payload}, {codec.name}: {count} records take {size:.0f} bytes, not {line:.0f}"
                 )
-        gain = found[few] / few / (found[many] / many)
+        gain = batch_bytes[few] / few / (batch_bytes[many] / many)
         if codec is not Compression.NONE and payload != "random" and gain < GAIN_MIN:
             return TrialResult("", f"{payload}, {codec.name}: records take {gain:.2f} times less in large batches")
     return TrialResult(f"{len(sizes)} kinds of batches of {few} to {many:,} records, within {TOLERANCE:.0%}")

@@ -18,9 +18,12 @@ from logproof.checkers.history.formats.json_lines import read_json_lines
 from logproof.checkers.simulator.scenarios.experiments.cut_off import CONFIGURATIONS, PARTITIONS, Configuration, cut_off
 from logproof.model.theory.cap import Operation, Replicas, Run, every_run, steps
 
-STATES, VALUES = range(2), range(2)
+STATES = range(2)
+VALUES = range(2)
 """The value 0 is the initial one."""
 OPERATIONS = 2
+KEEP_STATE = 0, 0, 1, 1
+"""The table of a replica that stays in its state, whatever it hears."""
 Responses = tuple[tuple[Operation, int | None], ...]
 """The operations of a run, one after the other, each with what was read."""
 
@@ -28,7 +31,7 @@ Responses = tuple[tuple[Operation, int | None], ...]
 def every_protocol(messages: int) -> Iterator[Replicas[int]]:
     """All protocols whose replicas have two states. Both use the same tables. Without messages, none is listened to."""
     pairs = len(STATES) * len(STATES)
-    hearing = list(product(STATES, repeat=pairs)) if messages else [(0, 0, 1, 1)]
+    hearing = list(product(STATES, repeat=pairs)) if messages else [KEEP_STATE]
     tables = product(product(STATES, repeat=pairs), product(STATES, repeat=2), hearing, product(VALUES, repeat=2))
     for write, read, hear, respond in tables:
         for second in STATES:
@@ -71,7 +74,8 @@ def linearizable_protocols(messages: int) -> tuple[int, int]:
     linearizable = 0
     for replicas in every_protocol(messages):
         tried += 1
-        linearizable += all(is_linearizable(responses_of(replicas, run, messages)) for run in runs)
+        if all(is_linearizable(responses_of(replicas, run, messages)) for run in runs):
+            linearizable += 1
     return linearizable, tried
 
 

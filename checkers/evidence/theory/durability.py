@@ -35,14 +35,17 @@ def difference(scheme: Scheme, switches: Switches) -> str:
     name = f"{scheme.replicas} replicas, min.insync.replicas={scheme.needed}"
     losses = sum(run.losses for run in runs)
     expected = sum(run.hours for run in runs) * chain.losses_per_year / HOURS_PER_YEAR
-    at_most = pdtr(losses, expected)
+    at_most = pdtr(losses, expected)  # the cumulative Poisson distribution
     fewer = pdtr(losses - 1, expected) if losses else 0
     if not (at_most >= (1 - CONFIDENCE) / 2 and fewer < (1 + CONFIDENCE) / 2):
         return f"{name}: the cluster loses records {losses} times, where the chain expects {expected:.1f}"
     shares = [run.hours_unavailable / run.hours for run in runs]
-    half = stdtrit(RUNS - 1, (1 + CONFIDENCE) / 2) * np.std(shares, ddof=1) / RUNS**0.5
-    if abs(np.mean(shares) - chain.unavailable) > half:
-        problem = f"{np.mean(shares):.4f} ± {half:.4f} of the time, where the chain expects {chain.unavailable:.4f}"
+    # The confidence interval of the mean. `stdtrit` gives the quantile of Student's t distribution.
+    half_width = stdtrit(RUNS - 1, (1 + CONFIDENCE) / 2) * np.std(shares, ddof=1) / RUNS**0.5
+    if abs(np.mean(shares) - chain.unavailable) > half_width:
+        problem = (
+            f"{np.mean(shares):.4f} ± {half_width:.4f} of the time, where the chain expects {chain.unavailable:.4f}"
+        )
         return f"{name}: the cluster refuses writes for {problem}"
     return ""
 

@@ -76,7 +76,8 @@ def compare_producers(formula: Formula) -> TrialResult:
         subject = f"seed {seed}: batches per µs with {pipeline} and {hardware}"
         if problem := differs(expected, rate, subject, TOLERANCE_AT_LIMITS):
             return TrialResult(f"{seed + 1} producers", problem)
-        far_off += filter(None, [differs(expected, rate, subject)])
+        if deviation := differs(expected, rate, subject):
+            far_off.append(deviation)
     near = f"{PRODUCERS - len(far_off)} of {PRODUCERS} producers with random settings within {TOLERANCE:.0%}"
     problem = "; ".join(far_off) if len(far_off) * 20 > PRODUCERS else ""
     return TrialResult(f"{near}, and all within {TOLERANCE_AT_LIMITS:.0%}", problem)

@@ -141,7 +141,8 @@ def formulas_agree_with_simulations() -> TrialResult:
 
 def constant_service_waits_as_long_as_random() -> TrialResult:
     """The formula of M/M/1 for M/D/1, where customers wait half as long."""
-    return TrialResult("M/D/1", outside_interval(CASES[4]._replace(formula=mmc(0.7, 1.0))))
+    case = next(case for case in CASES if case.name == "M/D/1")
+    return TrialResult("M/D/1", outside_interval(case._replace(formula=mmc(0.7, 1.0))))
 
 
 def outside_interval(case: Case) -> str:
@@ -149,9 +150,11 @@ def outside_interval(case: Case) -> str:
     samples = np.array([simulate(case, seed) for seed in range(REPLICATIONS)])
     expected = case.formula.waiting_time, case.formula.refused
     for name, values, formula in zip(("waiting time", "share of refused customers"), samples.T, expected, strict=True):
-        half = stdtrit(REPLICATIONS - 1, (1 + CONFIDENCE) / 2) * values.std(ddof=1) / REPLICATIONS**0.5
-        if abs(values.mean() - formula) > half:
-            return f"{case.name}: the {name} is {formula:.3f}, but {values.mean():.3f} ± {half:.3f} in simulations"
+        half_width = stdtrit(REPLICATIONS - 1, (1 + CONFIDENCE) / 2) * values.std(ddof=1) / REPLICATIONS**0.5
+        if abs(values.mean() - formula) > half_width:
+            return (
+                f"{case.name}: the {name} is {formula:.3f}, but {values.mean():.3f} ± {half_width:.3f} in simulations"
+            )
     return ""
 
 
@@ -163,8 +166,8 @@ def simulate(case: Case, seed: int) -> tuple[float, float]:
         before = serve(arrivals, exponential(case.rate_before)(chance, CUSTOMERS).tolist())
         arrivals = [visit.departure for visit in before]
     visits = serve(arrivals, case.service(chance, CUSTOMERS).tolist(), case.servers, case.room)
-    counted = [visit.start - visit.arrival for visit in visits if visit.arrival >= arrivals[WARM_UP]]
-    return sum(counted) / len(counted), 1 - len(counted) / (CUSTOMERS - WARM_UP)
+    waits = [visit.start - visit.arrival for visit in visits if visit.arrival >= arrivals[WARM_UP]]
+    return sum(waits) / len(waits), 1 - len(waits) / (CUSTOMERS - WARM_UP)
 
 
 def checks() -> Iterator[GuaranteeCheck]:
