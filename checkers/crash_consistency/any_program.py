@@ -17,7 +17,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import accumulate
-from math import prod
+from math import ceil, prod
 from pathlib import Path
 
 from logproof.checkers.environment.choices import Choices, EveryPath, choices_from_seed
@@ -117,8 +117,8 @@ def simple_crashes(program: RecordedProgram, medium: Medium) -> Iterator[Crash]:
     """Yield the crashes that keep all or nothing of the unflushed names, and of the unflushed data."""
     for keeps_names, keeps_data in SIMPLE:
         for change, disk in some_crash_points(program, medium):
-            left = disk.image_after_crash(keeps_names=keeps_names, keeps_data=keeps_data)
-            yield Crash(change, program.acknowledged_before(change), left)
+            image = disk.image_after_crash(keeps_names=keeps_names, keeps_data=keeps_data)
+            yield Crash(change, program.acknowledged_before(change), image)
 
 
 def random_crashes(program: RecordedProgram, medium: Medium) -> Iterator[Crash]:
@@ -181,7 +181,7 @@ def some_crash_points(program: RecordedProgram, medium: Medium) -> Iterator[tupl
     """The crash points of a program. Of a long one, only the first, evenly spaced later ones, and the last."""
     last = len(program.changes) + 1
     half = MOMENTS_MAX // 2
-    stride = max(-(-(last - half) // half), 1)
+    stride = max(ceil((last - half) / half), 1)
     for change, disk in crash_points(program, medium):
         if change <= half or (last - change) % stride == 0:
             yield change, disk

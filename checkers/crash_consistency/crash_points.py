@@ -145,14 +145,17 @@ def crash_points(bounds: CrashBounds) -> CrashPoints:
     search = _Search(bounds.medium, bounds.outcomes_max)
     finding = None
     reason = ""
+    verdict: VerdictName = "holds"
     try:
         search.run(bounds, _Start())
-    except _FindingReached as found:
-        finding = found.finding
+    except _FindingReached as error:
+        verdict = "violated"
+        finding = error.finding
     except _TooManyOutcomes as error:
+        verdict = "unknown"
         reason = str(error)
     return CrashPoints(
-        verdict="violated" if finding else "unknown" if reason else "holds",
+        verdict=verdict,
         bounds=bounds,
         programs=search.programs,
         points=search.points,
@@ -201,7 +204,8 @@ class _Search:
     def run(self, bounds: CrashBounds, start: _Start) -> None:
         """Run all programs from a start, the shortest first. A program ends at a step without effect."""
         frontier = Counter({self._first_state(bounds, start): 1})
-        self.programs += not bounds.prepared
+        if not bounds.prepared:
+            self.programs += 1  # the empty program, which only opens the log
         for _ in range(bounds.length_max):
             reached = Counter[bytes]()
             for state, ways in frontier.items():
@@ -260,20 +264,20 @@ class _Search:
             return
         self._seen_points.add(moment)
         self.points += 1
-        operation = disk.operations + (what == END)
+        operation = disk.operations + 1 if what == END else disk.operations
         checked = self._results.setdefault(point.allowed, {})
         for image, lost in self._crash_images(disk, point.program):
             recovered = self.recovery.recover(image)
             if id(recovered) not in checked:
                 checked[id(recovered)] = log_after_crash(recovered, point.allowed)
-            left = checked[id(recovered)]
-            if left is None or (isinstance(left, ExpectedLog) and afterwards is None):
+            log_or_problem = checked[id(recovered)]
+            if log_or_problem is None or (isinstance(log_or_problem, ExpectedLog) and afterwards is None):
                 continue
-            lives = (*point.start.runs, CrashedRun(point.program, Crash(operation, what, lost)))
-            if isinstance(left, str):
-                raise _FindingReached(CrashViolation(lives, left))
+            runs = (*point.start.runs, CrashedRun(point.program, Crash(operation, what, lost)))
+            if isinstance(log_or_problem, str):
+                raise _FindingReached(CrashViolation(runs, log_or_problem))
             if afterwards is not None:
-                self._continue_after_crash(afterwards, _Start(image, point.state.after_crash(left), lives))
+                self._continue_after_crash(afterwards, _Start(image, point.state.after_crash(log_or_problem), runs))
 
     def _continue_after_crash(self, bounds: CrashBounds, start: _Start) -> None:
         """Run programs on a disk that a crash has left, unless they have been run on it."""

@@ -63,7 +63,7 @@ class Cleanings:
         """Whether the cleaner knows what is dirty. It does not after the log was replaced by another one."""
 
     def compact(self) -> None:
-        """Raises Mismatch."""
+        """Compact the log. Raises Mismatch if that changes, removes or keeps a record that it must not."""
         subject = self.subject
         writer = self.subject.writer
         before = subject.expected
@@ -80,14 +80,15 @@ class Cleanings:
         new = stored_records(subject.expected.batches)
         replaced = discarded_offsets(before, old, self.end)
         for offset, (header, record) in new.items():
-            was = old.get(offset)
-            if was is None or (was[1], identity_of(was[0])) != (record, identity_of(header)):
+            old_header, old_record = old.get(offset, (None, None))
+            if old_header is None or (old_record, identity_of(old_header)) != (record, identity_of(header)):
                 raise Mismatch(f"compaction has changed the record at offset {offset}, or its batch")
         for offset in sorted(old.keys() - new.keys() - replaced):
             if offset >= before.start and not self.has_expired(offset, old, new):
                 raise Mismatch(f"compaction has removed the record at offset {offset}")
-        if self.is_thorough and (left := discarded_offsets(before, new, end)):
-            raise Mismatch(f"compaction has kept the record at offset {min(left)}, which is aborted or replaced")
+        surplus = discarded_offsets(before, new, end) if self.is_thorough else set()
+        if surplus:
+            raise Mismatch(f"compaction has kept the record at offset {min(surplus)}, which is aborted or replaced")
 
     def compare_dirty_share(self, end: int) -> None:
         """A cleaning is due if enough of what it would read is dirty."""

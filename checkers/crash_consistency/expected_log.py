@@ -173,11 +173,11 @@ def producers_of(batches: Iterable[bytes]) -> tuple[ExpectedProducer, ...]:
         if header.is_control:
             producers[producer.id] = replace(producer, transaction_start=None)
             continue
-        sent = (*producer.batches, (header.last_sequence, header.last_offset))[-BATCHES_KEPT:]
-        begun = producer.transaction_start
-        if begun is None and header.is_transactional:
-            begun = header.base_offset
-        producers[producer.id] = replace(producer, batches=sent, transaction_start=begun)
+        last_batches = (*producer.batches, (header.last_sequence, header.last_offset))[-BATCHES_KEPT:]
+        transaction_start = producer.transaction_start
+        if transaction_start is None and header.is_transactional:
+            transaction_start = header.base_offset
+        producers[producer.id] = replace(producer, batches=last_batches, transaction_start=transaction_start)
     return tuple(producers[id_] for id_ in sorted(producers))
 
 

@@ -72,11 +72,11 @@ def read_by_offset(subject: FailingLog) -> None:
         bytes_max = max(1, sum(map(len, due[:count])) + spare)
         fitting = len(due[:count]) + spare
         actual = log.read(offset, bytes_max, isolation)
-        if actual != due[: max(fitting, 1)]:
-            offsets = [
-                [peek_header(data).base_offset for data in batches] for batches in (actual, due[: max(fitting, 1)])
-            ]
-            raise Mismatch(f"a read of {bytes_max} bytes at offset {offset} returns {offsets[0]}, not {offsets[1]}")
+        wanted = due[: max(fitting, 1)]  # the first batch is returned even if it is too large
+        if actual != wanted:
+            actual_bases = [peek_header(data).base_offset for data in actual]
+            wanted_bases = [peek_header(data).base_offset for data in wanted]
+            raise Mismatch(f"a read of {bytes_max} bytes at offset {offset} returns {actual_bases}, not {wanted_bases}")
 
 
 def read_by_time(subject: FailingLog) -> None:
@@ -132,7 +132,7 @@ def read_aborted_transactions(subject: FailingLog) -> None:
         for producer, first, last in readable_aborted_transactions(aborted, actual):
             if first < high and last >= low and (producer, last) not in reported:
                 raise Mismatch(f"the transaction from {first} to {last} is not named as aborted in {low} to {high}")
-        if unexpected := reported - {
-            (producer, last) for producer, first, last in aborted if first < high and last >= low
-        }:
-            raise Mismatch(f"the transaction that ends at {min(unexpected)[1]} is named as aborted in {low} to {high}")
+        overlapping = {(producer, last) for producer, first, last in aborted if first < high and last >= low}
+        if unexpected := reported - overlapping:
+            _, marker_offset = min(unexpected)
+            raise Mismatch(f"the transaction that ends at {marker_offset} is named as aborted in {low} to {high}")

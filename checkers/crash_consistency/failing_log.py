@@ -26,7 +26,7 @@ class Mismatch(Exception):
 
 
 def require_equal(what: str, found: object, expected: object) -> None:
-    """Raises Mismatch."""
+    """Raise Mismatch unless a value is the expected one."""
     if found != expected:
         raise Mismatch(f"{what} is {found!r}, where {expected!r} would be right")
 
@@ -57,7 +57,7 @@ def generate_config(choices: Choices) -> LogConfig:
 
 
 class FailingLog:
-    """The methods without parameters are operations of a program. All raise Mismatch."""
+    """A log on a disk that fails. The methods without parameters are operations of a program. All raise Mismatch."""
 
     def __init__(self, choices: Choices, switches: LogSwitches) -> None:
         """Open an empty log."""
@@ -100,7 +100,7 @@ class FailingLog:
     def compare(self, allowed: Allowed = ()) -> None:
         """Compare the open log with what is allowed, or expected. An epoch may have begun that has no batch yet."""
         actual = contents(self.log)
-        written = tuple(entry for entry in actual.epochs if entry[1] < actual.end)
+        written = tuple((epoch, start) for epoch, start in actual.epochs if start < actual.end)
         allowed = allowed or outcome_when_idle(replace(self.expected, flushed_end=self.expected.end))
         if problem := problem_of(replace(actual, epochs=written), allowed):
             raise Mismatch(problem)
@@ -118,22 +118,23 @@ class FailingLog:
     def recover(self, disk: SimulatedDisk, allowed: Allowed) -> None:
         """Open the log, which must be one that is allowed. If that fails, power fails as well."""
         self.recoveries += 1
-        left = log_after_crash(self.recovery.recover(disk.image), allowed)
-        if isinstance(left, str):
-            raise Mismatch(f"after a recovery, {left}")
+        survivor = log_after_crash(self.recovery.recover(disk.image), allowed)
+        if isinstance(survivor, str):
+            raise Mismatch(f"after a recovery, {survivor}")
         known = self.writer.durable_state
         now = self.writer.now
-        if left is not None and disk is self.disk:  # Power has not failed, so there may be more than would survive it.
-            left = replace(left, flushed_end=min(left.flushed_end, known.log.flushed_end))
+        if survivor is not None and disk is self.disk:
+            # Power has not failed, so there may be more than would survive it.
+            survivor = replace(survivor, flushed_end=min(survivor.flushed_end, known.log.flushed_end))
         try:
-            self.writer = Writer(disk, self.recovery, known.after_crash(left or ExpectedLog()))
+            self.writer = Writer(disk, self.recovery, known.after_crash(survivor or ExpectedLog()))
         except (Crashed, DiskError):
             disk.capacity = None
-            self.recover(disk.crash(self.choices), allowed if left is None else outcome_when_idle(left))
+            self.recover(disk.crash(self.choices), allowed if survivor is None else outcome_when_idle(survivor))
             return
         self.disk = disk
         self.writer.now = now
-        if left is None:  # All of it was about to go, and a part may have gone.
+        if survivor is None:  # All of it was about to go, and a part may have gone.
             step = self.writer.truncate_fully_to(allowed[-1].log.end)
             self.do(replace(step, allowed_meanwhile=allowed), is_readable=False)
 

@@ -155,16 +155,16 @@ class _Segments:
 
 def _faults(layout: Layout, batches: Sequence[tuple[BatchShape, bytes]], make: MakeSegment) -> Iterator[str]:
     """The result of each lookup and comparison: what is wrong, or an empty string."""
-    world = _Segments(layout, batches, make)
+    segments = _Segments(layout, batches, make)
     count = len(batches)
-    segment, disk = world.segment(count)
-    yield from _lookups(segment, world.written)
+    segment, disk = segments.segment(count)
+    yield from _lookups(segment, segments.written)
     open_ended = indexes(segment)
     segment.complete()
     complete = indexes(segment)
-    yield from _lookups(segment, world.written)
+    yield from _lookups(segment, segments.written)
     segment.flush_all()
-    again = world.empty(disk)
+    again = segments.empty(disk)
     again.load_size(0)
     again.load_indexes()
     yield from _difference("read from files, they are", indexes(again), complete)
@@ -175,10 +175,11 @@ def _faults(layout: Layout, batches: Sequence[tuple[BatchShape, bytes]], make: M
         again.index_batch(stored.header, stored.position)
     yield from _difference("rebuilt, they are", indexes(again), open_ended)
     for kept in range(count):
-        cut, _ = world.segment(count)
+        cut, _ = segments.segment(count)
         cut.complete()
-        cut.truncate_to(world.written[kept].position, world.written[kept - 1].end_offset if kept else BASE_OFFSET)
-        expected = indexes(world.segment(kept)[0])
+        cut.truncate_to(segments.written[kept].position, segments.written[kept - 1].end_offset if kept else BASE_OFFSET)
+        shorter, _ = segments.segment(kept)
+        expected = indexes(shorter)
         yield from _difference(f"cut after {kept} batches, they are", indexes(cut), expected)
 
 
@@ -196,7 +197,7 @@ def _difference(subject: str, actual: object, expected: object) -> Iterator[str]
 def _lookups(segment: Segment, written: Sequence[_WrittenBatch]) -> Iterator[str]:
     """Compare the lookup of every offset and timestamp with a scan."""
     end = written[-1].end_offset if written else BASE_OFFSET
-    entries = indexes(segment)[0]
+    entries, _, _ = indexes(segment)
     for offset in range(BASE_OFFSET, end + 2):
         first_batch = next(segment.batches_from(offset), None)
         scanned = next((batch.position for batch in written if batch.end_offset > offset), None)

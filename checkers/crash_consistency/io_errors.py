@@ -133,7 +133,8 @@ class _Search:
         if self._bounds.fault is Fault.FULL:
             fill_at(disk, failing_operation)
         else:
-            disk.error_at, disk.failed_flush_drops = failing_operation, self._bounds.fault is Fault.DROPPED
+            disk.error_at = failing_operation
+            disk.failed_flush_drops = self._bounds.fault is Fault.DROPPED
         try:
             run(writer, program[-1])
         except DiskError:
@@ -204,7 +205,8 @@ def contents_in_memory(writer: Writer, *, is_cut: bool) -> RecoveredLog | Unusab
     end = in_memory.end
     if is_cut:
         end = peek_header(in_memory.batches[-1]).next_offset if in_memory.batches else in_memory.start
-    return replace(in_memory, end=end, epochs=tuple(entry for entry in in_memory.epochs if entry[1] < end))
+    epochs = tuple((epoch, start) for epoch, start in in_memory.epochs if start < end)
+    return replace(in_memory, end=end, epochs=epochs)
 
 
 def timed_problems(when: str, recovered: RecoveredLog | UnusableLog, allowed: Allowed) -> Iterator[tuple[str, str]]:

@@ -28,7 +28,8 @@ from logproof.model.log.records.control import ControlType, EndTransaction, enco
 from logproof.model.log.records.record import Record
 from logproof.model.log.validation import InvalidRecord, StaleLeaderEpoch, UnexpectedOffset
 
-IDEMPOTENT, TRANSACTIONAL = (0, 2), (3, 4, 5)
+IDEMPOTENT = 0, 2
+TRANSACTIONAL = 3, 4, 5
 """The ids of the producers."""
 KEYS: Final = b"key0", b"", b"\0\0\0\0", b"\0\0\0\1"
 """An empty key is a key, too. The last two are also the keys of the markers, which must not supersede them."""
@@ -37,7 +38,7 @@ COORDINATOR_EPOCH: Final = 1
 
 
 class LogClients:
-    """The methods without parameters are operations of a program. All raise Mismatch."""
+    """The writers of a log. The methods without parameters are operations of a program. All raise Mismatch."""
 
     def __init__(self, subject: FailingLog) -> None:
         """No producer has sent anything."""
@@ -59,7 +60,8 @@ class LogClients:
         ]
         if choices.happens("a tombstone", once_in=4):
             records[-1] = Record(len(records) - 1, records[-1].timestamp, records[-1].key, None)
-        if producer_id is not None and (seen := writer.producer(producer_id)) is not None:
+        seen = None if producer_id is None else writer.producer(producer_id)
+        if producer_id is not None and seen is not None:
             producer = Producer(producer_id, seen.epoch, writer.next_sequence(producer_id) % SEQUENCES)
             if seen.transaction_start is None and choices.happens("a new producer epoch", once_in=8):
                 producer = Producer(producer_id, seen.epoch + 1, 0)
@@ -75,7 +77,7 @@ class LogClients:
         return Batch(0, [record], producer=Producer(producer_id, epoch, -1), is_transactional=True, is_control=True)
 
     def append(self, batch: Batch) -> None:
-        """After an error, nothing is appended before the log is opened again."""
+        """Append a batch as the leader. After an error, nothing is appended before the log is opened again."""
         subject = self.subject
         data = encode(batch)
         log = subject.log
@@ -120,7 +122,8 @@ class LogClients:
         """The marker of producer 3 has the next epoch, as in version 2, and those of the others the same."""
         producer = self.choices.pick(TRANSACTIONAL, "producer")
         if (seen := self.subject.writer.producer(producer)) is not None:
-            self.append(self.marker(producer, seen.epoch + (producer == TRANSACTIONAL[0])))
+            epoch = seen.epoch + 1 if producer == TRANSACTIONAL[0] else seen.epoch
+            self.append(self.marker(producer, epoch))
 
     def fetch(self) -> None:
         """A follower gets a batch, after a gap or not, and maybe the beginning of the next one."""
@@ -135,7 +138,8 @@ class LogClients:
         rest = data[: self.choices.pick((0, 5, 30, len(data) - 1), "bytes of the next batch")]
         require_equal("the result of appending no whole batch", writer.log.append_as_follower(rest, writer.now), None)
         act = partial(writer.log.append_as_follower, fetched + rest, writer.now)
-        if (result := self.subject.do(replace(writer.append_as_follower(data, gap), act=act))) is not None:
+        result = self.subject.do(replace(writer.append_as_follower(data, gap), act=act))
+        if result is not None:
             header = peek_header(fetched)
             require_equal("the result of an append", result, Appended(header.base_offset, header.last_offset))
 
@@ -146,9 +150,11 @@ class LogClients:
         writer = self.subject.writer
         since = max(writer.opened_at, self.truncated_at)
         for seen in filter(None, map(writer.producer, (*IDEMPOTENT, *TRANSACTIONAL))):
-            due = {offset for _, offset in seen.batches if offset >= since or offset == seen.batches[-1][1]}
+            offsets = [offset for _, offset in seen.batches]
+            due = {offset for offset in offsets if offset >= since or offset == offsets[-1]}
             for data in writer.expected.appended_batches:
-                if (header := peek_header(data)).last_offset in due:
+                header = peek_header(data)
+                if header.last_offset in due:
                     result = writer.log.append_as_leader(data, writer.epoch, writer.now)
                     expected = Appended(header.base_offset, header.last_offset, is_duplicate=True)
                     require_equal("the result of a retry", result, expected)
@@ -187,6 +193,8 @@ class LogClients:
         config = self.subject.log.config
         now = self.subject.writer.now
         data = encode(batch)
+        # The rest of the batch takes a little more than 65 bytes, so it ends just beyond the limit.
+        large_value = bytes(min(config.segment_bytes, config.max_message_bytes) - 65)
         invalid = {
             "with a gap": replace(batch, last_offset=len(batch.records)),
             "with a wrong max timestamp": replace(batch, max_timestamp=now + 9),
@@ -201,9 +209,7 @@ class LogClients:
             "of a transaction without a producer": replace(batch, is_transactional=True),
             "with a negative producer epoch": replace(batch, producer=Producer(9, -1, 0)),
             "with a negative sequence number": replace(batch, producer=Producer(9, 0, -1)),
-            "that is too large": Batch(
-                0, [Record(0, now, b"k", bytes(min(config.segment_bytes, config.max_message_bytes) - 65))]
-            ),
+            "that is too large": Batch(0, [Record(0, now, b"k", large_value)]),
         }
         for what, wrong in invalid.items():
             self.refuse(f"a batch {what}", InvalidRecord, encode(wrong))
@@ -243,7 +249,7 @@ class LogClients:
             now -= self.choices.choose(2, "ms too early")
             log.expire_producers(now)
             is_open = {number: header.is_transactional and not header.is_control for number, header in last.items()}
-            left = {
+            unexpired = {
                 number for number, header in last.items() if is_open[number] or now - header.max_timestamp < idle_ms
             }
-            require_equal("the set of producers that have not expired", set(log.producers.entries), left)
+            require_equal("the set of producers that have not expired", set(log.producers.entries), unexpired)

@@ -38,18 +38,19 @@ class LogStartResult:
 
 def try_log_starts(seeds: range, operations: int, log_class: type[PartitionLog] = PartitionLog) -> LogStartResult:
     """Run this many random operations on a log for each seed."""
-    done = moves = 0
+    steps = moves = 0
     for runs, seed in enumerate(seeds, start=1):
-        world = _LogWithClock(choices_from_seed(seed), log_class)
+        subject = _LogWithClock(choices_from_seed(seed), log_class)
         for _ in range(operations):
-            before = world.log.log_start_offset
-            name = world.step()
-            done += 1
-            moves += world.log.log_start_offset != before
-            finding = world.problem(before)
+            before = subject.log.log_start_offset
+            name = subject.step()
+            steps += 1
+            if subject.log.log_start_offset != before:
+                moves += 1
+            finding = subject.problem(before)
             if finding:
-                return LogStartResult(runs, done, moves, f"seed {seed}, after {name}: {finding}")
-    return LogStartResult(len(seeds), done, moves)
+                return LogStartResult(runs, steps, moves, f"seed {seed}, after {name}: {finding}")
+    return LogStartResult(len(seeds), steps, moves)
 
 
 class _LogWithClock:

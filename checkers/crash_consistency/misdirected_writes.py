@@ -1,6 +1,6 @@
 """Every misdirected write in short programs: each write of their last step lands in every other place of the disk.
 
-Afterwards the log is opened again. There are three valid outcomes:
+Afterwards the log is opened again. There are three outcomes:
 - The fault is noticed: a step, the opening or a read raises an error, and an opening that fails changes nothing.
 - The log has everything that it must have after a crash at this moment. A write that was not flushed yet may be lost.
   Indexes, snapshots and lost epochs are made afresh from the batches.
@@ -78,7 +78,8 @@ def _try_program(program: Program, medium: Medium, config: LogConfig, result: Mi
             if path.result == NOTICED:
                 result.noticed += 1
             elif path.result == INTACT:
-                result.intact += bool(path.record)  # Without a choice, the operation was not a write.
+                if path.record:  # Without a choice, the operation was not a write.
+                    result.intact += 1
             else:
                 steps = ", ".join(operation.value for operation in program)
                 result.findings.append(

@@ -27,7 +27,8 @@ CONFIG = LogConfig(
     cleanup_policy=CleanupPolicy.COMPACT_DELETE,
 )
 """A segment has two batches. Every batch except the first has an index entry. Retention keeps one or two batches."""
-IDEMPOTENT, TRANSACTIONAL = 1, 2
+IDEMPOTENT = 1
+TRANSACTIONAL = 2
 """The ids of the two producers."""
 GAP = 1
 """How many offsets a follower's batch skips."""
@@ -112,11 +113,10 @@ def _truncate(writer: Writer) -> PendingOperation | None:
     expected = writer.expected
     least = max(expected.start, writer.compacted_to)
     present = [data for data in expected.batches if peek_header(data).next_offset > least]
-    return (
-        writer.truncate_to(max(peek_header(present[len(present) // 2]).base_offset, expected.start))
-        if present
-        else None
-    )
+    if not present:
+        return None
+    middle = peek_header(present[len(present) // 2])
+    return writer.truncate_to(max(middle.base_offset, expected.start))
 
 
 def _delete(writer: Writer, offset: int) -> PendingOperation | None:

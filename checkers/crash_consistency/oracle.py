@@ -58,8 +58,8 @@ def _surviving_log(recovered: RecoveredLog, expected: ExpectedLog) -> ExpectedLo
     if not recovered.batches and not recovered.producers:
         return ExpectedLog(end_min=recovered.end, start=recovered.start, flushed_end=recovered.end)
     cut = expected.prefix_up_to(recovered.end)
-    left = replace(cut, batches=recovered.batches, start=recovered.start, flushed_end=recovered.end)
-    return left if left.end == recovered.end else replace(left, end_min=recovered.end)
+    survivor = replace(cut, batches=recovered.batches, start=recovered.start, flushed_end=recovered.end)
+    return survivor if survivor.end == recovered.end else replace(survivor, end_min=recovered.end)
 
 
 def _problem_against(recovered: RecoveredLog, prefix: AllowedOutcome) -> str | None:
@@ -107,10 +107,10 @@ def _derived_state_problem(recovered: RecoveredLog, expected: ExpectedLog) -> st
 
 def same_producer(expected: ExpectedProducer, actual: ExpectedProducer) -> bool:
     """Whether the state of a producer is the expected one, with at least the last of its latest batches."""
-    same = (expected.id, expected.epoch, expected.transaction_start) == (
-        actual.id,
-        actual.epoch,
-        actual.transaction_start,
+    same = (
+        expected.id == actual.id
+        and expected.epoch == actual.epoch
+        and expected.transaction_start == actual.transaction_start
     )
     return same and expected.batches[-1:] == actual.batches[-1:] and set(actual.batches) <= set(expected.batches)
 

@@ -21,6 +21,17 @@ from logproof.model.log.records.batch import Batch, Compression, CorruptBatch, P
 from logproof.model.log.records.record import Record
 
 HEADER: Final = struct.Struct(">qiibIhiqqqhii")
+# The positions and bits are not imported from the model, so that the two readers can't share a mistake.
+LENGTH_AT: Final = 8
+LENGTH_END: Final = 12
+CRC_AT: Final = 17
+CRC_END: Final = 21
+CODEC_AT: Final = 22
+CODEC_MASK: Final = 0b111
+APPEND_TIME_BIT: Final = 1 << 3
+TRANSACTIONAL_BIT: Final = 1 << 4
+CONTROL_BIT: Final = 1 << 5
+DELETE_HORIZON_BIT: Final = 1 << 6
 LONGS: Final = range(-(1 << 63), 1 << 63)
 EDGES: Final = (
     Batch(0, [Record(0, 0, None, None)], last_offset=0, max_timestamp=0),
@@ -89,9 +100,8 @@ class Reader:
         count = record_reader.varint()
         headers = list[tuple[str, bytes | None]]()
         for _ in range(count):
-            headers.append(
-                (record_reader.take(record_reader.varint()).decode(errors="surrogateescape"), record_reader.field())
-            )
+            name = record_reader.take(record_reader.varint()).decode(errors="surrogateescape")
+            headers.append((name, record_reader.field()))
         if count < 0 or record_reader.data or timestamp not in LONGS:
             raise Malformed
         return Record(offset, timestamp, key, value, tuple(headers))
@@ -100,29 +110,36 @@ class Reader:
 def read_plainly(data: bytes) -> Batch:
     """An uncompressed batch with the right CRC. Raises Malformed."""
     reader = Reader(data)
-    base, length, epoch, magic, _, flags, delta, first_ms, last_ms, *sender, count = HEADER.unpack(reader.take(61))
+    header = reader.take(HEADER.size)
+    base, length, epoch, magic, _, flags, delta, first_ms, last_ms, *sender, count = HEADER.unpack(header)
     is_valid = magic == 2 and min(base, delta, count) >= 0 and min(epoch, *sender) >= -1 and base + delta in LONGS
-    if not is_valid or flags & 7:
+    if not is_valid or flags & CODEC_MASK:
         raise Malformed
-    reader = Reader(reader.take(length - 49))
+    reader = Reader(reader.take(LENGTH_END + length - HEADER.size))
     records = list[Record]()
-    is_append_time = bool(flags & 8)
+    is_append_time = bool(flags & APPEND_TIME_BIT)
     for _ in range(count):
         record = reader.record(base, first_ms)
-        if not (records[-1].offset if records else base - 1) < record.offset <= base + delta:
+        previous_offset = records[-1].offset if records else base - 1
+        if not previous_offset < record.offset <= base + delta:
             raise Malformed
-        records.append(
-            Record(
-                record.offset, last_ms if is_append_time else record.timestamp, record.key, record.value, record.headers
-            )
-        )
+        timestamp = last_ms if is_append_time else record.timestamp
+        records.append(Record(record.offset, timestamp, record.key, record.value, record.headers))
     if reader.data:
         raise Malformed
     return Batch(
-        base, tuple(records), epoch, None if sender == [-1] * 3 else Producer(*sender), Compression.NONE,
-        TimestampType(is_append_time), bool(flags & 16), bool(flags & 32), first_ms if flags & 64 else None,
-        base + delta, last_ms,
-    )  # fmt: skip
+        base,
+        tuple(records),
+        leader_epoch=epoch,
+        producer=None if sender == [-1] * 3 else Producer(*sender),
+        compression=Compression.NONE,
+        timestamp_type=TimestampType(is_append_time),
+        is_transactional=bool(flags & TRANSACTIONAL_BIT),
+        is_control=bool(flags & CONTROL_BIT),
+        delete_horizon_ms=first_ms if flags & DELETE_HORIZON_BIT else None,
+        last_offset=base + delta,
+        max_timestamp=last_ms,
+    )
 
 
 def variants_of(data: bytes) -> Iterator[bytes]:
@@ -136,14 +153,19 @@ def variants_of(data: bytes) -> Iterator[bytes]:
             data[:position] + data[position + 1 :],
             data[: position + 1] + data[position:],
         ):
-            changed += resized, resized[:8] + struct.pack(">i", len(resized) - 12) + resized[12:]
-    for variant in changed:
-        end = 12 + int.from_bytes(variant[8:12], "big")
-        yield (
-            variant[:17] + struct.pack(">I", google_crc32c.value(variant[21:end])) + variant[21:]
-            if len(variant) > 21
-            else variant
-        )
+            changed += resized, with_right_length(resized)
+    yield from map(with_right_crc, changed)
+
+
+def with_right_length(data: bytes) -> bytes:
+    return data[:LENGTH_AT] + struct.pack(">i", len(data) - LENGTH_END) + data[LENGTH_END:]
+
+
+def with_right_crc(data: bytes) -> bytes:
+    if len(data) <= CRC_END:
+        return data
+    end = LENGTH_END + int.from_bytes(data[LENGTH_AT:LENGTH_END], "big")
+    return data[:CRC_AT] + struct.pack(">I", google_crc32c.value(data[CRC_END:end])) + data[CRC_END:]
 
 
 def compare_readers(count: int, read: Callable[[bytes], Batch] = decode) -> BatchesResult:
@@ -153,7 +175,8 @@ def compare_readers(count: int, read: Callable[[bytes], Batch] = decode) -> Batc
     batches = (*EDGES, *(random_batch(choices, Compression.NONE) for _ in range(count)))
     for batch in batches:
         for data in variants_of(encode(batch)):
-            if len(data) > 22 and 0 < data[22] & 7 <= max(Compression):
+            is_compressed = len(data) > CODEC_AT and 0 < data[CODEC_AT] & CODEC_MASK <= max(Compression)
+            if is_compressed:
                 continue
             variants += 1
             try:

@@ -108,8 +108,8 @@ def random_log(choices: Choices) -> OriginalLog:
     elif ending == "power fails":
         disk.crash_at = disk.operations + choices.between(1, 12, "operations of the disk")
         with suppress(Crashed):
-            while run(writer, choices.pick(tuple(Operation), "last operation")) is not None:
-                pass
+            while True:  # until power fails
+                run(writer, choices.pick(tuple(Operation), "last operation"))
         disk = disk.crash(choices)
     recovered = recovery.recover(disk.image)
     assert isinstance(recovered, RecoveredLog), recovered
@@ -125,10 +125,10 @@ def random_damage(choices: Choices, image: Image) -> Damage:
     position = choices.between(0, max(len(content) - 1, 0), "byte")
     description, change = choices.pick(DAMAGES, "damage")
     changed = change(choices, content, position)
-    left = tuple((name, changed if name == path else data) for name, data in image)
+    files = tuple((name, changed if name == path else data) for name, data in image)
     if changed is None:
-        left = tuple(entry for entry in image if entry[0] != path)
-    return Damage(path, f"{description} at byte {position} of {len(content)}", left)
+        files = tuple((name, data) for name, data in image if name != path)
+    return Damage(path, f"{description} at byte {position} of {len(content)}", files)
 
 
 def flip_bit(choices: Choices, content: bytes, position: int) -> bytes:
@@ -185,9 +185,9 @@ def opening_problem(log: PartitionLog, disk: SimulatedDisk, damage: Damage, writ
         readable = [bytes(stored.data) for segment in log.segments for stored in segment.batches()]
     except CorruptBatch:
         return ""
-    left = {crc_protected_part(data) for data in readable if has_valid_crc(data)}
-    damaged = len(readable) - len(left)
-    lost = [data for data in written.batches if crc_protected_part(data) not in left]
+    intact = {crc_protected_part(data) for data in readable if has_valid_crc(data)}
+    damaged = len(readable) - len(intact)
+    lost = [data for data in written.batches if crc_protected_part(data) not in intact]
     if len(lost) > damaged:
         return f"the batches at {[peek_header(data).base_offset for data in lost]} are lost"
     if damage.path.endswith(LOG) and not was_scanned(log, damage.path):

@@ -128,7 +128,7 @@ class Recovery:
                 return UnusableLog(
                     f"a second recovery changes {changed_paths(image, disk.image) or 'what is in memory'}"
                 )
-            without = SimulatedDisk.from_image(tuple(entry for entry in image if not is_rebuildable(entry[0])))
+            without = SimulatedDisk.from_image(tuple((path, data) for path, data in image if not is_rebuildable(path)))
             rebuilt = contents(self.open(without))
         except (CorruptBatch, ValueError, OSError, AssertionError) as error:
             return UnusableLog(f"it can't be opened again: {type(error).__name__}: {error}")
@@ -154,16 +154,16 @@ def readable_aborted_transactions(aborted: Iterable[Aborted], recovered: Recover
     headers = [
         header for header in map(peek_header, recovered.batches) if header.record_count and not header.is_control
     ]
-    left = list[Aborted]()
+    readable = list[Aborted]()
     for producer, first, last in aborted:
-        of = [
+        offsets = [
             header.base_offset
             for header in headers
             if header.producer_id == producer and first <= header.base_offset < last
         ]
-        if of and last >= recovered.start:
-            left.append((producer, of[0], last))
-    return tuple(left)
+        if offsets and last >= recovered.start:
+            readable.append((producer, offsets[0], last))
+    return tuple(readable)
 
 
 def describe_derived_state(recovered: RecoveredLog) -> str:

@@ -100,7 +100,8 @@ class Writer:
         self._keeps = step.keeps
         result = step.act()
         self.expected = step.after()
-        self.allowed, self._keeps = outcome_when_idle(self.expected), self.expected.end
+        self.allowed = outcome_when_idle(self.expected)
+        self._keeps = self.expected.end
         self.high_watermark = min(max(self.high_watermark, self.expected.start), self.expected.end)
         assert self.log.log_end_offset == self.expected.end, (self.log.log_end_offset, self.expected.end)
         return result
@@ -120,7 +121,10 @@ class Writer:
     def next_sequence(self, producer_id: int) -> int:
         """The sequence number with which a producer's next batch begins."""
         seen = self.producer(producer_id)
-        return seen.batches[-1][0] + 1 if seen and seen.batches else 0
+        if seen is None or not seen.batches:
+            return 0
+        last_sequence, _ = seen.batches[-1]
+        return last_sequence + 1
 
     def append_as_leader(self, data: bytes) -> PendingOperation:
         """Append a batch, which is encoded with base offset 0."""
@@ -226,12 +230,12 @@ class Writer:
             )
         low = min(before.start, after.start)
         high = max(before.start, after.start)
-        # # After everything is removed, the start of the log comes from an older checkpoint, if there is one.
-        going = (
+        # After everything is removed, the start of the log comes from an older checkpoint, if there is one.
+        partly_deleted = (
             AllowedOutcome(before, low, low, high, is_being_deleted=True),
             AllowedOutcome(EMPTY_LOG, 0, 0, high, is_being_deleted=True),
         )
-        return PendingOperation(act, (*going, *outcome_when_idle(after)), lambda: after, 0)
+        return PendingOperation(act, (*partly_deleted, *outcome_when_idle(after)), lambda: after, 0)
 
     # ------------------------------------------------------------------------------------------------ cutting the start
 
@@ -251,7 +255,7 @@ class Writer:
         """Delete the first segments, as the retention settings demand."""
         before = self.expected
         start = start_after_retention(self.log, self.now)
-        # # Retention moves the start only to the beginning of a segment, and all earlier segments were flushed.
+        # Retention moves the start only to the beginning of a segment, and all earlier segments were flushed.
         flushed = max(before.flushed_end, start) if start > before.start else before.flushed_end
         after = replace(before, start=start, flushed_end=flushed)
         meanwhile = (AllowedOutcome(before, before.flushed_end, before.start, start),)
