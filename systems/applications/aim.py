@@ -20,6 +20,7 @@ PRECISION_SECONDS: Final = 0.02
 CORRECTIONS: Final[dict[Miss, float]] = {"early": 1.9, "late": 1 / 3}
 """A first delay is half of the time to an output, so the next longer one ends just before that."""
 UNHANDLED: Final = (-signal.SIGTERM, 128 + signal.SIGTERM)
+"""The exit codes of a process without a handler for SIGTERM, as Python and as a shell report them."""
 
 
 @dataclass(slots=True)
@@ -47,7 +48,7 @@ class Aim:
 
 
 def has_struck(misses: Sequence[Miss]) -> bool:
-    """A process that also ends without any work after a longer delay is one that abandons its message."""
+    """Whether two early signals count as a hit: a process that ends without work both times abandons its message."""
     return misses.count("early") > 1
 
 

@@ -102,7 +102,7 @@ class Task:
         if not self.is_numbered:
             return self.messages
         numbered = enumerate(self.messages, number * len(self.messages) + 1)
-        return tuple(message._replace(value=default_payload(number)) for number, message in numbered)
+        return tuple(message._replace(value=default_payload(message_id)) for message_id, message in numbered)
 
 
 @dataclass(frozen=True, slots=True)
@@ -165,6 +165,8 @@ def number_of(text: str) -> float:
 
 def field_of(value: object, path: str) -> object:
     """The value at a path with dots, or None."""
-    for name in (path,) if isinstance(value, dict) and path in value else path.split("."):
+    is_plain_key = isinstance(value, dict) and path in value  # a key may have dots itself
+    names = [path] if is_plain_key else path.split(".")
+    for name in names:
         value = value.get(name) if isinstance(value, dict) else None
     return value

@@ -10,7 +10,7 @@ from math import inf
 from typing import Final
 
 from logproof.checkers.results.scope import NotExamined
-from logproof.systems.applications.faults import COMMITS, Point
+from logproof.systems.applications.faults import COMMIT_MARGIN, COMMITS, Point
 from logproof.systems.applications.ledger import BrokenPromise, Due
 from logproof.systems.applications.patience import IDLE_SECONDS, Habits
 from logproof.systems.applications.payloads import DECODE_ADVICE
@@ -80,29 +80,25 @@ def first_habits(patience: float) -> Habits:
 
 
 async def run_baseline(trial: Trial, rounds: int | None = None) -> Baseline:
-    """Run so many rounds, or as many as take little time."""
+    """Run `rounds` rounds without faults, or by default as many as fit in a few seconds."""
     task = trial.task
     traffic = trial.traffic
     watch = SetupWatch(trial)
     is_reading = await trial.start(watch.is_certain)
     startup = trial.clock()
-    if is_reading and not (doubt := doubt_before_input(trial)):
+    doubt = doubt_before_input(trial) if is_reading else ""
+    if is_reading and not doubt:
         await trial.begin(())
         await wait_for_outputs(trial, watch)
-    if not is_reading or not doubt:
+    if not doubt:
         doubt = doubt_after_input(trial)
     if doubt:
         return Baseline(trial.outcome(None), trial.habits, doubt, refusals=tuple(traffic.refusals))
     if traffic.first_accepted_at < inf:
         startup = trial.fed_at = traffic.first_accepted_at
     commit = await wait_for_commit(trial) if not trial.ledger.missing else 0.0
-    times = sorted(
-        [
-            trial.fed_at,
-            *trial.output_times,
-            *(time for time, point in traffic.requests if point.api in ("Fetch", "Produce")),
-        ]
-    )
+    request_times = [time for time, point in traffic.requests if point.api in ("Fetch", "Produce")]
+    times = sorted([trial.fed_at, *trial.output_times, *request_times])
     idle = IDLE_SECONDS + 2 * max((later - earlier for earlier, later in pairwise(times)), default=0.0)
     if not trial.ledger.missing:
         trial.habits = Habits(idle, commit, startup, is_commit_suspect=trial.injector.commits.violation is not None)
@@ -136,7 +132,7 @@ async def wait_for_outputs(trial: Trial, watch: SetupWatch) -> None:
         )
         quiet = 2 * IDLE_SECONDS
         if trial.traffic.has_stages:
-            quiet += 1.2 * (committed_at - trial.fed_at)
+            quiet += COMMIT_MARGIN * (committed_at - trial.fed_at)
         has_ended = (
             trial.input.is_committed and bool(ledger.outputs) and trial.is_quiet(min(quiet, 2 * trial.habits.commit))
         )
@@ -153,7 +149,7 @@ async def wait_for_commit(trial: Trial) -> float:
 
     def has_ended() -> bool:
         times = commits()
-        return bool(times) and trial.is_quiet(max(LAST_COMMIT_SECONDS, 1.2 * times[0]))
+        return bool(times) and trial.is_quiet(max(LAST_COMMIT_SECONDS, COMMIT_MARGIN * times[0]))
 
     await trial.wait(lambda: trial.input.is_committed or not trial.traffic.has_offsets or has_ended())
     return max((later - earlier for earlier, later in pairwise([0.0, *commits()])), default=0.0)
@@ -176,7 +172,7 @@ async def run_later_rounds(trial: Trial, baseline: Baseline, rounds: int | None)
     """See how many rounds a trial can have. One that drops what it has seen before can have only one."""
     task = trial.task
     ledger = trial.ledger
-    began = trial.clock()
+    started_at = trial.clock()
     commits_all = trial.input.is_committed
     due = [ledger.as_due()]
     if task.spares_a_message:
@@ -187,7 +183,7 @@ async def run_later_rounds(trial: Trial, baseline: Baseline, rounds: int | None)
         if rounds is None and len(due) > 1 and task.expect == "input":
             baseline.habits = replace(trial.habits, rounds=ROUNDS_MAX)  # further rounds would teach nothing
             return
-        if rounds is None and len(due) > 1 and trial.clock() - began > seconds:
+        if rounds is None and len(due) > 1 and trial.clock() - started_at > seconds:
             break
         await trial.begin(())
         await trial.wait(lambda: has_ended_later_round(trial))
@@ -196,7 +192,7 @@ async def run_later_rounds(trial: Trial, baseline: Baseline, rounds: int | None)
             baseline.outcome = trial.outcome(violation) if violation else baseline.outcome
             break
         names = {output.name for output in ledger.as_due()}
-        earlier = {output.name for one in due for output in one}
+        earlier = {output.name for round_outputs in due for output in round_outputs}
         if task.expect == "baseline" and not names.isdisjoint(earlier):
             trial.habits = replace(trial.habits, awaits_commits=True)
         if not names or (trial.habits.awaits_commits and not commits_all):
@@ -211,7 +207,7 @@ async def run_later_rounds(trial: Trial, baseline: Baseline, rounds: int | None)
 async def learn_from_copies(trial: Trial, *, commits_all: bool) -> None:
     """See whether the application fetches and commits messages that it has had before. It may also end at them."""
     first = trial.instances[0]
-    quiet_seconds = trial.habits.idle + 1.2 * trial.habits.commit
+    quiet_seconds = trial.habits.idle + COMMIT_MARGIN * trial.habits.commit
     await trial.give_copies()
     await trial.wait(lambda: first.exits > 0 or trial.is_quiet(0 if trial.input.is_committed else quiet_seconds))
     if trial.input.is_taken and not first.exits:

@@ -70,7 +70,7 @@ def cause_of(task: Task, outcome: TrialResult) -> Cause:
 
 
 def causes_of_loss(task: Task, outcome: TrialResult) -> Iterator[Cause]:
-    """The likeliest first."""
+    """Why a message is lost. The likeliest first."""
     assert outcome.violation is not None
     actions = {fault.action for fault in outcome.happened}
     traits = outcome.traits
@@ -114,7 +114,7 @@ def causes_of_early_position(outcome: TrialResult) -> Iterator[Cause]:
 
 
 def causes_of_repetition(task: Task, outcome: TrialResult) -> Iterator[Cause]:
-    """The likeliest first."""
+    """Why a message is repeated. The likeliest first."""
     actions = {fault.action for fault in outcome.happened}
     traits = outcome.traits
     if "aborted input" in actions and "read_uncommitted" in traits:

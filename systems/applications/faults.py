@@ -81,6 +81,8 @@ OUTAGE_SECONDS, LONG_OUTAGE_SECONDS = 32.0, 310.0
 """The outages outlast request.timeout.ms, and the timeouts of transactions (60 s) and delivery (120 s, 300 s)."""
 RARE_COMMIT_SECONDS: Final = 2.0
 """A commit that takes longer gets faults only at its first request, since each has to be waited for."""
+COMMIT_MARGIN: Final = 1.2
+"""A wait for a commit lasts this many times as long as the commit took without faults."""
 
 
 class Point(NamedTuple):
@@ -160,12 +162,14 @@ def simpler(script: Script) -> Iterator[Script]:
     Holds stay, since they decide races.
     """
     *earlier, scenario = script.rounds
+    has_hold = any(fault.action == "hold" for fault in scenario)
+    faults_min = 2 if has_hold else 1
     for place, fault in enumerate(scenario):
         before = scenario[:place]
         rest = scenario[place + 1 :]
         if fault.action == "hold" and fault.at.number > 1:
             yield script._replace(rounds=(*earlier, (*before, fault._replace(at=Point(fault.at.api, 1)), *rest)))
-        elif fault.action != "hold" and len(scenario) > 1 + any(other.action == "hold" for other in scenario):
+        elif fault.action != "hold" and len(scenario) > faults_min:
             yield script._replace(rounds=(*earlier, (*before, *rest)))
 
 
@@ -205,26 +209,27 @@ class Planner:
         Faults are placed at the first two requests of each kind and at the last one, or else at all of them. A client
         with transactions of version 2 also gets its first refusals, lost responses and kills with version 1.
         """
-        last = Counter(point.api for point in self.requests)
+        totals = Counter(point.api for point in self.requests)
         points = [
             point
             for point in self.requests
-            if self.is_thorough or point.number in self._numbers(point.api, last[point.api])
+            if self.is_thorough or point.number in self._numbers(point.api, totals[point.api])
         ]
-        firsts = [
+        first_points = [
             point for point in points if self.is_thorough or (point.number == 1 and point.api != "Produce elsewhere")
         ]
-        singles = [(fault,) for point in points for fault in self._faults_at(point)]
-        singles.sort(
-            key=lambda single: (
-                single[0].at.number,
-                list(PHRASES).index(single[0].action),
-                single[0].at.api != "Produce",
-            )
-        )
-        overtaking = list(self._overtaken_writes(firsts if self._commits_rarely else points))
+        faults = [fault for point in points for fault in self._faults_at(point)]
+        faults.sort(key=lambda fault: (fault.at.number, list(PHRASES).index(fault.action), fault.at.api != "Produce"))
+        singles = [(fault,) for fault in faults]
+        overtaking = list(self._overtaken_writes(first_points if self._commits_rarely else points))
         likeliest = (*singles[:1], *self._lasting(), *overtaking[:1], *self._large_batches())
-        scenarios = (*likeliest, *singles, *self._split_inputs(), *overtaking, *self._two_instance_scenarios(firsts))
+        scenarios = (
+            *likeliest,
+            *singles,
+            *self._split_inputs(),
+            *overtaking,
+            *self._two_instance_scenarios(first_points),
+        )
         possible = [
             scenario
             for scenario in dict.fromkeys(scenarios)
@@ -232,13 +237,15 @@ class Planner:
         ]
         scripts = [Script((scenario,)) for scenario in possible]
         if "transactions of version 2" in self.traits:
-            old = (
+            version_1_scenarios = (
                 scenario
                 for scenario in possible
                 if kind_of(scenario) in ("refuse", "lose answer", "kill after", "kill unnoticed")
             )
             scripts += (
-                Script((scenario,), 1) for scenario in old if scenario[0].at in firsts and scenario[0].at.api != "Fetch"
+                Script((scenario,), 1)
+                for scenario in version_1_scenarios
+                if scenario[0].at in first_points and scenario[0].at.api != "Fetch"
             )
         return scripts
 
@@ -247,6 +254,7 @@ class Planner:
         return self.commit_seconds > RARE_COMMIT_SECONDS and not self.is_thorough
 
     def _numbers(self, api: str, last: int) -> tuple[int, ...]:
+        """The numbers of the requests of one kind that get faults."""
         if api == "Produce elsewhere" or (api in COMMITS and self._commits_rarely):
             return (1,)
         if api == "Fetch":
@@ -262,7 +270,8 @@ class Planner:
         if point.api != "Fetch":
             actions += ["kill after", "terminate before"] if is_first else ["kill after"]
         yield from (Fault(action, point) for action in actions)
-        yield from (Fault("refuse", point, error) for error in self._errors(point.api)[: None if is_first else 1])
+        errors = self._errors(point.api) if is_first else self._errors(point.api)[:1]
+        yield from (Fault("refuse", point, error) for error in errors)
         if point.api in WRITES:
             yield from (Fault("fail after", point, "REQUEST_TIMED_OUT"), Fault("cut off leader", point))
         elif point.number <= 2 and point.api != "TxnOffsetCommit":  # the next message is in hand then
@@ -276,11 +285,13 @@ class Planner:
         return tuple(error for error in REFUSALS[api] if api != "Produce" or error != unused)
 
     def _lasting(self) -> Iterator[Scenario]:
-        if (write := next((point for api in WRITES for point in self.requests if point.api == api), None)) is None:
+        write = next((point for api in WRITES for point in self.requests if point.api == api), None)
+        if write is None:
             return
-        usual = max(OUTAGE_SECONDS, round(1.2 * self.commit_seconds + 2))
+        usual = max(OUTAGE_SECONDS, round(COMMIT_MARGIN * self.commit_seconds + 2))
         yield (Fault("refuse always", write, "INVALID_RECORD", seconds=usual),)
-        for seconds in (usual, max(usual, LONG_OUTAGE_SECONDS)) if self.is_thorough else (usual,):
+        durations = (usual, max(usual, LONG_OUTAGE_SECONDS)) if self.is_thorough else (usual,)
+        for seconds in durations:
             yield (Fault("stall", write, seconds=seconds),)
             yield (Fault("outage", write, self._errors("Produce")[-1], seconds=seconds),)
 
@@ -289,7 +300,7 @@ class Planner:
         fetch = Point("Fetch", 1)
         write = Point("Produce", 1)
         large = (Fault("large batch", fetch),) if fetch in self.requests else ()
-        seconds = round(3 + 1.2 * self.commit_seconds + 2 * self.work_seconds)
+        seconds = round(3 + COMMIT_MARGIN * self.commit_seconds + 2 * self.work_seconds)
         for point in (write, Point("Produce", 2)):
             if point in self.requests:
                 yield *large, Fault("slow leader", point, seconds=seconds)
@@ -330,27 +341,29 @@ class Planner:
         if (offsets := Point("TxnOffsetCommit", 1)) in points:  # the next transaction may commit what was aborted
             yield Fault("refuse", offsets, "GROUP_AUTHORIZATION_FAILED"), Fault("kill after", Point("EndTxn", 2))
         totals = Counter(point.api for point in self.requests)
-        often = [
+        frequent_points = [
             point for point in points if point.api in WRITES or (point.api in COMMITS and not self._commits_rarely)
         ]
-        yield from ((Fault("add instance", point),) for point in points if point in often or point.api == "Fetch")
-        for point in often:
+        yield from (
+            (Fault("add instance", point),) for point in points if point in frequent_points or point.api == "Fetch"
+        )
+        for point in frequent_points:
             hold = Fault("hold", point, until=Point(point.api, max(totals[point.api], point.number + 1)))
             yield Fault("expel", point), Fault("add instance", point), hold
-        for point in often:
+        for point in frequent_points:
             errors = self._errors(point.api)
             if not self.is_thorough:  # a fatal one ends the process, as a kill does
                 errors = (errors[0], errors[-1]) if point.api in WRITES else errors[-1:]
-            firsts = [
+            first_faults = [
                 Fault("lose answer", point),
                 *(Fault("refuse", point, error) for error in errors),
                 Fault("expel", point),
             ]
-            again = Point(point.api, point.number + 1)
+            retry = Point(point.api, point.number + 1)
             commit = after(self.requests, point, COMMITS)
-            seconds = [Fault("kill before", again)]
+            second_faults = [Fault("kill before", retry)]
             if point.api in WRITES or self.is_thorough:
-                seconds.append(Fault("lose answer", again))
+                second_faults.append(Fault("lose answer", retry))
             if commit and not self._commits_rarely:
-                seconds.append(Fault("kill after", commit))
-            yield from product(firsts, seconds)
+                second_faults.append(Fault("kill after", commit))
+            yield from product(first_faults, second_faults)

@@ -24,8 +24,10 @@ from logproof.systems.wire.listeners import Serve
 
 CUT_SECONDS: Final = 0.3
 POLL_SECONDS: Final = 0.005
-REJOIN_SECONDS, REJOINED_SECONDS = 5.0, 0.3
-"""A late response waits so long for its consumer to join again, and so long after that."""
+REJOIN_SECONDS: Final = 5.0
+"""How long a late response waits for its consumer to join again."""
+REJOINED_SECONDS: Final = 0.3
+"""How long a late response waits after its consumer has joined again."""
 SHUTDOWN_SECONDS: Final = 3.0
 """How long a request is delayed while its process shuts down."""
 EXITS_MAX: Final = 2
@@ -36,13 +38,20 @@ AFTERWARDS: Final = ("kill after", "kill unnoticed", "lose answer", "late answer
 """The faults that come when the broker has responded."""
 
 
+class Poison(NamedTuple):
+    """The output that is refused whenever it is sent."""
+
+    topic: str
+    name: str
+
+
 class Lasting(NamedTuple):
     """A fault that goes on. If one record is refused, `poison` has its topic and its name."""
 
     fault: Fault
     instance: Instance
     ends_at: float
-    poison: tuple[str, str] | None
+    poison: Poison | None
     broker: int
 
 
@@ -179,11 +188,10 @@ class FaultInjector:
         """Whether a request commits what is committed, as clients do regularly. After a fault, it may be a retry."""
         if call.api != "OffsetCommit" or self.happened:
             return False
-        named = [part for part in call.partitions(call.body["topics"], "partitions") if part.partition is not None]
-        known = {
-            name: self.control.committed(call.body["group_id"], name) for name in {part.topic["name"] for part in named}
-        }
-        return all(known[part.topic["name"]].get(part.number, 0) == part.fields["committed_offset"] for part in named)
+        parts = [part for part in call.partitions(call.body["topics"], "partitions") if part.partition is not None]
+        topics = {part.topic["name"] for part in parts}
+        offsets = {topic: self.control.committed(call.body["group_id"], topic) for topic in topics}
+        return all(offsets[part.topic["name"]].get(part.number, 0) == part.fields["committed_offset"] for part in parts)
 
     def _has_input(self, response: Fields | None) -> bool:
         """Whether a fetch has returned records of an input. Those of other topics are work, too."""
@@ -207,7 +215,7 @@ class FaultInjector:
             return
         for batch in batches_in(call):
             names = self.traffic.names_in(batch)
-            if poison is None or (batch.topic["name"] == poison[0] and poison[1] in names):
+            if poison is None or (batch.topic["name"] == poison.topic and poison.name in names):
                 call.refused_partitions[batch.topic["name"], batch.number] = error_code(fault.error)
                 self.refused.update(names)
         if call.refused_partitions and (seconds := self.instances[0].runtime.refusal_seconds):
@@ -232,25 +240,23 @@ class FaultInjector:
             self.refused.update(name for _, name in names)
         elif fault.action in LASTING:
             names.sort(key=lambda pair: pair[0] not in self.topics.task.outputs)
-            poison = names[0] if names and fault.action == "refuse always" else None
+            poison = Poison(*names[0]) if names and fault.action == "refuse always" else None
             instance.exits = self.rejections = 0
             self.lasting = Lasting(fault, instance, traffic.clock() + fault.seconds, poison, call.broker)
         elif fault.action == "terminate before":
             instance.terminate(traffic.clock())
             await self._hold(lambda: False, SHUTDOWN_SECONDS)
         elif fault.action == "move leader":
-            for partition in [
-                partition
-                for partition, state in cluster.model.metadata.partitions.items()
-                if state.leader == call.broker
-            ]:
+            states = cluster.model.metadata.partitions
+            led_partitions = [partition for partition, state in states.items() if state.leader == call.broker]
+            for partition in led_partitions:
                 cluster.move_leader(partition)
         elif fault.action == "cut off leader":
             cluster.cut_off(call.broker)
             cluster.loop.call_later(CUT_SECONDS, cluster.reconnect, call.broker)
         elif fault.action == "rebalance":
-            began = [self.control.rebalance(group_id) for group_id in sorted(traffic.groups)]
-            instance.must_rejoin |= any(began) and "classic group" in traffic.traits
+            rebalances_started = [self.control.rebalance(group_id) for group_id in sorted(traffic.groups)]
+            instance.must_rejoin |= any(rebalances_started) and "classic group" in traffic.traits
         elif fault.action == "add instance":
             self.instances[-1].is_wanted = self.instances[-1].must_rejoin = True
         elif fault.action == "hold":  # the request that it waits for never comes if the application waits for this one
@@ -266,7 +272,8 @@ class FaultInjector:
             instance.process.send_signal(signal.SIGSTOP)
             self._end_later(fault, f"{instance.name} runs again", partial(instance.process.send_signal, signal.SIGCONT))
         elif fault.action in ("restart broker", "restart cluster"):
-            for victim in cluster.brokers if fault.action == "restart cluster" else (broker,):
+            victims = cluster.brokers if fault.action == "restart cluster" else (broker,)
+            for victim in victims:
                 if victim not in cluster.down:
                     cluster.kill(victim)
                     self._end_later(fault, f"broker {victim} starts again", partial(cluster.restart, victim))
@@ -285,10 +292,10 @@ class FaultInjector:
     def _terminate_later(self, fault: Fault, instance: Instance) -> None:
         loop = self.control.cluster.loop
         aim = self.aim = Aim(fault.seconds)
-        began = loop.time()
+        started_at = loop.time()
 
         def terminate() -> None:
-            aim.actual_seconds = loop.time() - began
+            aim.actual_seconds = loop.time() - started_at
             aim.awaits_effects = fault.at.api == "Fetch"  # after a commit, there may be no work left to aim at
             instance.terminate(self.traffic.clock())
 
@@ -318,10 +325,10 @@ class FaultInjector:
 
     async def _hold(self, is_over: Callable[[], bool], seconds: float) -> None:
         """Wait for something, but not for longer than some time. The longer it takes, the less often it looks."""
-        began = self.traffic.clock()
+        started_at = self.traffic.clock()
         self.holds += 1
         try:
-            while not is_over() and (waited := self.traffic.clock() - began) < seconds:
+            while not is_over() and (waited := self.traffic.clock() - started_at) < seconds:
                 await asyncio.sleep(POLL_SECONDS * (1 + waited))
         finally:
             self.holds -= 1

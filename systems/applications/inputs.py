@@ -99,7 +99,10 @@ class TopicInput:
         await self._topics.feed(messages, transactions, batch_records)
 
     def _begin_transactions(self) -> tuple[bool, ...]:
-        """An aborted copy before each batch, unless it is read and that is allowed. Fetches get all from then on."""
+        """Whether each copy of a batch commits. From now on, fetches are no longer limited to one batch.
+
+        An aborted copy comes first, unless the application reads aborted records and its promises allow that.
+        """
         self._instances[0].listeners.endpoints.fetch_bytes_max = 1 << 20
         has_aborts = "read_uncommitted" not in self._traffic.traits or "exactly-once" in self._topics.task.promises
         return (False, True) if has_aborts else (True,)

@@ -69,7 +69,7 @@ class Instance:
         self.positions: dict[Place, int] = {}
         """The offset from which its process has last fetched each partition of the input."""
         self.resumed: dict[Place, int] = {}
-        """The offset from which it has done so first."""
+        """The offset from which its process has first fetched each partition of the input."""
         self._killed: RunningProcess | None = None
         self._dead_members = set[tuple[str, int]]()
         self._dead_producers = set[str]()
@@ -117,10 +117,12 @@ class Instance:
             self._notice_deaths()
 
     def _start(self, now: float) -> None:
-        places = {"{bootstrap}": self.listeners.bootstrap_servers, "{directory}": str(self.directory / "files")}
-        command = [fill_placeholders(argument, places) for argument in self.application.command]
-        environment = {name: fill_placeholders(value, places) for name, value in self.application.environment.items()}
-        variables = {"KAFKA_BOOTSTRAP_SERVERS": places["{bootstrap}"], **self.variables}
+        placeholders = {"{bootstrap}": self.listeners.bootstrap_servers, "{directory}": str(self.directory / "files")}
+        command = [fill_placeholders(argument, placeholders) for argument in self.application.command]
+        environment = {
+            name: fill_placeholders(value, placeholders) for name, value in self.application.environment.items()
+        }
+        variables = {"KAFKA_BOOTSTRAP_SERVERS": placeholders["{bootstrap}"], **self.variables}
         self.listeners.drop_connections()
         self.starts += 1
         self.started_at = now
@@ -146,8 +148,8 @@ class Instance:
         endpoints = self.listeners.endpoints
         self._dead_members |= endpoints.members
         self._dead_producers |= endpoints.transactional_ids
-        for gone in (endpoints.members, endpoints.transactional_ids, self.positions, self.resumed):
-            gone.clear()
+        for process_state in (endpoints.members, endpoints.transactional_ids, self.positions, self.resumed):
+            process_state.clear()
         if is_noticed:
             self._notice_deaths()
 

@@ -120,9 +120,8 @@ class Ledger:
             if due.message is not None:
                 is_there = due.name in identities or has(due.message)
             else:
-                is_there = due.name.partition(" = ")[2] in identities or (
-                    due.name in refused and any(map(has, messages))
-                )
+                _, _, identity = due.name.partition(" = ")  # see `name_of`
+                is_there = identity in identities or (due.name in refused and any(map(has, messages)))
             if is_there:
                 self.dead_lettered.add(due.name)
         self._find_missing()
@@ -131,17 +130,16 @@ class Ledger:
     def current(self) -> list[tuple[str, Output]]:
         """The outputs of this round with their names, or the last one of each key."""
         if self.task.expect == "last-per-key":
-            return [
-                *{
-                    (output.topic, output.key) if output.topic else name: (name, output)
-                    for name, output in self.outputs
-                }.values()
-            ]
-        left = self._before.copy()
+            last_by_key: dict[object, tuple[str, Output]] = {}
+            for name, output in self.outputs:
+                key = (output.topic, output.key) if output.topic else name
+                last_by_key[key] = name, output
+            return list(last_by_key.values())
+        earlier_counts = self._before.copy()
         outputs = list[tuple[str, Output]]()
         for name, output in self.outputs:
-            left[name] -= 1
-            if left[name] < 0:
+            earlier_counts[name] -= 1
+            if earlier_counts[name] < 0:
                 outputs.append((name, output))
         return outputs
 
@@ -150,11 +148,11 @@ class Ledger:
         return [Due(name, key_of(output)) for name, output in self.current]
 
     def _find_missing(self) -> None:
-        left = Counter(name for name, _ in self.current)
+        unmatched_counts = Counter(name for name, _ in self.current)
         missing = list[Due]()
         for due in self.due:
-            left[due.name] -= 1
-            if left[due.name] < 0 and due.name not in self.dead_lettered:
+            unmatched_counts[due.name] -= 1
+            if unmatched_counts[due.name] < 0 and due.name not in self.dead_lettered:
                 missing.append(due)
         self.missing = missing
 
@@ -175,13 +173,14 @@ class Ledger:
             due = Counter(output.name for output in self.due) + self._allowed_copies
             totals = Counter(name for name, _ in self.outputs)
             counts = Counter(name for name, _ in current)
-            again = [
-                name
-                for name in counts
-                if (counts[name] > due[name] if due[name] else 0 < self._ever_due[name] < totals[name])
-            ]
-            if again:
-                return BrokenPromise("repeated", tuple(again))
+
+            def is_repeated(name: str) -> bool:
+                if due[name]:
+                    return counts[name] > due[name]
+                return 0 < self._ever_due[name] < totals[name]  # an output of an earlier round
+
+            if duplicates := tuple(filter(is_repeated, counts)):
+                return BrokenPromise("repeated", duplicates)
             topics = (
                 {output.topic for name, output in current if due[name]} if self.task.expect == "baseline" else set()
             )

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from math import inf
 from typing import Final
 
+from logproof.systems.applications.faults import COMMIT_MARGIN
 from logproof.systems.applications.injector import FaultInjector
 from logproof.systems.applications.inputs import Input
 from logproof.systems.applications.instances import Instance
@@ -117,7 +118,7 @@ class Patience:
         is_measured = habits.written is not None  # until then, `idle` is only a guess
         pace = habits.idle if is_measured else 0.0
         if has_fetched and traffic.has_offsets and not self.input.is_committed:
-            pace = max(pace, 1.2 * habits.commit)
+            pace = max(pace, COMMIT_MARGIN * habits.commit)
         if self.ledger.missing or not self.input.is_committed:
             pace += max(self.time_outs, self.injector.refusal_seconds)
         if has_fetched and not traffic.has_offsets and is_measured:  # it may do all its work again

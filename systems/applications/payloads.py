@@ -67,7 +67,8 @@ class Codec:
         is_compared = not topic or topic in self._task.inputs or topic in self._task.outputs
         if self._command is not None and is_compared and not is_json_document(payload):
             return run_decoder(self._command, topic, payload)
-        if self._task.is_fed and is_text(line := payload.removesuffix(b"\n")):  # --feed has added that newline
+        line = payload.removesuffix(b"\n")  # --feed has added that newline
+        if self._task.is_fed and is_text(line):
             return line
         return payload
 
@@ -90,7 +91,7 @@ def is_json_document(data: bytes) -> bool:
 
 @lru_cache(maxsize=4096)
 def run_decoder(command: str, topic: str, payload: bytes) -> bytes:
-    """Most payloads come in every trial, so each is decoded once. Raises UserError."""
+    """Run the command of --decode. It is cached, since most payloads come in every trial. Raises UserError."""
     subject = f"the command of --decode fails for {payload[:40]!r} of {topic or 'the input'}"
     try:
         printed = output_of(command, {"LOGPROOF_TOPIC": topic}, payload)

@@ -51,7 +51,7 @@ def printed_effects(command: str, directory: Path) -> list[bytes]:
 def output_of(command: str, variables: Mapping[str, str], given: bytes = b"") -> bytes:
     """What a command of the shell prints for some standard input. Raises CommandFailed."""
     try:
-        done = subprocess.run(  # noqa: S602 - the user's own command
+        process = subprocess.run(  # noqa: S602 - the user's own command
             command,
             shell=True,
             input=given,
@@ -62,9 +62,9 @@ def output_of(command: str, variables: Mapping[str, str], given: bytes = b"") ->
         )
     except subprocess.TimeoutExpired as error:
         raise CommandFailed(f"it took more than {COMMAND_SECONDS:.0f} s") from error
-    if done.returncode:
-        raise CommandFailed(describe_exit(done.returncode, done.stderr.decode(errors="replace")))
-    return done.stdout
+    if process.returncode:
+        raise CommandFailed(describe_exit(process.returncode, process.stderr.decode(errors="replace")))
+    return process.stdout
 
 
 def describe_exit(code: int, printed: str) -> str:

@@ -86,7 +86,7 @@ def messages_in(task: Task, lines: Iterable[Line]) -> Iterator[tuple[str, Messag
 
 
 def content_at(place: str, codec: Codec, message: Message) -> bytes | None:
-    """Raises UserError with the place."""
+    """The decoded payload of a message. Raises UserError, which names the message's place."""
     try:
         return codec.content_of(message)
     except UserError as error:
@@ -109,7 +109,8 @@ def large_batch(task: Task, round_number: int) -> Sequence[Message]:
     if task.expect != "input" or task.is_fed:
         return messages
     if task.is_numbered:
-        numbered = enumerate(messages * (LARGE_BATCH_FACTOR - 1), (round_number + 1) * 100 * len(messages))
+        first_id = (round_number + 1) * 100 * len(messages)  # far above the ids of the usual messages
+        numbered = enumerate(messages * (LARGE_BATCH_FACTOR - 1), first_id)
         messages += [message._replace(value=default_payload(number)) for number, message in numbered]
     more_keys: dict[tuple[str, bytes | None], Iterator[bytes]] = {}
     for topic in task.inputs:

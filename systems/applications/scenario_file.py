@@ -109,34 +109,24 @@ def version_for(task: Task, script: Script) -> Literal[2, 3, 4]:
     return 2 if actions.isdisjoint(SIMULATED_ONLY) else 3
 
 
+def saved_fault(fault: Fault) -> SavedFault:
+    until = None if fault.until is None else SavedPoint(*fault.until)
+    return SavedFault(fault.action, SavedPoint(*fault.at), fault.error, until, fault.seconds)
+
+
+def saved_record(message: Message, inputs: tuple[str, ...]) -> SavedRecord:
+    headers = tuple(
+        (saved_data(name.encode(errors="surrogateescape")), saved_data(value)) for name, value in message.headers
+    )
+    topic = "" if message.topic in inputs[:1] else message.topic
+    return SavedRecord(saved_data(message.key), saved_data(message.value), headers, topic)
+
+
 def encode_scenario(task: Task, script: Script) -> bytes:
     """The content of a file."""
     version = version_for(task, script)
-    *earlier, faults = (
-        tuple(
-            SavedFault(
-                fault.action,
-                SavedPoint(*fault.at),
-                fault.error,
-                fault.until and SavedPoint(*fault.until),
-                fault.seconds,
-            )
-            for fault in scenario
-        )
-        for scenario in script.rounds
-    )
-    records = tuple(
-        SavedRecord(
-            saved_data(message.key),
-            saved_data(message.value),
-            tuple(
-                (saved_data(name.encode(errors="surrogateescape")), saved_data(value))
-                for name, value in message.headers
-            ),
-            "" if message.topic in task.inputs[:1] else message.topic,
-        )
-        for message in task.messages
-    )
+    *earlier, faults = (tuple(map(saved_fault, scenario)) for scenario in script.rounds)
+    records = tuple(saved_record(message, task.inputs) for message in task.messages)
     saved = Saved(
         "logproof-scenario",
         version,
@@ -163,20 +153,20 @@ def load_scenario(path: Path) -> tuple[Task, Script]:
 
 
 def read_file(path: Path) -> bytes:
-    """Raises UserError."""
+    """The bytes of a file, which may be compressed. Raises UserError."""
     return b"".join(read_chunks(path, bytes_max=BYTES_MAX))
 
 
 def decode_scenario(data: bytes, path: Path) -> tuple[Task, Script]:
-    """Raises UserError."""
+    """The task and the script in the bytes of a file. Raises UserError, which names `path`."""
     try:
         saved = msgspec.json.decode(data, type=Saved)
         inputs = (saved.input,) if isinstance(saved.input, str) else saved.input
         messages = tuple(message_of(record, inputs) for record in saved.records)
-        if saved.expect == "input" and len({identity_of(message.value, saved.id) for message in messages}) < len(
-            messages
-        ):
-            raise UserError("each record must be unique")
+        if saved.expect == "input":
+            identities = {identity_of(message.value, saved.id) for message in messages}
+            if len(identities) < len(messages):
+                raise UserError("each record must be unique")
         task = Task(
             inputs,
             saved.outputs,
@@ -197,7 +187,9 @@ def decode_scenario(data: bytes, path: Path) -> tuple[Task, Script]:
 
 def message_of(saved: SavedRecord, inputs: tuple[str, ...]) -> Message:
     """A record of a file. Raises UserError."""
-    if (topic := saved.topic or next(iter(inputs), "")) not in (inputs or ("",)):
+    topics = inputs or ("",)  # a record for --feed has no topic
+    topic = saved.topic or topics[0]
+    if topic not in topics:
         raise UserError(f"the topic {topic!r} of a record must be an input")
     headers = (
         ((bytes_of(name) or b"").decode(errors="surrogateescape"), bytes_of(value)) for name, value in saved.headers
@@ -207,8 +199,8 @@ def message_of(saved: SavedRecord, inputs: tuple[str, ...]) -> Message:
 
 def fault_of(saved: SavedFault) -> Fault:
     """A fault of a file. Raises UserError."""
-    at, until = (None if point is None else Point(point.request, point.number) for point in (saved.at, saved.until))
-    assert at is not None
+    at = Point(saved.at.request, saved.at.number)
+    until = None if saved.until is None else Point(saved.until.request, saved.until.number)
     for point in (at, until or at):
         if point.api not in REFUSALS:
             raise UserError(f"the request {point.api!r} must be one of {', '.join(REFUSALS)}")

@@ -131,9 +131,9 @@ class Search:
             NotExamined(f"{kind} ({count})", "a fault's request never came", rule if kind in self.ran else "")
             for kind, count in sorted(self.not_reached.items())
         )
-        left = Counter(kind_of(script.rounds[-1]) for script in list(self.left))
-        skipped += (NotExamined(f"{kind} ({count})", self.ended_by) for kind, count in left.items())
-        if self.planned > 1 and not left and self.baseline is not None:
+        unfinished_kinds = Counter(kind_of(script.rounds[-1]) for script in list(self.left))
+        skipped += (NotExamined(f"{kind} ({count})", self.ended_by) for kind, count in unfinished_kinds.items())
+        if self.planned > 1 and not unfinished_kinds and self.baseline is not None:
             apis = sorted({point.api for point in self.baseline.requests} - self.faults.keys())
             skipped += (NotExamined(api, "no such request got a fault") for api in apis)
         if self.has_effects:
@@ -153,7 +153,8 @@ def search_application(application: Application, task: Task, options: SearchOpti
     """Search for a fault that makes an application break a promise. Raises UserError."""
     prepare_search(application, task, options)
     usual = 1 if application.port else min(JOBS_PER_CORE * processors(), JOBS_MAX // 2)
-    if not 1 <= (jobs := usual if options.jobs is None else options.jobs) <= JOBS_MAX:
+    jobs = usual if options.jobs is None else options.jobs
+    if not 1 <= jobs <= JOBS_MAX:
         raise UserError(f"jobs {jobs}: must be 1 to {JOBS_MAX}")
     if application.port and jobs > 1:
         raise UserError(f"jobs {jobs}: must be 1 with a fixed port, which only one cluster can have")
@@ -162,7 +163,7 @@ def search_application(application: Application, task: Task, options: SearchOpti
 
 
 def prepare_search(application: Application, task: Task, options: SearchOptions) -> None:
-    """Check what is asked, and make the directory that is kept. Raises UserError."""
+    """Validate the arguments, and create the directory of --keep. Raises UserError."""
     require_one_input(application, task)
     require_program(application.command)
     if not task.outputs and application.effects is None:
@@ -205,6 +206,12 @@ async def all_of(jobs: Iterable[Awaitable[T]], until: Callable[[], bool] = lambd
         for task in reversed(tasks):
             task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
+
+
+def children_cpu_seconds() -> float:
+    """The CPU time of all child processes that have ended."""
+    times = os.times()
+    return times.children_user + times.children_system
 
 
 class Searcher:
@@ -258,21 +265,21 @@ class Searcher:
         """Run without faults, and plan."""
         search = self.search
         script = self.options.script
-        first = await self.run_without_faults()
-        if self.lacks_a_last_round(first) and len(search.task.messages) > 1:
+        baseline = await self.run_without_faults()
+        if self.lacks_a_last_round(baseline) and len(search.task.messages) > 1:
             # Copies would show nothing: a service may accept and drop them after its producer has stopped.
             search.task = replace(search.task, spares_a_message=True)
-            first = await self.run_without_faults()
-        if self.lacks_a_last_round(first):
+            baseline = await self.run_without_faults()
+        if self.lacks_a_last_round(baseline):
             search.skipped.append(NO_LATER_MESSAGE)
-        search.baseline = first
-        search.doubt = first.doubt
-        self.habits = first.habits
-        search.notes |= {f"without a fault, the brokers refused {refusal}": None for refusal in first.refusals}
-        if first.outcome.violation is not None:
-            self.suspect(first.outcome)
-        elif not first.doubt:
-            search.left = [script] if script else self.plan(first)
+        search.baseline = baseline
+        search.doubt = baseline.doubt
+        self.habits = baseline.habits
+        search.notes |= {f"without a fault, the brokers refused {refusal}": None for refusal in baseline.refusals}
+        if baseline.outcome.violation is not None:
+            self.suspect(baseline.outcome)
+        elif not baseline.doubt:
+            search.left = [script] if script else self.plan(baseline)
             search.planned = len(search.left)
 
     def lacks_a_last_round(self, baseline: Baseline) -> bool:
@@ -302,9 +309,9 @@ class Searcher:
             runs.append(baseline())
         if not script and not search.task.is_fed:
             runs.append(probe())
-        before = os.times()
+        cpu_seconds_before = children_cpu_seconds()
         await all_of(runs, until=lambda: any(result.doubt for result in baselines))
-        is_light = sum(os.times()[2:4]) - sum(before[2:4]) < LIGHT_SECONDS * len(runs)
+        is_light = children_cpu_seconds() - cpu_seconds_before < LIGHT_SECONDS * len(runs)
         if is_light and self.options.jobs is None and not (self.application.port or search.task.spares_a_message):
             self.jobs *= 2
             self.slots = asyncio.Semaphore(self.jobs)
@@ -313,13 +320,13 @@ class Searcher:
     def plan(self, baseline: Baseline) -> list[Script]:
         """The scenarios for what the application does."""
         traits = baseline.outcome.traits
-        planned = Planner(
+        planner = Planner(
             baseline.requests, traits, self.habits.commit, baseline.work_seconds, self.options.is_thorough
         )
         self.search.skipped += baseline.not_planned
         if not self.application.has_one_instance:
-            return planned.plan()
-        return [script for script in planned.plan() if kind_of(script.rounds[0]) != "two instances"]
+            return planner.plan()
+        return [script for script in planner.plan() if kind_of(script.rounds[0]) != "two instances"]
 
     async def try_all(self) -> None:
         """Run the scenarios that are left, and examine what fails."""
@@ -359,18 +366,15 @@ class Searcher:
         while script is not None and not search.doubt:
             for scenario in script.rounds:
                 violation = violation or await trial.play(scenario)
-            if (
-                violation is not None
-                and not trial.injector.happened
-                and any(trial.rounds[:-1])
-                and not self.options.script
-            ):
-                self.waiting.insert(0, script)  # an earlier fault is to blame
+            has_only_earlier_faults = not trial.injector.happened and any(trial.rounds[:-1])
+            if violation is not None and has_only_earlier_faults and not self.options.script:
+                self.waiting.insert(0, script)  # its own faults are still untried
                 break
             self.count(script, trial, violation)
             has_room = len(trial.rounds) + 1 < self.habits.rounds and kind_of(trial.rounds[-1]) != "aborted input"
             alike = filter(script.shares_cluster_with, self.waiting)
-            if script := next(alike, None) if has_room and violation is None else None:
+            script = next(alike, None) if has_room and violation is None else None
+            if script is not None:
                 self.waiting.remove(script)
         if violation is None and len(trial.rounds) < self.habits.rounds and not search.doubt:
             violation = await trial.play(())
@@ -386,10 +390,10 @@ class Searcher:
         misses = self.misses.pop(script, [])
         if miss is not None and violation is None:
             misses.append(miss)
-            if again := next_attempt(script, misses):
-                self.misses[again] = misses
-                search.left.append(again)
-                self.waiting.append(again)
+            if retry := next_attempt(script, misses):
+                self.misses[retry] = misses
+                search.left.append(retry)
+                self.waiting.append(retry)
                 return
         if miss == "not reached":
             search.not_reached[kind] += 1
@@ -443,28 +447,33 @@ class Searcher:
         script = suspect.script
         scenario = tuple(fault for fault in script.rounds[-1] if fault in suspect.happened or fault.action == "hold")
         alone = self.options.script or script._replace(rounds=(in_the_order_of(suspect.requests, scenario),))
-        again = await self.repeats_of(alone, kind)
+        failures = await self.repeats_of(alone, kind)
         if len(script.rounds) > len(alone.rounds):  # it may need later messages, earlier ones, or earlier faults
-            calm = ((),) * (len(script.rounds) - 1)
-            for rounds in dict.fromkeys(((*calm, ()), (*calm, scenario), script.rounds)):
-                again = again or await self.repeats_of(script._replace(rounds=rounds), kind)
-        while again and not self.options.script and (smaller := list(simpler(again[0].script))):
-            tried = await all_of(self.repeats_of(candidate, kind) for candidate in smaller)
-            if len(best := max(tried, key=len)) < REPEATS:
+            fault_free_rounds = ((),) * (len(script.rounds) - 1)
+            for rounds in dict.fromkeys(((*fault_free_rounds, ()), (*fault_free_rounds, scenario), script.rounds)):
+                failures = failures or await self.repeats_of(script._replace(rounds=rounds), kind)
+        while failures and not self.options.script and (smaller := list(simpler(failures[0].script))):
+            attempts = await all_of(self.repeats_of(candidate, kind) for candidate in smaller)
+            if len(best := max(attempts, key=len)) < REPEATS:
                 break
-            again = best
-        if again and kind == "stuck" and self.search.planned and not again[0].happened and len(script.rounds) == 1:
+            failures = best
+        if (
+            failures
+            and kind == "stuck"
+            and self.search.planned
+            and not failures[0].happened
+            and len(script.rounds) == 1
+        ):
             advice = "if it has a fixed port, or files outside LOGPROOF_DIRECTORY, use --jobs 1"
-            last_line = again[0].printed.rpartition("\n")[2]
+            last_line = failures[0].printed.rpartition("\n")[2]
             detail = f" ({last_line})" if last_line else ""
             self.search.doubt = f"it worked at first, but not in later trials{detail}; {advice}"
-        elif again or kind != "stuck":
+        elif failures or kind != "stuck":
             self.search.findings = [finding for finding in self.search.findings if finding.outcome is not suspect]
-            self.keep(FoundViolation(again[0] if again else suspect, len(again), REPEATS))
+            self.keep(FoundViolation(failures[0] if failures else suspect, len(failures), REPEATS))
         elif self.search.planned:
             faults = "; ".join(map(str, scenario)) or "no fault"
-            self.search.notes[f"it was slow once, but not in {quantity(REPEATS, 'further run')}, after: {faults}"] = (
-                None
-            )
+            note = f"it was slow once, but not in {quantity(REPEATS, 'further run')}, after: {faults}"
+            self.search.notes[note] = None
         else:
             self.search.doubt = "it was stuck once without a fault, but not again; raise --patience"

@@ -131,7 +131,8 @@ def doubt_about_outputs(trial: Trial) -> str:
         return f"the command of --effects fails: {trial.effects_error}"
     if not ledger.outputs:
         return f"the application wrote nothing to {', '.join(task.outputs) or 'its effects'}; {why_no_output(trial)}"
-    value = ledger.outputs[0][1].value
+    _, first_output = ledger.outputs[0]
+    value = first_output.value
     first = (text_of(value) if isinstance(value, bytes) else str(value))[:80]
     lacks_id = all(identity_of(output.value, task.id_of_outputs) == "null" for _, output in ledger.outputs)
     if task.id_of_outputs is not None and lacks_id:
@@ -156,8 +157,7 @@ def why_no_output(trial: Trial) -> str:
 
 def doubt_about_fan_out(trial: Trial) -> str:
     """Why outputs can't be compared with the input: of several for one message, each would hide the loss of another."""
-    different = Counter(
-        name for name, *_ in {(name, output.topic, repr(output.value)) for name, output in trial.ledger.outputs}
-    )
-    name = next((due.name for due in trial.ledger.due if different[due.name] > 1), None)
+    distinct_outputs = {(name, output.topic, repr(output.value)) for name, output in trial.ledger.outputs}
+    counts = Counter(name for name, _, _ in distinct_outputs)
+    name = next((due.name for due in trial.ledger.due if counts[due.name] > 1), None)
     return "" if name is None else f"without faults, {name[:60]} has several outputs; use --expect baseline"

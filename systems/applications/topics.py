@@ -40,8 +40,10 @@ class Topics:
         self.messages: Sequence[Message] = ()
         """The messages of this round."""
         self.offsets: dict[Message, tuple[Place, int]] = {}
-        self.ends, self.committed = Counter[Place](), Counter[Place]()
-        """The offset after the last message, and the highest one that a group has committed."""
+        self.ends = Counter[Place]()
+        """The offset after the last message."""
+        self.committed = Counter[Place]()
+        """The highest offset that a group has committed."""
         self._producer_ids = count(FIRST_PRODUCER_ID)
         self._appended = defaultdict[Place, dict[int, Message]](dict)
         self._read = defaultdict[Place, list[StoredRecord]](list)
@@ -58,9 +60,8 @@ class Topics:
         places = defaultdict[Place, list[Message]](list)
         for number, message in enumerate(messages):
             partitions = self.task.partitions[message.topic]
-            places[
-                message.topic, number % partitions if message.key is None else partition_of(message.key, partitions)
-            ].append(message)
+            index = number % partitions if message.key is None else partition_of(message.key, partitions)
+            places[message.topic, index].append(message)
         return places
 
     def begin(self, messages: Sequence[Message]) -> None:
@@ -106,18 +107,18 @@ class Topics:
 
     def read(self, topics: Iterable[str]) -> list[Output]:
         """All that a consumer with read_committed can read of some topics, decoded. Raises UserError."""
-        new_outputs = list[Output]()
+        all_outputs = list[Output]()
         for topic in topics:
             for index in range(len(self.control.cluster.model.metadata.topics.get(topic, ()))):
-                known = self._read[topic, index]
+                records = self._read[topic, index]
                 with suppress(UserError):  # it has no leader now
-                    known += self.control.read(topic, index, known[-1].offset + 1 if known else 0)
+                    records += self.control.read(topic, index, records[-1].offset + 1 if records else 0)
                 outputs = self._decoded[topic, index]
-                for record in known[len(outputs) :]:
+                for record in records[len(outputs) :]:
                     value = record.value if topic in self.task.inputs else self.codec.decode(topic, record.value)
                     outputs.append(Output(topic, index, record.key, value))
-                new_outputs += outputs
-        return new_outputs
+                all_outputs += outputs
+        return all_outputs
 
     def read_commits(self, groups: Iterable[str]) -> bool:
         """Look at the committed offsets of some groups. Returns whether one has risen."""
@@ -129,11 +130,13 @@ class Topics:
         return self.committed != before
 
     def is_behind(self, message: Message | None, offsets: Mapping[Place, int]) -> bool:
-        """Whether some offsets are beyond a message, or beyond all."""
-        if message is not None and message not in self.offsets:
+        """Whether some offsets are beyond a message, or with None, beyond all messages."""
+        if message is None:
+            return all(offsets.get(place, 0) >= end for place, end in self.ends.items())
+        if message not in self.offsets:
             return False
-        ends = self.ends if message is None else {self.offsets[message][0]: self.offsets[message][1] + 1}
-        return all(offsets.get(place, 0) >= end for place, end in ends.items())
+        place, offset = self.offsets[message]
+        return offsets.get(place, 0) > offset
 
     def export(self, directory: Path) -> None:
         """Write the committed records of each topic to a file, as `kcat -J` does."""

@@ -63,13 +63,17 @@ class Traffic:
         """When each process has first fetched a partition of the input, and from which offset."""
         self.traits = set[Trait]()
         self.groups = set[str]()
-        self.written, self.fetched = set[str](), set[str]()
-        """Names of topics."""
+        self.written = set[str]()
+        """The topics that it has written to."""
+        self.fetched = set[str]()
+        """The topics that it has fetched from."""
         self.has_coordinator = False
         self.looked_up = set[str]()
         """The topics whose metadata it has asked for."""
-        self.recent_requests, self.recent_errors = Counter[str](), Counter[tuple[str, str]]()
-        """The requests of each API since the last progress, and their errors."""
+        self.recent_requests = Counter[str]()
+        """The requests of each API since the last progress."""
+        self.recent_errors = Counter[tuple[str, str]]()
+        """The errors since the last progress, by API and name."""
         self.first_accepted_at = inf
         """When the command of --feed has first succeeded."""
         self._event_of: dict[Point, int] = {}
@@ -252,7 +256,8 @@ def traits_of(call: Call) -> Iterator[Trait]:
     elif call.api in COMMITS:
         if call.api == "OffsetCommit":
             yield "commit outside a transaction"
-        if body.get("generation_id" if call.api == "TxnOffsetCommit" else "generation_id_or_member_epoch", -1) < 0:
+        generation_field = "generation_id" if call.api == "TxnOffsetCommit" else "generation_id_or_member_epoch"
+        if body.get(generation_field, -1) < 0:
             yield "no generation"
 
 
@@ -263,8 +268,13 @@ def subject_of(call: Call, names: tuple[str, ...]) -> str:
     if call.api == "Produce":
         more = f" and {len(names) - SHOWN_MAX} more" if len(names) > SHOWN_MAX else ""
         return ", ".join(name[:NAME_MAX] for name in names[:SHOWN_MAX]) + more
-    index, key = ("partition", "fetch_offset") if call.api == "Fetch" else ("partition_index", "committed_offset")
-    named = call.partitions(call.body["topics"], "partitions", index)
+    index_field, offset_field = (
+        ("partition", "fetch_offset") if call.api == "Fetch" else ("partition_index", "committed_offset")
+    )
+    partitions = call.partitions(call.body["topics"], "partitions", index_field)
     return ", ".join(
-        sorted(f"{requested.topic['name']}-{requested.number} at {requested.fields[key]}" for requested in named)
+        sorted(
+            f"{requested.topic['name']}-{requested.number} at {requested.fields[offset_field]}"
+            for requested in partitions
+        )
     )

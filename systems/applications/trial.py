@@ -20,6 +20,7 @@ from logproof.checkers.results.verdict import UserError
 from logproof.systems.applications.aim import Aim
 from logproof.systems.applications.application import Application, Message, Task
 from logproof.systems.applications.faults import (
+    COMMIT_MARGIN,
     COMMITS,
     LASTING,
     OF_ROUNDS,
@@ -199,12 +200,10 @@ class Trial:
             first_event = self._first_event
             happened = tuple(self.injector.happened)
         first = self.instances[0]
-        output = self.injector.victim_output
-        printed = (
-            last_lines(output)
-            if happened
-            else last_lines(first.output) or last_lines(first.output.with_name("instance-0-process-1.txt"))
-        )
+        if happened:
+            printed = last_lines(self.injector.victim_output)
+        else:
+            printed = last_lines(first.output) or last_lines(first.output.with_name("instance-0-process-1.txt"))
         symptom = self._symptom if violation is not None and violation.kind == "stuck" else None
         if symptom is not None and symptom.printed:
             printed = symptom.printed
@@ -225,15 +224,15 @@ class Trial:
         )
 
     def _is_dropped(self, due: Due) -> bool:
-        if (
-            due.message not in self.topics.offsets
-            or sum(due.name in event.names for event in self.traffic.events[self._first_event :]) > 1
-        ):
+        if due.message not in self.topics.offsets:
+            return False
+        writes = sum(due.name in event.names for event in self.traffic.events[self._first_event :])
+        if writes > 1:
             return False
         place, offset = self.topics.offsets[due.message]
         return any(
-            at > self.injector.latest_fault_at and where == place and n <= offset
-            for at, where, n in self.traffic.resumptions
+            resumed_at > self.injector.latest_fault_at and resumed_place == place and resumed_offset <= offset
+            for resumed_at, resumed_place, resumed_offset in self.traffic.resumptions
         )
 
     # -- the course of a round
@@ -301,7 +300,8 @@ class Trial:
         self.ledger.begin(self.due_for(messages, number))
         self.topics.begin(messages)
         self.traffic.begin()
-        injector.begin(scenario, 2 + 2 * habits.startup if "add instance" in actions else 0.7 + 1.2 * habits.commit)
+        hold_seconds = 2 + 2 * habits.startup if "add instance" in actions else 0.7 + COMMIT_MARGIN * habits.commit
+        injector.begin(scenario, hold_seconds)
         for fault in scenario:
             if fault.action in OF_ROUNDS and fault.action not in SPLIT_INPUT:
                 injector.happen(fault, self.instances[0])
@@ -353,7 +353,8 @@ class Trial:
         violation = None
         while violation is None:
             await self.tick()
-            if (violation := self.violation()) or self._is_over:
+            violation = self.violation()
+            if violation or self._is_over:
                 break
             if self.task.forbids("lost") and self._has_left_a_message:
                 violation = await self._restart(is_stuck=self.task.is_fed and not self._may_stop)
@@ -424,7 +425,8 @@ class Trial:
     def _stop_rival(self) -> bool:
         """Go on with one instance, since two may keep each other from working. Returns whether there were two."""
         rival = self.instances[-1]
-        if is_running := rival.number > 0 and rival.is_wanted:
+        is_running = rival.number > 0 and rival.is_wanted
+        if is_running:
             rival.is_wanted = False
             rival.kill()
             self.patience.renew()
@@ -472,14 +474,15 @@ class Trial:
 
     async def _read_effects(self) -> None:
         if (effects := self.application.effects) is not None:
-            began = self.clock()
+            started_at = self.clock()
             try:
                 values = await self.runtime.read_effects(lambda: list(effects(self.directory / "files")))
-                self._effects, self.effects_error = [Output("", 0, None, value) for value in values], ""
+                self._effects = [Output("", 0, None, value) for value in values]
+                self.effects_error = ""
             except CommandFailed as error:
                 self.effects_error = str(error)
-            self._effects_at = began + self.runtime.effects_interval(
-                self.clock() - began, began - self.traffic.active_at
+            self._effects_at = started_at + self.runtime.effects_interval(
+                self.clock() - started_at, started_at - self.traffic.active_at
             )
 
     # -- what the application is doing
@@ -511,13 +514,12 @@ class Trial:
     @property
     def _awaits_commit(self) -> bool:
         """Whether a commit may still come that a fault is about, or that the run without faults has waited for."""
-        is_left = self.habits.is_commit_suspect or any(
+        is_expected = self.habits.is_commit_suspect or any(
             fault.action == "idle partition" or (fault.at.api in COMMITS and fault not in self.injector.happened)
             for fault in self.injector.scenario
         )
-        return (
-            is_left and not self.input.is_committed and not self.is_quiet(1.2 * self.habits.commit + 2 * IDLE_SECONDS)
-        )
+        quiet_seconds = COMMIT_MARGIN * self.habits.commit + 2 * IDLE_SECONDS
+        return is_expected and not self.input.is_committed and not self.is_quiet(quiet_seconds)
 
     @property
     def _is_over(self) -> bool:

@@ -8,7 +8,9 @@ from struct import Struct
 from typing import Final
 
 HEADER: Final = Struct("<Id")
+"""The size of a message with this header, and its time."""
 ITEM: Final = Struct("<BiI")
+"""The kind of an item, its number, and the size of the bytes that follow."""
 CHUNK_BYTES: Final = 1 << 16
 
 
@@ -69,4 +71,5 @@ class Channel:
             kind, number, size = ITEM.unpack_from(message, position)
             position += ITEM.size + size
             items.append((kind, number, message[position - size : position]))
-        return HEADER.unpack_from(message)[1], items
+        _, seconds = HEADER.unpack_from(message)
+        return seconds, items

@@ -133,7 +133,7 @@ class Guest:
     def wait(self, deadline: float) -> None:
         """Give way to the brokers and the other instance."""
         self.waits += 1
-        if self.waits >= 16 and self.waits.bit_count() == 1:  # it is too slow for every time
+        if self.waits >= 16 and self.waits.bit_count() == 1:  # only at powers of two, since the check is slow
             refuse_new_sockets(self.world, self.sockets)
         self.report_modules()
         WATCHED.world = None  # the time that others take is no stall
@@ -251,7 +251,7 @@ def run_program(arguments: list[str]) -> int:
 
 
 def flush_files() -> None:
-    """Python does this when it ends in order."""
+    """Flush all open files, as Python does at a normal exit."""
     for file in gc.get_objects():
         if type(file) in (io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom):
             with suppress(OSError, ValueError):

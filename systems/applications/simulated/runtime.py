@@ -50,7 +50,7 @@ class VirtualTime:
         self._doubt = ""
 
     def run(self, trial: Coroutine[Any, Any, T]) -> T:
-        """Raises NoVerdict."""
+        """Run a trial to its end in virtual time. Raises NoVerdict if the simulation gives up."""
         with asyncio.Runner(loop_factory=lambda: self.loop) as runner:
             self._task = runner.get_loop().create_task(trial)
             self.loop.call_at(SECONDS_MAX, self.give_up, f"a run has not ended after {SECONDS_MAX:,.0f} virtual s")

@@ -47,7 +47,7 @@ PROMISE: Final = Property("application", "promise", "the application keeps its p
 def simulate_application(
     application: Application, task: Task, options: SearchOptions, seeds: int | None = None, seed: int | None = None
 ) -> Search:
-    """Search with so many seeds, or with one, or with so many from that one on. Raises UserError."""
+    """Search with `seeds` seeds, beginning at `seed`. With `seed` alone, only that one runs. Raises UserError."""
     if seeds is not None and not 1 <= seeds < SEED_MAX:
         raise UserError(f"seeds {seeds}: must be 1 or more, and below 2^62")
     if seed is not None and not 0 <= seed < SEED_MAX:
@@ -73,7 +73,7 @@ def replay_application(
 
 @contextmanager
 def open_search(application: Application, task: Task, options: SearchOptions) -> Iterator[SimulatedSearcher]:
-    """What was found stays, also if a later run leaves the simulation."""
+    """Open a searcher. Its findings are kept even if a later run leaves the simulation."""
     prepare_search(application, task, options)
     with closing(Trials(application, task, options.keep)) as trials:
         searcher = SimulatedSearcher(trials, task, options, has_one_instance=bool(application.port))

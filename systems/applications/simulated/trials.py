@@ -48,7 +48,7 @@ class Trials:
         self._modules: Sequence[str] = ()
 
     def copier(self) -> Callable[[], Trials]:
-        """What gives another process trials that have learnt the same."""
+        """A function that creates these trials in another process, with what they have learnt."""
         return partial(self._copy, self._application, self._task, self._keep, self._habits, self._modules)
 
     @classmethod
@@ -80,7 +80,7 @@ class Trials:
         return baseline
 
     def play(self, schedule: Schedule, *, is_patient: bool = True, is_debugged: bool = False) -> Run:
-        """A last round without faults shows that the application still works."""
+        """Play a schedule. A last round without faults shows that the application still works."""
         runtime = VirtualTime(self._launcher, schedule.timing, is_debugged=is_debugged)
         rounds = schedule.script.rounds
 
@@ -120,7 +120,7 @@ class Trials:
 
 
 async def baseline_with_places(trial: Trial, rounds: int) -> Baseline:
-    """An application that has written nothing may be in a deadlock."""
+    """Run without faults. If nothing is written, report where the application waits, since it may be deadlocked."""
     baseline = await run_baseline(trial, rounds)
     process = trial.instances[0].process
     if baseline.doubt and not trial.ledger.outputs and process is not None:
@@ -129,6 +129,6 @@ async def baseline_with_places(trial: Trial, rounds: int) -> Baseline:
 
 
 def whole_story(trial: Trial, result: TrialResult, happened: Sequence[Scenario]) -> TrialResult:
-    """After shrinking, the faults of all rounds matter."""
+    """The result with the faults and events of all rounds, since all of them matter after shrinking."""
     faults = tuple(fault for scenario in happened for fault in scenario)
     return replace(result, happened=faults, events=list(trial.traffic.events))
