@@ -67,7 +67,7 @@ class ConsumerProcess:
         self._is_hasty = False
         """Whether the consumer assigns without waiting for the metadata of a new topic."""
         self._own_topics: Sequence[str] = ()
-        """The consumer's subscription, if it assigns these topics whatever it is told."""
+        """The consumer's subscription, if it assigns these topics regardless of the JoinGroup response."""
 
     async def start(self) -> Traits:
         """Start the consumer, and learn how it writes subscriptions. Raises UserError if it does not join."""
@@ -104,7 +104,10 @@ class ConsumerProcess:
         await self._coordinator.close()
 
     async def assign(self, group: Group) -> Assignment:
-        """Raises AssignorError or UnplayableGroup. A failure counts only in a new process."""
+        """Let the consumer assign a group. Raises AssignorError or UnplayableGroup.
+
+        A failure counts only if it happens in a new process.
+        """
         is_new = self._process is None
         try:
             return await self._assign_with_metadata(group)
@@ -158,10 +161,13 @@ class ConsumerProcess:
 
     def _with_new_generations(self, group: Group) -> list[Member]:
         """The members with generations in the same order, after all so far. A leader may remember the latest one."""
-        known = sorted({generation_of(member) for member in group.members} - {NO_GENERATION})
-        later: dict[int | None, int] = {old: new for new, old in enumerate(known, self._generation + 1)}
-        self._generation += len(known)
-        return [replace(member, generation=later.get(member.generation, member.generation)) for member in group.members]
+        generations = sorted({generation_of(member) for member in group.members} - {NO_GENERATION})
+        renumbering: dict[int | None, int] = {old: new for new, old in enumerate(generations, self._generation + 1)}
+        self._generation += len(generations)
+        return [
+            replace(member, generation=renumbering.get(member.generation, member.generation))
+            for member in group.members
+        ]
 
     def _publish(self, group: Group) -> tuple[str, dict[str, str]]:
         """Put the topics of a group into the metadata. Returns the leader, and the name that each topic has there."""
@@ -272,7 +278,7 @@ class ConsumerProcess:
         return request
 
     async def _next_request(self, seconds: float) -> Pending:
-        """Raises AssignorDied, after it has killed the consumer."""
+        """Wait for the consumer's next request. If none comes, kill the consumer and raise AssignorDied."""
         assert self._process is not None
         deadline = now() + seconds
         bytes_max = resident_bytes(self._process.pid) + GROWTH_BYTES_MAX

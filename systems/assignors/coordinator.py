@@ -100,7 +100,8 @@ class ScriptedCoordinator:
                 await self.create_topic(topic["name"])
         response = await serve() or {}
         topics = {topic["name"]: topic for topic in response["topics"]}
-        for name in self.current if requested is None else list(topics):
+        names = self.current if requested is None else list(topics)
+        for name in names:
             if name in self.topics:
                 self.described[name] = self.topics[name]
                 if self.topics[name].partitions:

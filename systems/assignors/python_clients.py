@@ -1,6 +1,6 @@
 """The assignor classes of kafka-python and aiokafka, called as the coordinators of these clients call them.
 
-Each member has its own assignor, is told its last assignment, and makes its own metadata. Metadata and assignments are
+Each member has its own assignor, gets its last assignment, and makes its own metadata. Metadata and assignments are
 encoded and decoded, as on their way through a broker.
 
 Source: ConsumerCoordinator of kafka-python 2 and 3, and GroupCoordinator of aiokafka.
@@ -26,7 +26,8 @@ COORDINATORS: Final = {"kafka": "kafka.coordinator.consumer", "aiokafka": "aioka
 
 def client_of(assignor: object) -> str | None:
     """The package of the client for which a class or its instance is an assignor."""
-    for base in (assignor if isinstance(assignor, type) else type(assignor)).__mro__:
+    assignor_class = assignor if isinstance(assignor, type) else type(assignor)
+    for base in assignor_class.__mro__:
         package = base.__module__.partition(".")[0]
         if base.__name__ == "AbstractPartitionAssignor" and package in COORDINATORS:
             return package

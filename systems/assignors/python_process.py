@@ -43,7 +43,7 @@ WAIT_FACTOR: Final = 5
 
 
 class PythonProcess:
-    """`patience` is the CPU time for one small group, in seconds."""
+    """An assignor in a child process. `patience` is the CPU time for one small group, in seconds."""
 
     def __init__(self, target: object, folder: Path, patience: float, *, deep: bool) -> None:
         self._target = target
@@ -83,7 +83,7 @@ class PythonProcess:
         return os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
 
     def assign(self, group: Group) -> Assignment:
-        """Raises AssignorError or UnplayableGroup."""
+        """Let the child assign a group. Raises AssignorError or UnplayableGroup."""
         seconds = self._patience * LARGE_FACTOR if is_large(group) else self._patience
         response = self._exchange(Request(seconds, group), seconds * WAIT_FACTOR)
         if response.unplayable:
@@ -105,8 +105,9 @@ class PythonProcess:
         if self._child is None:
             self.start()
         assert self._child is not None
+        _, connection = self._child
         with suppress(OSError):  # if it has died, that shows next
-            self._child[1].send_bytes(msgspec.json.encode(request))
+            connection.send_bytes(msgspec.json.encode(request))
         response = self._receive(request.seconds, wait_seconds)
         if response.fatal_error:
             self.close()
@@ -117,7 +118,7 @@ class PythonProcess:
 
     def _receive(self, cpu_seconds: float, wait_seconds: float) -> Response:
         assert self._child is not None
-        connection = self._child[1]
+        _, connection = self._child
         poller = select.poll()
         poller.register(connection, select.POLLIN)
         if not poller.poll(wait_seconds * 1000):
@@ -126,8 +127,9 @@ class PythonProcess:
         with suppress(EOFError, OSError):
             return msgspec.json.decode(connection.recv_bytes(), type=Response)
         code = self.close()
-        frame = re.search(r'File "(.*)", line \d+ in (.*)', self._stack_file.read_text("utf-8", "replace"))
-        place = f", in {frame[2]} of {Path(frame[1]).name}" if frame else ""
+        stack = self._stack_file.read_text("utf-8", "replace")
+        frame = re.search(r'File "(?P<file>.*)", line \d+ in (?P<function>.*)', stack)
+        place = f", in {frame['function']} of {Path(frame['file']).name}" if frame else ""
         if code == -signal.SIGVTALRM:
             raise AssignorTimeout(f"it still runs after {cpu_seconds:g} s of CPU time{place}")
         raise AssignorDied(f"it exits with code {code}" if code >= 0 else f"it dies of signal {-code}{place}")

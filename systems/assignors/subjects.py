@@ -52,7 +52,7 @@ def open_subject(target: object, patience: float | None = None, *, deep: bool = 
 
 @contextmanager
 def open_consumer(consumer: Consumer, folder: Path, patience: float) -> Iterator[Subject]:
-    """The brokers run only while the search waits for an assignment."""
+    """Start a consumer as a subject. The brokers run only while the search waits for an assignment."""
     from logproof.systems.assignors.consumer import ConsumerProcess  # noqa: PLC0415 - it needs the extra `wire`
 
     async def create() -> ConsumerProcess:

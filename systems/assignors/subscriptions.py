@@ -33,7 +33,8 @@ def schema_of(version: int) -> Any:
 
 def read_subscription(data: bytes) -> Fields:
     """The fields of a subscription, and its `version`. Some clients write fewer fields than their version has."""
-    for version in reversed(range(min(int.from_bytes(data[:2]), VERSION_MAX) + 1)):
+    stated_version = int.from_bytes(data[:2])
+    for version in reversed(range(min(stated_version, VERSION_MAX) + 1)):
         if fields := decode_for_consumers(schema_of(version), data):
             return fields | {"version": version}
     return {}
@@ -94,9 +95,8 @@ class Dialect:
     @property
     def older_members(self) -> dict[str, int]:
         """The ids of members that write an older version, each with it. Cooperative members need version 1."""
-        return {
-            f"of-version-{version}": version for version in range(1 if self.has_owned else 0, self.first["version"])
-        }
+        oldest = 1 if self.has_owned else 0
+        return {f"of-version-{version}": version for version in range(oldest, self.first["version"])}
 
     def shows_claims(self, subscription: Fields, owner: Member) -> bool:
         """Whether a subscription still claims what a member has owned."""
@@ -129,8 +129,9 @@ def format_of(first: bytes | None, second: bytes | None, owner: Member) -> UserD
     by_position = sorted(owner.owned, key=lambda claim: data.find(len(claim.topic).to_bytes(2) + claim.topic.encode()))
     owner = replace(owner, owned=tuple(by_position))
     for prefix in (b"", data[:2]):
-        if write := next((candidate for candidate in FORMATS if prefix + (candidate(owner) or b"") == data), None):
-            return with_prefix(prefix, write)
+        for write in FORMATS:
+            if prefix + (write(owner) or b"") == data:
+                return with_prefix(prefix, write)
     return None
 
 

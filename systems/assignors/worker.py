@@ -44,7 +44,7 @@ class Request(msgspec.Struct):
 
 
 class Response(msgspec.Struct, omit_defaults=True):
-    """One of these. The first response, which no request precedes, has the traits or an error."""
+    """Only one field is set. The first response, which no request precedes, has the traits or an error."""
 
     traits: Traits | None = None
     assignment: Assignment | None = None
@@ -108,7 +108,8 @@ def limit_memory() -> None:
     """Allow MEMORY_BYTES more than the process has. Where the system has no such limit, that of time remains."""
     with suppress(OSError, ValueError):
         used = int(Path("/proc/self/statm").read_text(encoding="ascii").split()[0]) * mmap.PAGESIZE
-        resource.setrlimit(resource.RLIMIT_AS, (used + MEMORY_BYTES, resource.getrlimit(resource.RLIMIT_AS)[1]))
+        _, hard_limit = resource.getrlimit(resource.RLIMIT_AS)
+        resource.setrlimit(resource.RLIMIT_AS, (used + MEMORY_BYTES, hard_limit))
 
 
 def prove(assignor: Assignor, request: Request) -> ProofAttempt:
