@@ -38,7 +38,7 @@ class Admin:
         ]
         route = stage.coordinator()
         topics = [stage.topic_fields() | {"partitions": entries}]
-        stage.client.require(route, "OffsetCommit", {"group_id": route[1], "topics": topics})
+        stage.client.require(route, "OffsetCommit", {"group_id": stage.group_id(), "topics": topics})
         for partition, (offset, _) in sent.items():
             stage.oracle.commit(partition, offset, is_certain=True)
         fetched = self.reader.fetch_offsets(stage.partitions) or {}
@@ -82,7 +82,8 @@ class Admin:
         )
         stage.oracle.note_fault("elect")
         for _ in stage.cluster.attempts():
-            if first(client.describe(stage.topic)[0], "partitions")["leader_id"] == ids[replica]:
+            topic, _ = client.describe(stage.topic)
+            if first(topic, "partitions")["leader_id"] == ids[replica]:
                 client.routes.clear()
                 self.reader.list_offset(0, EARLIEST)
                 return f"replica {replica} leads t-0"
@@ -95,7 +96,8 @@ class Admin:
         """Delete all records of t-0 but the last."""
         stage = self.stage
         writes = self.stage.oracle.writes_to(0)
-        if len(writes) < 2 or (offset := writes[-1].offset) is None or stage.oracle.transactions:
+        offset = writes[-1].offset if len(writes) >= 2 else None
+        if offset is None or stage.oracle.transactions:
             raise Skipped("there is nothing to delete")
         for write in writes[:-1]:
             write.may_be_removed = True
@@ -123,8 +125,8 @@ class Admin:
 
     def _await_cleanup(self, cleanup: str, done: str) -> str:
         stage = self.stage
-        old = {write.name for write in self.stage.oracle.writes_to(0) if write.state == "committed"}
-        if stage.oracle.cleanup != cleanup or len(old) < 3:
+        old_names = {write.name for write in self.stage.oracle.writes_to(0) if write.state == "committed"}
+        if stage.oracle.cleanup != cleanup or len(old_names) < 3:
             raise Skipped(f"there is nothing to be {done}")
         self.now()
         producer = Producer(stage, "plain")
@@ -132,9 +134,9 @@ class Admin:
         seconds = CLEANUP_PATIENCES * stage.settle
         for _ in stage.cluster.attempts(seconds):
             fetched = stage.eventually(partial(self.reader.look, 0))
-            if gone := old - set(map(name_of, fetched.records)):
+            if removed_names := old_names - set(map(name_of, fetched.records)):
                 stage.oracle.log_starts[0] = fetched.start
-                return f"{' '.join(sorted(gone))} {done}"
+                return f"{' '.join(sorted(removed_names))} {done}"
         if omitted := " or ".join(stage.omitted_settings):
             raise Unsupported(f"{omitted} in CreateTopics, without which nothing was {done}")
         raise Skipped(f"nothing was {done} in {seconds:.0f} s; let the broker clean its logs more often")

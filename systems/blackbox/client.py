@@ -188,7 +188,8 @@ class Client:
     def close(self) -> None:
         """Close the connections. The next request opens a new one."""
         while self._connections:
-            self._connections.popitem()[1].close()
+            _, connection = self._connections.popitem()
+            connection.close()
 
     def sibling(self) -> Client:
         """Another client of the same script, with connections of its own."""
@@ -217,9 +218,8 @@ class Client:
         except (NoResponse, WrongApiVersions):
             raise
         except Stuck as stuck:
-            self.send_request(
-                ANY, "ApiVersions", {}, version=0
-            )  # this fails too if the broker is only gone for a while
+            # This fails too if the broker is only gone for a while.
+            self.send_request(ANY, "ApiVersions", {}, version=0)
             raise WrongApiVersions(f"in version {version}, which the broker offers, {stuck}") from None
         features = response.get("finalized_features", ())
         self.cluster.features = {feature["name"]: feature["max_version_level"] for feature in features}
@@ -232,7 +232,8 @@ class Client:
 
     def require(self, route: Route, api: str, fields: Fields) -> Fields:
         """The response to a request that must succeed."""
-        if error := error_of(response := self.send_request(route, api, fields)):
+        response = self.send_request(route, api, fields)
+        if error := error_of(response):
             raise Stuck(f"{api} is refused with {error_name(error)}", error)
         return response
 
@@ -251,19 +252,20 @@ class Client:
         copies = 0
         if callable(fault) or (fault and self.locate(route) != self.cluster.avoided):
             response = self._send_with_fault(route, (api, version, fields), fault)
-            copies = 1
+            copies = 2 if fault == "delay-response" else 1  # a delayed response makes the client retry
             if response is not None and (error_of(response) not in RETRIABLE or error_of(response) in final):
                 self._note_outcome(api, version, error_of(response))
-                self.copies = 1 + (fault == "delay-response")
+                self.copies = copies
                 return response
-            copies += fault == "delay-response"
         for _ in self.cluster.attempts():
             try:
                 address = self.locate(route)
-                header, copies = send(self.connection(address), api, version, fields), copies + 1
+                header = send(self.connection(address), api, version, fields)
+                copies += 1
                 response = receive(self._await(route, address, api), header)
-                self._note_outcome(api, version, error_of(response))
-                if (error := error_of(response)) not in RETRIABLE or error in final:
+                error = error_of(response)
+                self._note_outcome(api, version, error)
+                if error not in RETRIABLE or error in final:
                     self.copies = copies
                     return response
                 problem = Stuck(f"{api} gets {error_name(error)}", error)
@@ -303,7 +305,8 @@ class Client:
             self.connection(address).sendall(frames)
             for api, header in awaited:
                 frame = read_frame(self._await(route, address, api))
-                if (number := int.from_bytes(frame[:4])) != header.correlation_id:
+                number = int.from_bytes(frame[:4])  # a response begins with its correlation id
+                if number != header.correlation_id:
                     raise OutOfOrder(f"request {number} gets a response when {header.correlation_id}, {api}, is due")
                 responses.append(decode_response(header, frame))
         except OSError:
@@ -322,14 +325,16 @@ class Client:
             if callable(fault):
                 fault(lambda: headers.append(send(connection, *request)))
                 return receive(connection, headers[0]) if headers else None
-            header, response = send(connection, *request), None
+            header = send(connection, *request)
+            response = None
             if fault == "delay-response":
                 response = receive(self.connection(address), send(self.connection(address), *request))
             receive(connection, header)
             return response
         self.close()
         if not callable(fault):
-            raise Stuck(f"{request[0]} gets no response that could be lost or delayed")
+            api, _, _ = request
+            raise Stuck(f"{api} gets no response that could be lost or delayed")
         return None
 
     def connection(self, address: Address) -> socket.socket:
@@ -347,6 +352,7 @@ class Client:
 
     def _await(self, route: Route, address: Address, api: str) -> socket.socket:
         """Wait for a response. A broker that is cut off is given up when another one has taken its place."""
+        kind, _, _ = route
         connection = self._connections[address]
         seconds = self.cluster.response_seconds + self.extra_seconds
         poll = select.poll()
@@ -356,7 +362,7 @@ class Client:
             if now() > min(end, self.cluster.deadline):
                 self.close()
                 raise NoResponse(f"{api} gets no response in {seconds:.0f} s") if now() > end else Stuck(TIME_IS_UP)
-            if address == self.cluster.avoided and route[0] in ("leader", "coordinator"):
+            if address == self.cluster.avoided and kind in ("leader", "coordinator"):
                 del self.routes[route]
                 if self.locate(route) != address:
                     raise ConnectionError("its broker is cut off")
@@ -376,17 +382,16 @@ class Client:
         """The broker of a route, as far as it is known."""
         kind, key, number = route
         if kind == "any":
-            known = [
-                address for address in self.cluster.brokers.values() if address != self.cluster.avoided
-            ] or self.cluster.bootstrap
-            return known[self._failures % len(known)]
+            undisturbed = [address for address in self.cluster.brokers.values() if address != self.cluster.avoided]
+            candidates = undisturbed or self.cluster.bootstrap
+            return candidates[self._failures % len(candidates)]
         if kind == "broker":
             if number not in self.cluster.brokers:
                 raise Stuck(f"Metadata names a replica on broker {number}, which it does not list")
             return self.cluster.brokers[number]
         if route in self.routes:
-            pass
-        elif kind == "coordinator":
+            return self.routes[route]
+        if kind == "coordinator":
             response = self.require(ANY, "FindCoordinator", {"key": key, "coordinator_keys": [key], "key_type": number})
             coordinator = first(response, "coordinators") if "coordinators" in response else response
             self.routes[route] = coordinator["host"], coordinator["port"]

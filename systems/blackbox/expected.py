@@ -94,7 +94,8 @@ def words_of(text: str) -> list[str]:
 def read_entry(line: str, place: str) -> Entry:
     """The entry in a line without its comment. Raises UserError."""
     text = " ".join(line.lower().split()).strip(",;:\"' ")
-    is_rare = words_of(text)[1:][-1:] == ["sometimes"]
+    all_words = words_of(text)
+    is_rare = len(all_words) > 1 and all_words[-1] == "sometimes"
     head, _, steps = (text.removesuffix("sometimes") if is_rare else text).partition(" in ")
     name, *words = words_of(head)
     name = name if name in (RANDOM, PROTOCOL) else name.upper()

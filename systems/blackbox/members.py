@@ -38,7 +38,7 @@ class Group:
         self.stage = stage
         self.members: dict[str, Member] = {}
         self.former: dict[str, tuple[int, Fields]] = {}
-        """A partition that each client has lost, and what it was called when it had it."""
+        """A partition that each client has lost, and the client's member id and generation when it owned it."""
         self.protocol: ClassicProtocol | ConsumerProtocol | None = None
 
     def _protocol_of(self, name: str) -> ClassicProtocol | ConsumerProtocol:
@@ -110,15 +110,14 @@ class Group:
         if self.members:
             protocol.settle()
         for present in self.members.values():
-            present.heard, present.faults = now(), len(self.stage.oracle.faults)
+            present.heard = now()
+            present.faults = len(self.stage.oracle.faults)
         for other, (owned, fields) in before.items():
             kept = self.members[other].owned if other in self.members and other != name else frozenset()
             if lost := owned - kept:
                 self.former[other] = min(lost), fields
-        return (
-            "; ".join(f"{present.name} has {sorted(present.owned)}" for present in self.members.values())
-            or "the group is empty"
-        )
+        summary = "; ".join(f"{present.name} has {sorted(present.owned)}" for present in self.members.values())
+        return summary or "the group is empty"
 
     def join(self, name: str) -> str:
         """A new member joins."""
@@ -247,7 +246,7 @@ class Group:
         return self.stage.commit(min(member.owned & {0, 1}, default=0), member.fields(self.stage.group_id()))
 
     def stale_commit(self, name: str) -> str:
-        """A commit arrives that it has sent before it lost a partition."""
+        """A commit arrives that a member has sent before it lost a partition."""
         if name not in self.former:
             self.stage.require_two_partitions()
             raise Skipped(f"{name} has lost no partition")
@@ -259,13 +258,12 @@ class Group:
         raise Violated("stale_commit_accepted", problem, Place("t", partition, "g"))
 
     def outside_commit(self, name: str) -> str:
-        """While it is a member, a tool that resets offsets commits without a member id or a generation."""
+        """While the group has a member, a tool that resets offsets commits without a member id or a generation."""
         stage = self.stage
         member = self._member(name)
         offset = stage.next_offset()
-        if error := error_of(
-            stage.client.send_request(stage.coordinator(), "OffsetCommit", stage.offset_fields(0, offset))
-        ):
+        response = stage.client.send_request(stage.coordinator(), "OffsetCommit", stage.offset_fields(0, offset))
+        if error := error_of(response):
             return f"refused with {error_name(error)}"
         if self._protocol_of(name).beat(member):
             stage.oracle.commit(0, offset, is_certain=True)

@@ -100,7 +100,7 @@ class Transaction:
     """A transaction. Its state is unknown if a commit may have taken effect. The first read decides it."""
 
     faults: int
-    """How many there were before it."""
+    """The number of faults before the transaction began."""
     state: Literal["open", "committed", "aborted", "unknown"] = "open"
     partitions: set[int] = field(default_factory=set)
     offsets: dict[int, tuple[int, int]] = field(default_factory=dict)
@@ -119,7 +119,7 @@ class Write:
     transaction: Transaction | None
     is_idempotent: bool
     faults: int
-    """How many there were before it."""
+    """The number of faults before the write."""
     copies: int = 1
     """How often the write was sent."""
     offset: int | None = None
@@ -175,7 +175,7 @@ class Oracle:
         """Whether the broker gives records its own timestamps, and says so."""
 
     def note_fault(self, fault: str) -> None:
-        """Apache Kafka writes the start of a log to disk only now and then, so a crash may take it back."""
+        """Note a fault. Apache Kafka saves the log start offset only now and then, so a crash may take it back."""
         self.faults.append(fault)
         if fault == "kill":
             self.log_starts = [0, 0]
@@ -240,7 +240,9 @@ class Oracle:
                 raise Violated(rule, f"{write.name} is at the offsets {offsets}", place)
             parts = ("key", "value", "headers") if self.has_append_times else ("key", "value", "headers", "timestamp")
             for part in parts:
-                if (read := getattr(record, part)) != (sent := getattr(write.record, part)):
+                read = getattr(record, part)
+                sent = getattr(write.record, part)
+                if read != sent:
                     raise Violated(
                         "record_changed", f"{location} with the {part} {read!r:.40}, not {sent!r:.40}", place
                     )
@@ -277,24 +279,28 @@ class Oracle:
         """Check what read_committed returns, after `check_log` has passed."""
         self.check_records(partition, fetched.records)
         place = Place("t", partition)
-        given = set(map(name_of, fetched.records))
+        fetched_names = set(map(name_of, fetched.records))
         is_blocked = False
         for write in self.writes_to(partition):
             if write.offset is None or write.offset < fetched.start:
                 continue
             is_passed = write.offset < fetched.end
             location = f"{write.name} at offset {write.offset}"
-            if write.transaction is not None and write.state == "unknown" and (is_passed or write.name in given):
-                write.transaction.state = "committed" if write.name in given else "aborted"
-            if write.name in given and write.state != "committed":
+            if (
+                write.transaction is not None
+                and write.state == "unknown"
+                and (is_passed or write.name in fetched_names)
+            ):
+                write.transaction.state = "committed" if write.name in fetched_names else "aborted"
+            if write.name in fetched_names and write.state != "committed":
                 rule = "aborted_read" if write.state == "aborted" else "precommitted_read"
                 raise Violated(rule, f"read_committed returns {location}, whose transaction is {write.state}", place)
             if write.transaction is not None and write.state == "open" and is_passed:
                 write.transaction.passed_over = location
             is_blocked = is_blocked or self.is_blocked(write)
-            if write.name not in given and self.must_stay(write) and is_passed:
+            if write.name not in fetched_names and self.must_stay(write) and is_passed:
                 raise Violated("committed_unseen", f"read_committed goes past {location}, which is committed", place)
-            if write.name not in given and self.must_stay(write) and not is_blocked:
+            if write.name not in fetched_names and self.must_stay(write) and not is_blocked:
                 problem = (
                     f"read_committed stops at {fetched.end}, before {location}, and no transaction before that is open"
                 )

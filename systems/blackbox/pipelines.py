@@ -21,7 +21,7 @@ ROUNDS: Final = 4
 
 
 class BusyClient:
-    """Each step begins with a write of its own, after which the leader is ready."""
+    """A client with several requests in flight. Each step begins with a single write, so that the leader is ready."""
 
     def __init__(self, stage: Stage) -> None:
         self.stage = stage
@@ -62,7 +62,7 @@ class BusyClient:
         return f"{ROUNDS} times {IN_FLIGHT} batches at once"
 
     def _build(self, producer: Producer, *, is_large: bool) -> Sent:
-        """A large batch takes longer, so that the next ones can overtake it."""
+        """Build the next batch. A large one takes longer, so that the next ones can overtake it."""
         change = {"key": bytes(LARGE_BYTES)} if is_large else {}
         sent = producer.build(producer.session, 0, [change])
         if producer.session is not None:
@@ -132,4 +132,5 @@ class BusyClient:
             part = parts.get(reader.stage.topic) or parts.get(reader.stage.described.get("topic_id"))
             if part is None:
                 raise Violated("fetch_stalls", "a fetch of two topics leaves one out", may_pass=True)
-            reader.stage.oracle.check_records(0, reader.records_in(first(part, "partitions"), 0, 0)[0])
+            records, _ = reader.records_in(first(part, "partitions"), 0, 0)
+            reader.stage.oracle.check_records(0, records)

@@ -38,7 +38,7 @@ FORGOTTEN: Final = ErrorCode.out_of_order_sequence_number, ErrorCode.unknown_pro
 
 
 class Sent(NamedTuple):
-    """A batch."""
+    """An encoded batch, with the oracle's entry for each of its records."""
 
     writes: list[Write]
     data: bytes
@@ -82,7 +82,10 @@ class Producer:
         gap: int = 0,
         codec: int = 0,
     ) -> Sent:
-        """A new batch, with a record for each change; or else one for t-0 and two for t-1. It uses no sequence up."""
+        """A new batch with a record for each change. It does not advance the session's sequence.
+
+        Without changes, a batch of t-0 has one record, and a batch of t-1 has two.
+        """
         oracle = self.stage.oracle
         writes = []
         transaction = session.transaction if session else None
@@ -101,7 +104,7 @@ class Producer:
     def produce(
         self, sent: Sent, other: Client | None = None, final: Collection[int] = (), acks: int = -1
     ) -> tuple[int, int]:
-        """The error and the offset. An `other` client, of another thread, meets no fault."""
+        """Send a batch, and return its error and offset. An `other` client, of another thread, meets no fault."""
         return self._produce([sent], other, final, acks)[0]
 
     def request_of(self, batches: Sequence[Sent], acks: int = -1) -> Fields:
@@ -137,8 +140,8 @@ class Producer:
             for write in sent.writes:
                 write.copies += client.copies - 1
             error = error_of(parts[index])
-            is_known = error == ErrorCode.duplicate_sequence_number and sent.writes[0].copies > 1
-            results.append((0 if is_known else error, -1 if error else parts[index]["base_offset"]))
+            is_recognized_retry = error == ErrorCode.duplicate_sequence_number and sent.writes[0].copies > 1
+            results.append((0 if is_recognized_retry else error, -1 if error else parts[index]["base_offset"]))
         return results
 
     def deliver(self, session: Session | None, *batches: Sent) -> str:
@@ -210,9 +213,8 @@ class Producer:
         """Write to both partitions, in one request if they have one leader."""
         if not self.stage.has_one_leader():
             summary = self.send(0)
-            return (
-                f"{summary}; {self.deliver(self.session, self.build(self.session, self.stage.partition(1), ({}, {})))}"
-            )
+            second_batch = self.build(self.session, self.stage.partition(1), ({}, {}))
+            return f"{summary}; {self.deliver(self.session, second_batch)}"
         session = self.started()
         return self.deliver(session, self.build(session, 0), self.build(session, 1))
 
@@ -301,15 +303,15 @@ class Producer:
         reader = Reader(self.stage)
         start = position = stage.eventually(partial(reader.look, 0)).start
         shares = [[self.build(None, 0) for _ in range(RACE_BATCHES)] for _ in range(RACE_PRODUCERS)]
-        given = set[int]()
+        fetched_offsets = set[int]()
         with ThreadPoolExecutor(RACE_PRODUCERS) as pool:
             runs = [pool.submit(self._write_all, share) for share in shares]
             while not all(run.done() for run in runs):
-                given |= {record.offset for record in reader.fetch(0, position, UNCOMMITTED).records}
-                position = max(given, default=start - 1) + 1
+                fetched_offsets |= {record.offset for record in reader.fetch(0, position, UNCOMMITTED).records}
+                position = max(fetched_offsets, default=start - 1) + 1
         for offset, sent in sorted((pair for run in runs for pair in run.result()), key=lambda pair: pair[0]):
             stage.oracle.acknowledge(sent.writes, offset)
-            if offset < position and offset not in given and not stage.oracle.cleanup:
+            if offset < position and offset not in fetched_offsets and not stage.oracle.cleanup:
                 raise Violated("poll_skip", f"the consumer gets offset {position - 1}, but not {sent} at {offset}")
         return f"{RACE_PRODUCERS} producers write {RACE_BATCHES} records each, and a consumer follows"
 

@@ -35,6 +35,8 @@ from logproof.systems.blackbox.stage import GROUP, TRANSACTION, Stage
 from logproof.systems.kafka_client.requests import errors_in, exchange
 from logproof.systems.wire.codec import Fields, Malformed
 
+ERROR_CODE_OR_WHOLE: Final = re.compile(r"[^:]*error_code: |: ")
+"""Matches a difference in an error code, or in the response as a whole."""
 READS: Final = re.compile("Describe|^List|Fetch|Metadata|FindCoordinator|OffsetForLeaderEpoch")
 OF_PARTITIONS: Final = re.compile("Produce|Fetch|ListOffsets|OffsetForLeaderEpoch")
 ABOUT_THE_CLUSTER: Final = re.compile("Sasl|DescribeCluster|DescribeLogDirs|ListConfigResources|Reassignments")
@@ -89,7 +91,7 @@ class Comparison(NamedTuple):
 
 
 class Replay:
-    """One sequence."""
+    """Plays one stored sequence, and compares the responses with those of Apache Kafka."""
 
     def __init__(self, runner: Runner) -> None:
         self.runner = runner
@@ -101,31 +103,33 @@ class Replay:
         self._differs = False
 
     def play(self, sequence: list[tuple[str, int, Fields]], responses: list[Fields]) -> Compared:
-        differing = list[tuple[str, list[str]]]()
-        joined = math.inf
+        compared = list[tuple[str, list[str]]]()
+        joined_at = math.inf
         try:
             player = Player(self.prefix, self._create(has_records=any(api == "Produce" for api, _, _ in sequence)))
-            for (api, version, template), there in zip(sequence, responses, strict=False):
+            for (api, version, template), expected in zip(sequence, responses, strict=False):
                 is_foreign = not self.runner.is_started and EMPTY_NAME.search(json.dumps(template))
                 is_offered = version in self.runner.cluster.versions.get(api, ())
-                if ABOUT_THE_CLUSTER.search(api) or (is_foreign and error_of(there)):
+                if ABOUT_THE_CLUSTER.search(api) or (is_foreign and error_of(expected)):
                     continue
                 is_offered &= len(self.runner.cluster.brokers) == 1 or not TWO_GROUPS.search(json.dumps(template))
-                if is_offered and not is_foreign and there.get("connection") != "silent":
-                    began, lines = now(), self._compare(player, (api, version, template), there)
-                    if now() > joined + SILENCE_SECONDS:
+                if is_offered and not is_foreign and expected.get("connection") != "silent":
+                    sent_at = now()
+                    lines = self._compare(player, (api, version, template), expected)
+                    if now() > joined_at + SILENCE_SECONDS:
                         break
-                    joined = began if api in ("JoinGroup", "ConsumerGroupHeartbeat") else joined
-                    differing.append((api, lines))
-                    if not any(re.match(r"[^:]*error_code: |: ", line) for line in lines):
+                    if api in ("JoinGroup", "ConsumerGroupHeartbeat"):
+                        joined_at = sent_at
+                    compared.append((api, lines))
+                    if not any(map(ERROR_CODE_OR_WHOLE.match, lines)):
                         continue
                 if not READS.search(api):
                     break
         except (Stuck, CorruptBatch) as error:
             self.problem = str(error)
         finally:
-            self._clean_up({api for api, _ in differing})
-        return differing
+            self._clean_up({api for api, _ in compared})
+        return compared
 
     def _create(self, *, has_records: bool) -> Any:
         """The id of a new $t. The records are of 1970, so retention would remove them."""
@@ -163,7 +167,10 @@ class Replay:
         return lines
 
     def _own(self, value: Any, name: str = "") -> Any:
-        """A request with the ids of these brokers, and our prefix on the name that is invalid. A response loses it."""
+        """Translate between a stored sequence and this cluster.
+
+        Broker indexes become ids. The invalid name "a b" gets our prefix in a request, and loses it in a response.
+        """
         if name == "broker_ids" and value:
             ids = list(self.runner.cluster.brokers)
             return [ids[index % len(ids)] if index < 3 else max(ids) + index for index in value]
@@ -190,7 +197,7 @@ class Replay:
     def _send_request(self, api: str, version: int, expected: set[int], fields: Fields) -> Fields:
         cluster = self.runner.cluster
         fields = {"timeout": 20_000} | self._own(fields)
-        if api == "OffsetFetch" and version < 8:
+        if api == "OffsetFetch" and version < 8:  # from version 8 on, a request has a list of groups
             del fields["groups"]
         route = self._route(api, fields)
         transient = (
@@ -226,12 +233,17 @@ class Replay:
         group = f"{self.prefix}g"
         requests = list[tuple[str, Fields]]()
         for member, instance in product(sorted(self.members), (None, "i")):
-            own: Fields = {"group_id": group, "member_id": member, "member_epoch": -1, "group_instance_id": instance}
+            identity: Fields = {
+                "group_id": group,
+                "member_id": member,
+                "member_epoch": -1,
+                "group_instance_id": instance,
+            }
             if "JoinGroup" in apis:
-                requests.append(("LeaveGroup", own | {"members": [own]}))
+                requests.append(("LeaveGroup", identity | {"members": [identity]}))
             unset = dict.fromkeys(("rack_id", "subscribed_topic_regex", "server_assignor")) | {"instance_id": instance}
             if "ConsumerGroupHeartbeat" in apis:
-                requests.append(("ConsumerGroupHeartbeat", own | unset))
+                requests.append(("ConsumerGroupHeartbeat", identity | unset))
         init = {"transactional_id": f"{self.prefix}x", "transaction_timeout": 10_000, "producer_epoch": -1}
         if any(map(OF_TRANSACTIONS.search, apis)):
             requests.append(("InitProducerId", init))
@@ -252,7 +264,7 @@ def compare_protocol(runner: Runner, *, is_strict: bool = False) -> Comparison:
         return Comparison(stored, 0, [], problem)
 
     def play(sequence: list[tuple[str, int, Fields]], responses: list[Fields]) -> tuple[str, Compared]:
-        for _ in range(1 + is_strict):
+        for _ in range(2 if is_strict else 1):
             replay = Replay(runner)
             run = replay.play(sequence, responses)
             if not any(lines for _, lines in run):
@@ -262,8 +274,8 @@ def compare_protocol(runner: Runner, *, is_strict: bool = False) -> Comparison:
     problems, runs = zip(*runner.at_once([partial(play, *sequence) for sequence in sequences]), strict=True)
     compared = [step for run in runs for step in run]
     for api, lines in compared:
-        named = {re.sub(r"\[.*\]", "[]", line.partition(": ")[0]).lstrip("."): line for line in reversed(lines)}
-        for name, line in named.items():
+        line_by_field = {re.sub(r"\[.*\]", "[]", line.partition(": ")[0]).lstrip("."): line for line in reversed(lines)}
+        for name, line in line_by_field.items():
             old = by_place.get((api, name), Difference(api, name, line.partition(": ")[2], 0))
             by_place[api, name] = old._replace(responses=old.responses + 1)
     problem = runner.target.failure() or next(filter(None, problems), "")

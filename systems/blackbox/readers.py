@@ -92,7 +92,8 @@ class Reader:
             if (index := data["partition_index"]) not in (0, 1):
                 raise Violated("phantom_read", f"a fetch of t-0 and t-1 returns t-{index}")
             start, _, expected = alone[index]
-            if (given := self.records_in(data, start, isolation)[0]) != expected[: len(given)]:
+            given, _ = self.records_in(data, start, isolation)
+            if given != expected[: len(given)]:
                 names = (" ".join(map(name_of, records)) or "nothing" for records in (given, expected))
                 problem = "a fetch of both partitions returns {}, and a fetch of this one {}".format(*names)
                 raise Violated("phantom_read", problem, Place("t", index), may_pass=True)
@@ -174,17 +175,17 @@ class Reader:
             data = self._fetch_once(partition, position, isolation, self.fetch_bytes)
             if data is None:
                 return Fetched(start, position, records)
-            given, after = self.records_in(data, position, isolation)
-            records += given
+            new_records, next_position = self.records_in(data, position, isolation)
+            records += new_records
             end = data["last_stable_offset" if isolation else "high_watermark"]
-            if isolation == UNCOMMITTED and after > max(end, position):
+            if isolation == UNCOMMITTED and next_position > max(end, position):
                 # Apache Kafka notes the high watermark before it reads, so it may have moved within the fetch.
                 end = (self._fetch_once(partition, position, isolation, self.fetch_bytes) or data)["high_watermark"]
-            if after == position < end:
+            if next_position == position < end:
                 self._check_limit(partition, position, isolation)
-            if after >= end or after == position:
-                return Fetched(start, max(after, start) if isolation else min(end, after), records)
-            position = after
+            if next_position >= end or next_position == position:
+                return Fetched(start, max(next_position, start) if isolation else min(end, next_position), records)
+            position = next_position
         raise Stuck(f"the log has no end after {FETCHES_MAX} fetches")
 
     def _fetch_once(self, partition: int, offset: int, isolation: int, size: int) -> Fields | None:
@@ -202,18 +203,21 @@ class Reader:
         if self.fetch_bytes == FETCH_BYTES:
             return
         data = self._fetch_once(partition, offset, isolation, FETCH_BYTES)
-        if data is not None and self.records_in(data, offset, isolation)[1] > offset:
+        if data is None:
+            return
+        _, next_position = self.records_in(data, offset, isolation)
+        if next_position > offset:
             problem = f"a fetch at offset {offset} gets no batch that is larger than its limit"
             raise Violated("fetch_stalls", problem, Place("t", partition), may_pass=True)
 
     def records_in(self, data: Fields, position: int, isolation: int) -> tuple[list[Record], int]:
         """The records of a response that an application gets, and the next position."""
-        listed = sorted(
+        pending_aborts = sorted(
             (entry["first_offset"], entry["producer_id"]) for entry in data.get("aborted_transactions") or ()
         )
-        given = list[Record]()
-        aborted = set[int]()
-        after = position
+        visible_records = list[Record]()
+        aborted_producers = set[int]()
+        next_position = position
         try:
             batches = [
                 (header, checked_records(header, rest, ITEMS_MAX))
@@ -225,15 +229,16 @@ class Reader:
             ) from None
         for header, records in batches:
             self.stage.oracle.has_append_times |= header.timestamp_type == TimestampType.LOG_APPEND_TIME
-            while listed and listed[0][0] <= header.last_offset:
-                aborted.add(listed.pop(0)[1])
+            while pending_aborts and pending_aborts[0][0] <= header.last_offset:
+                _, producer_id = pending_aborts.pop(0)
+                aborted_producers.add(producer_id)
             if header.is_control:
                 if records and records[0].key == ABORT_MARKER:
-                    aborted.discard(header.producer_id)
-            elif not (isolation and header.is_transactional and header.producer_id in aborted):
-                given += (record for record in records if record.offset >= position)
-            after = max(after, header.last_offset + 1)
-        return given, after
+                    aborted_producers.discard(header.producer_id)
+            elif not (isolation and header.is_transactional and header.producer_id in aborted_producers):
+                visible_records += (record for record in records if record.offset >= position)
+            next_position = max(next_position, header.last_offset + 1)
+        return visible_records, next_position
 
     def lookup(self) -> str:
         """Ask t-0 for the offset at the time of each record, for the newest record, and for the ends."""
@@ -251,11 +256,10 @@ class Reader:
         has_isolation = self.stage.client.version("ListOffsets") >= 2
         for write in writes:
             is_open = has_isolation and write.state == "open" and not oracle.is_disturbed(write.faults)
-            if (
-                is_open
-                and write.offset is not None
-                and (reported := self.list_offset(0, LATEST, COMMITTED)) > write.offset
-            ):
+            if not is_open or write.offset is None:
+                continue
+            reported = self.list_offset(0, LATEST, COMMITTED)
+            if reported > write.offset:
                 problem = (
                     f"read_committed gets {reported} as the end, and {write.name} at {write.offset} is not committed"
                 )
@@ -270,10 +274,9 @@ class Reader:
                 raise Violated(
                     "wrong_lookup", f"offset {reported} is reported for {when}, at {expected.offset}", Place("t", 0)
                 )
-        if records and self.stage.client.version("ListOffsets") >= 7:
-            newest = [
-                record.offset for record in records if record.timestamp == max(record.timestamp for record in records)
-            ]
+        if records and self.stage.client.version("ListOffsets") >= 7:  # the first version that has NEWEST
+            max_timestamp = max(record.timestamp for record in records)
+            newest = [record.offset for record in records if record.timestamp == max_timestamp]
             if (reported := self.list_offset(0, NEWEST)) not in newest:
                 problem = f"offset {reported} is reported for the highest timestamp, which is at {newest[0]}"
                 raise Violated("wrong_lookup", problem, Place("t", 0))
@@ -311,9 +314,9 @@ class Reader:
     def fetch_offsets(self, partitions: Sequence[int] | None) -> dict[int, Fields] | None:
         """What OffsetFetch says of these partitions of the topic, or of all. None if an offset is unstable."""
         route = self.stage.coordinator()
-        own = self.stage.topic_fields()
-        requested = None if partitions is None else [own | {"partition_indexes": partitions}]
-        group: Fields = {"group_id": route[1], "topics": requested}
+        own_topic = self.stage.topic_fields()
+        requested = None if partitions is None else [own_topic | {"partition_indexes": partitions}]
+        group: Fields = {"group_id": self.stage.group_id(), "topics": requested}
         response = self.stage.client.send_request(
             route, "OffsetFetch", group | {"groups": [group], "require_stable": True}
         )
@@ -324,7 +327,7 @@ class Reader:
         topics = [topic for part in response.get("groups", [response]) for topic in part["topics"] or ()]
         if partitions is None:
             key = "topic_id" if self.stage.client.version("OffsetFetch") >= OFFSETS_BY_ID else "name"
-            topics = [topic for topic in topics if topic[key] == own[key]]
+            topics = [topic for topic in topics if topic[key] == own_topic[key]]
         return {entry["partition_index"]: entry for topic in topics for entry in topic["partitions"]}
 
     def replicas(self) -> str:
@@ -334,7 +337,8 @@ class Reader:
             raise Skipped("a broker is cut off")
 
         def look() -> None:
-            for partition in self.stage.client.describe(self.stage.topic)[0]["partitions"] or [{}]:
+            topic, _ = self.stage.client.describe(self.stage.topic)
+            for partition in topic["partitions"] or [{}]:
                 if not partition or set(partition["isr_nodes"]) != set(partition["replica_nodes"]):
                     problem = f"{partition.get('isr_nodes')} of {partition.get('replica_nodes')} are in sync"
                     raise Violated(
@@ -347,7 +351,9 @@ class Reader:
     def stale_fetch(self) -> str:
         """Fetch with the first leader epoch of t-0."""
         stage = self.stage
-        old, new = (first(topic, "partitions") for topic in (stage.described, stage.client.describe(stage.topic)[0]))
+        topic, _ = stage.client.describe(stage.topic)
+        old = first(stage.described, "partitions")
+        new = first(topic, "partitions")
         if not 0 <= old.get("leader_epoch", -1) < new.get("leader_epoch", -1):
             raise Skipped("the leader epoch has not changed")
         stage.client.routes.clear()
@@ -355,9 +361,8 @@ class Reader:
             stage.leader(0), "Fetch", self.fetch_fields({0: 0}, current_leader_epoch=new["leader_epoch"])
         )
         fields = self.fetch_fields({0: 0}, current_leader_epoch=old["leader_epoch"])
-        if error := error_of(
-            stage.client.send_request(stage.leader(0), "Fetch", fields, final=[ErrorCode.fenced_leader_epoch])
-        ):
+        response = stage.client.send_request(stage.leader(0), "Fetch", fields, final=[ErrorCode.fenced_leader_epoch])
+        if error := error_of(response):
             return f"refused with {error_name(error)}"
         problem = f"a fetch of epoch {old['leader_epoch']} is served in epoch {new['leader_epoch']}"
         raise Violated("stale_epoch_served", problem, Place("t", 0))

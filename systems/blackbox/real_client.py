@@ -110,7 +110,7 @@ class RealClient:
     def transact(self) -> str:
         """Abort a transaction, and commit one."""
         if self._transactional is None:
-            transactional_id = self.stage.coordinator(self.name, TRANSACTION)[1]
+            _, transactional_id, _ = self.stage.coordinator(self.name, TRANSACTION)
             self._transactional = library().Producer(
                 self._config | OF_PRODUCERS | {"transactional.id": transactional_id}
             )
@@ -203,19 +203,19 @@ class RealClient:
         return summary
 
     def _read(self, consumer: Foreign, due: Mapping[int, Sequence[Record]]) -> str:
-        left = {number: list(records) for number, records in due.items()}
+        unread = {number: list(records) for number, records in due.items()}
         last_error = "no error"
         for _ in self.stage.cluster.attempts(self._seconds):
             for message in consumer.consume(1000, 0.1):
                 if message.error():
                     last_error = message.error().str()
                 else:
-                    check_next(message, left.get(message.partition(), []))
-            if not any(left.values()):
+                    check_next(message, unread.get(message.partition(), []))
+            if not any(unread.values()):
                 return f"it gets {sum(map(len, due.values()))} records"
         if not consumer.assignment():
             raise NoProgress(f"librdkafka gets no partitions in {self._seconds:.0f} s ({last_error})")
-        missing = names_of([record for records in left.values() for record in records])
+        missing = names_of([record for records in unread.values() for record in records])
         problem = f"librdkafka does not get {missing} in {self._seconds:.0f} s ({last_error})"
         if dropped_versions(self.stage.cluster):
             raise NoProgress(problem)
@@ -223,7 +223,7 @@ class RealClient:
 
 
 def check_next(message: Foreign, left: list[Record]) -> None:
-    """A message must be the first of the records that are left, which it takes away."""
+    """Remove the first of the unread records, and raise Violated unless the message is that record."""
     due = left.pop(0) if left else None
     if due is None or (message.offset(), message.key(), message.value()) != (due.offset, due.key, due.value):
         right = "nothing" if due is None else f"{name_of(due)} at {due.offset}"

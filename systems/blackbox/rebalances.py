@@ -31,7 +31,8 @@ from logproof.systems.wire.codec import (
     encode_for_consumers,
 )
 
-SESSION_MS, REBALANCE_MS = 120_000, 10_000
+REBALANCE_MS = 10_000
+SESSION_MS = 120_000
 """The session must outlast the wait for a fault. Without faults, the patience is enough: Tansu holds up each JoinGroup
 for half of the session."""
 SHORT_SESSIONS_MS: Final = 10_000, 45_000
@@ -43,13 +44,19 @@ SILENCE_SECONDS: Final = 30.0
 REVOCATION_SECONDS: Final = 0.3
 RESTART_SECONDS: Final = 3.0
 """How long a member holds up a rebalance, for the JoinGroup of a restarted one to arrive. No response reports that."""
-GONE: Final = ErrorCode.unknown_member_id, ErrorCode.illegal_generation, ErrorCode.fenced_member_epoch, 69
+GONE: Final = (
+    ErrorCode.unknown_member_id,
+    ErrorCode.illegal_generation,
+    ErrorCode.fenced_member_epoch,
+    ErrorCode.group_id_not_found,
+)
+"""The errors that mean that a client is no member any more."""
 GROUP: Final = Place(group="g")
 
 
 @dataclass(slots=True)
 class Member:
-    """`generation` is also the member epoch of KIP-848. It is None while the member has to join."""
+    """A member of a group. `generation` is also the member epoch of KIP-848, and None while the member has to join."""
 
     name: str
     client: Client
@@ -61,13 +68,13 @@ class Member:
     revoked: set[int] = field(default_factory=set)
     heard: float = 0.0
     faults: int = 0
-    """How many there were when it was last heard."""
+    """The number of faults before its last heartbeat."""
     assignors: tuple[str, ...] = ("range", "roundrobin")
     user_data: bytes = b""
     commits_on_revocation: bool = False
 
     def fields(self, group: str) -> Fields:
-        """What names it in any request."""
+        """The fields that identify the member in any request."""
         instance = self.name if self.name.startswith("static") else None
         generations = dict.fromkeys(("generation_id", "generation_id_or_member_epoch"), self.generation or 0)
         return {"group_id": group, "member_id": self.id, "group_instance_id": instance, **generations}
@@ -88,7 +95,8 @@ class Roster:
             if member.client.locate(route) != cluster.avoided:
                 break
             del member.client.routes[route]
-        return member.client.send_request(route, api, member.fields(route[1]) | fields)
+        _, group_id, _ = route
+        return member.client.send_request(route, api, member.fields(group_id) | fields)
 
 
 class ClassicProtocol:
@@ -98,9 +106,11 @@ class ClassicProtocol:
         self.group = group
         self.leader = ""
         self._listed: dict[int, set[str]] = {}
-        """The members of each generation, as its leader was told."""
-        self.restarted, self.is_restart_late = "", False
-        """The member that restarts in the next rebalance, and whether only when the leader has the list of members."""
+        """The members of each generation, from its leader's JoinGroup response."""
+        self.restarted = ""
+        """The member that restarts in the next rebalance."""
+        self.is_restart_late = False
+        """Whether it restarts only when the leader has the list of members."""
         self._has_failed = False
         self._is_listed = Event()
         patience_ms = min(max(round(1000 * group.stage.cluster.patience), REBALANCE_MS), SESSION_MS)
@@ -141,13 +151,14 @@ class ClassicProtocol:
         self.is_restart_late = False
         failures = [failure for run in runs if (failure := run.exception())]
         if failures:
-            raise min(failures, key=lambda failure: isinstance(failure, Stuck))
+            raise min(failures, key=lambda failure: isinstance(failure, Stuck))  # a violation says more than Stuck
 
     def abandon_join(self, member: Member, other: Member) -> None:
         """Send a JoinGroup that is left waiting, and return when the other member hears of the rebalance."""
         client = member.client
         route = self.group.stage.coordinator()
-        fields = member.fields(route[1]) | self._join_fields(member)
+        _, group_id, _ = route
+        fields = member.fields(group_id) | self._join_fields(member)
         is_refused = True
         for _ in client.cluster.attempts():
             with suppress(OSError, Malformed):
@@ -255,9 +266,8 @@ class ClassicProtocol:
             if other is not member and other.generation == generation and (both := other.owned & owned):
                 problem = f"{member.name} and {other.name} get t-{min(both)} in generation {generation}"
                 raise Violated("two_owners", problem, GROUP)
-        if not owned and len(self._listed.get(generation, ())) == len(self.group.members) <= len(
-            self.group.stage.partitions
-        ):
+        listed_count = len(self._listed.get(generation, ()))
+        if not owned and listed_count == len(self.group.members) <= len(self.group.stage.partitions):
             raise Violated("never_stable", f"{member.name} gets nothing in generation {generation}", GROUP)
         member.owned = owned
         member.generation = generation
@@ -275,9 +285,11 @@ class ClassicProtocol:
             if other.generation not in (None, generation) and now() - began < 0.9 * REBALANCE_MS / 1000:
                 problem = f"{leader.name} begins generation {generation} while {other.name} has {sorted(other.owned)}"
                 raise Violated("assigned_before_revoked", problem, GROUP)
-        self.leader, names = leader.id, {member.id: member.name for member in self.group.members.values()}
+        self.leader = leader.id
+        names = {member.id: member.name for member in self.group.members.values()}
         plan = []
         count = len(self.group.stage.described["partitions"])
+        # With "~", members that the script does not know come last.
         for index, member in enumerate(sorted(ids, key=lambda member_id: names.get(member_id, "~"))):
             share = {"topic": self.group.stage.topic, "partitions": range(index, count, len(ids))}
             data = encode_for_consumers(ASSIGNMENT, {"assigned_partitions": [share]})
@@ -289,7 +301,8 @@ class ConsumerProtocol:
     """KIP-848. A member gives up a partition only after it and the others have sent two more heartbeats."""
 
     def __init__(self, group: Roster) -> None:
-        self.group, self.is_lossy = group, False
+        self.group = group
+        self.is_lossy = False
         """Whether the members miss each response that has a new epoch."""
         self.session_ms = CONSUMER_SESSION_MS_MAX
 
@@ -349,6 +362,18 @@ class ConsumerProtocol:
         """The error of leaving."""
         return error_of(self._send(member, -1))
 
+    def _is_stable(self, members: list[Member]) -> bool:
+        stage = self.group.stage
+        if sum(len(member.owned) for member in members) != len(stage.described["partitions"]):
+            return False
+        may_own_nothing = len(members) > len(stage.partitions)
+        return all(
+            (member.owned or may_own_nothing)
+            and member.owned == member.assigned
+            and member.generation == members[0].generation
+            for member in members
+        )
+
     def settle(self) -> None:
         """Send heartbeats in turn, until each partition has an owner and each member a partition."""
         stage = self.group.stage
@@ -356,26 +381,23 @@ class ConsumerProtocol:
         self.is_lossy = stage.fault == "lose-response"
         seconds = REBALANCE_MS / 1000 + stage.settle
         for _ in stage.cluster.attempts(seconds):
-            due = {member.name: member.owned - member.assigned for member in members}
+            revocations = {member.name: member.owned - member.assigned for member in members}
             for member in (*members, *members):
                 if error := self.beat(member):
                     raise Stuck(f"ConsumerGroupHeartbeat is refused with {error_name(error)}", error)
-            if sum(len(member.owned) for member in members) == len(stage.described["partitions"]) and all(
-                (member.owned or len(members) > len(stage.partitions))
-                and member.owned == member.assigned
-                and member.generation == members[0].generation
-                for member in members
-            ):
+            if self._is_stable(members):
                 break
             for member in members:
-                member.revoked |= due[member.name] - member.assigned
-                member.owned -= due[member.name] - member.assigned
+                member.revoked |= revocations[member.name] - member.assigned
+                member.owned -= revocations[member.name] - member.assigned
         else:
             problem = "; ".join(
                 f"{member.name} has {sorted(member.owned)} in epoch {member.generation}" for member in members
             )
             raise Violated("never_stable", f"after {seconds:.0f} s, {problem}", GROUP)
         for member in members:
-            if back := member.revoked & member.owned:
-                raise Violated("needless_revocation", f"{member.name} gives up t-{min(back)}, and gets it back", GROUP)
+            if regained := member.revoked & member.owned:
+                raise Violated(
+                    "needless_revocation", f"{member.name} gives up t-{min(regained)}, and gets it back", GROUP
+                )
             member.revoked.clear()

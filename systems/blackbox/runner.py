@@ -11,7 +11,7 @@ import math
 import os
 import resource
 from collections import Counter
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
 from dataclasses import dataclass, field, replace
@@ -63,8 +63,10 @@ from logproof.systems.wire.codec import ErrorCode
 T = TypeVar("T")
 PATIENCE_SECONDS: Final = 15.0
 """The default, to which twice the time of the broker's first start is added."""
-START_PATIENCES, RUN_PATIENCES = 8, 3
-"""How long a start may take, and the steps of a script between two faults."""
+START_PATIENCES = 8
+"""How long a start may take, in multiples of the patience."""
+RUN_PATIENCES = 3
+"""How long the steps of a script between two faults may take, in multiples of the patience."""
 PAUSE_SECONDS: Final = 1.0
 FETCH_SECONDS: Final = 0.5
 """How long the replicas that can fetch get to do so, before and after a cut."""
@@ -79,6 +81,10 @@ NOT_IMPLEMENTED: Final = (
     ErrorCode.policy_violation,
 )
 """With these errors, a broker says that it lacks a feature. After a fault, they are not tolerated."""
+DELETED: Final[frozenset[int]] = frozenset(
+    {ErrorCode.none, ErrorCode.unknown_topic_or_partition, ErrorCode.group_id_not_found}
+)
+"""After a deletion with one of these error codes, the topic or the group is gone."""
 NO_FAILOVER: Final = "has made no other broker the leader"
 CLIENTS: Final[Mapping[str, Callable[[Stage], object]]] = {
     "admin": Admin,
@@ -111,7 +117,7 @@ class Played:
     stuck: str = ""
     """Why the script has not come to its end."""
     skipped: str = ""
-    """Why the first step that has not done what it is for has not."""
+    """The first step that was skipped, with the reason."""
     untried: Collection[str] = ()
     """What the script's steps have left out, since this broker's layout does not allow it."""
     lacks: str = ""
@@ -128,6 +134,12 @@ class Played:
     def cut_short(self) -> Script:
         """The steps up to the violation."""
         return self.script[: len(self.story)]
+
+
+def most_common(values: Iterable[T]) -> T:
+    """The most frequent value. Of several, it is the one that comes first."""
+    value, _ = Counter(values).most_common(1)[0]
+    return value
 
 
 class Arrival(NamedTuple):
@@ -194,7 +206,7 @@ class Faults:
             self._recover((self.victim or arrivals[0]).topic)
 
     def _cut(self, fault: str, arrivals: list[Arrival]) -> None:
-        replicas = Counter(arrival.replicas for arrival in arrivals).most_common(1)[0][0]
+        replicas = most_common(arrival.replicas for arrival in arrivals)
         if len(replicas) < 3:
             raise Stuck("the topic has fewer than three replicas")
         self.victim = next(arrival for arrival in arrivals if arrival.replicas == replicas)
@@ -212,7 +224,7 @@ class Faults:
         """Hit the leader. Only then the cuts of its followers end, so that one can take over without its records."""
         target = self.runner.target
         cluster = self.runner.cluster
-        leader = cluster.avoided = Counter(arrival.leader for arrival in arrivals).most_common(1)[0][0]
+        leader = cluster.avoided = most_common(arrival.leader for arrival in arrivals)
         self.victim = next(arrival for arrival in arrivals if arrival.leader == leader)
         address = leader or cluster.bootstrap[0]
         self._is_leader_isolated = fault == "isolate"
@@ -314,7 +326,8 @@ class Performance:
             summary = self._action(step)(*self._arguments(step)) if step.client else summary
         except Skipped as skipped:
             self._note_cause(skipped)
-            self.played.skipped, summary = self.played.skipped or f"`{step}`: {skipped}", f"skipped: {skipped}"
+            self.played.skipped = self.played.skipped or f"`{step}`: {skipped}"
+            summary = f"skipped: {skipped}"
         except Stuck as stuck:
             if stuck.code in UNKNOWN_TOPIC:
                 Reader(stage).check_topic_exists()
@@ -352,7 +365,9 @@ class Performance:
         roles = []
         if stage.home is not None:
             stage.client.routes.pop(stage.leader(0), None)
-            routes = [stage.leader(0), *([stage.coordinator()] if ("group", GROUP) in stage.keys else [])]
+            routes = [stage.leader(0)]
+            if ("group", GROUP) in stage.keys:
+                routes.append(stage.coordinator())
             roles = [stage.client.locate(route) for route in routes]
         replicas = tuple(stage.cluster.brokers[node] for node in stage.replicas if node in stage.cluster.brokers)
         with self.group.kept_alive():
@@ -371,7 +386,8 @@ class Performance:
             missed = NO_FAILOVER
         if missed and missed != NO_FAILOVER and not stage.is_placed:
             self._note_cause(Unsupported("replica assignments in CreateTopics"))
-        self.played.skipped = self.played.skipped or (missed and f"`{fault}` {missed}")
+        if missed and not self.played.skipped:
+            self.played.skipped = f"`{fault}` {missed}"
         stage.is_cut = fault in REPLICA_CUTS
         stage.oracle.note_fault(fault)
 
@@ -382,7 +398,7 @@ class Runner:
     def __init__(self, target: Target, patience: float | None = None, seconds_max: float | None = None) -> None:
         self.target = target
         self.prefix = f"logproof-{os.urandom(4).hex()}-"
-        self._given = patience
+        self._given_patience = patience
         self.cluster = Cluster([], target.connect, patience or PATIENCE_SECONDS, now() + (seconds_max or math.inf))
         self.topics, self.groups = set[str](), set[str]()
         """The topics and groups that may exist."""
@@ -396,20 +412,22 @@ class Runner:
         """In a cluster, a coordinator. The next scripts gather their roles there."""
 
     def __enter__(self) -> Self:
-        """Raises UserError if the brokers don't respond."""
+        """Start the target, and wait for its brokers. Raises UserError if they don't respond."""
         atexit.register(self.close)
         with suppress(ValueError, OSError):
-            allowed, most = resource.getrlimit(resource.RLIMIT_NOFILE)
-            resource.setrlimit(resource.RLIMIT_NOFILE, (max(allowed, OPEN_FILES), most))
+            soft_limit, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
+            resource.setrlimit(resource.RLIMIT_NOFILE, (max(soft_limit, OPEN_FILES), hard_limit))
         try:
-            self.cluster.bootstrap, began = self.target.start(), now()
+            self.cluster.bootstrap = self.target.start()
+            started_at = now()
             self._await_brokers()
         except BaseException as error:
             self.close()
             if isinstance(error, Stuck):
                 raise UserError(str(error)) from None
             raise
-        self.cluster.patience += 0 if self._given else 2 * (now() - began)
+        if not self._given_patience:
+            self.cluster.patience += 2 * (now() - started_at)
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -428,7 +446,7 @@ class Runner:
 
     @property
     def is_started(self) -> bool:
-        """Whether the brokers are ours."""
+        """Whether logproof has started the brokers. Only then can it pause them."""
         return "pause" not in self.target.skip_reasons
 
     def _await_brokers(self) -> None:
@@ -481,22 +499,19 @@ class Runner:
         self.is_disturbed = False
 
     def play(self, scripts: Sequence[Script], settle: float | None = None) -> list[Played]:
-        """Play scripts, as many together as can be. Those whose faults begin another's go with that one."""
+        """Play scripts, as many together as can be. One whose faults are a prefix of another's runs with that one."""
         sequences = sorted({faults_of(script) for script in scripts}, key=lambda sequence: (-len(sequence), sequence))
         batches: dict[tuple[str, ...], list[int]] = {}
         for index, script_faults in enumerate(map(faults_of, scripts)):
-            batches.setdefault(
-                script_faults
-                and next(sequence for sequence in sequences if sequence[: len(script_faults)] == script_faults),
-                [],
-            ).append(index)
+            extensions = (sequence for sequence in sequences if sequence[: len(script_faults)] == script_faults)
+            shared_faults = next(extensions) if script_faults else ()
+            batches.setdefault(shared_faults, []).append(index)
         results: dict[int, Played] = {}
         for faults, indexes in sorted(batches.items()):
             for start in range(0, len(indexes), SCRIPTS_AT_ONCE):
                 batch = indexes[start : start + SCRIPTS_AT_ONCE]
-                results |= zip(
-                    batch, self._play_together([scripts[index] for index in batch], faults, settle), strict=True
-                )
+                batch_results = self._play_together([scripts[index] for index in batch], faults, settle)
+                results |= zip(batch, batch_results, strict=True)
         return [results[index] for index in range(len(scripts))]
 
     def _play_together(self, scripts: list[Script], sequence: Sequence[str], settle: float | None) -> list[Played]:
@@ -541,6 +556,7 @@ class Runner:
             if not self._problem and (self.target.failure() or self.is_disturbed):
                 self.recover()
             if not self._problem and self.target.nodes > 1:
+                # FindCoordinator has groups (key type 0) since version 0, and transactions (1) since version 1.
                 has_coordinators = self.cluster.offers("FindCoordinator", home)
                 self._home = client.locate(("coordinator", self.prefix, home) if has_coordinators else ANY)
         except (UserError, Stuck) as error:
@@ -561,7 +577,7 @@ class Runner:
             try:
                 response = client.send_request(route, api, fields, final=[ErrorCode.unknown_topic_or_partition])
                 errors = {error_of(result) for result in response.get("responses") or response.get("results") or ()}
-                self.left += [f"{api} is refused with {error_name(code)}" for code in sorted(errors - {0, 3, 69})]
+                self.left += [f"{api} is refused with {error_name(code)}" for code in sorted(errors - DELETED)]
             except Stuck as stuck:
                 self.left.append(str(stuck))
         client.close()

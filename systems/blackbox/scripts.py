@@ -13,7 +13,7 @@ from typing import Final
 
 from logproof.checkers.environment.choices import Choices
 from logproof.systems.blackbox.client import Cluster
-from logproof.systems.blackbox.steps import ACTIONS, LAGS, REQUEST_FAULTS, Script, Step, parse_script
+from logproof.systems.blackbox.steps import ACTIONS, LAGS, REQUEST_FAULTS, RESPONSE_FAULTS, Script, Step, parse_script
 from logproof.systems.blackbox.versions import VERSION_2
 
 VARIANTS: Final = {
@@ -296,28 +296,31 @@ def random_elections(choices: Choices, faults: Sequence[str]) -> Script:
     return (*steps, Step(fault=faults[-1]), *parse_script(EACH))
 
 
+def random_menu(choices: Choices, cast: Sequence[str]) -> list[Step]:
+    """The steps from which a random script draws. An action is there as often as its weight says."""
+    menu = []
+    for client in cast:
+        for action, numbers in ACTIONS[Step(client).kind].items():
+            if action not in RARE and (action in WEIGHTS or choices.flag("has an action")):
+                for _ in range(WEIGHTS.get(action, 1)):
+                    number = choices.pick(numbers[:3], "number") if numbers else None
+                    menu.append(Step(client, action, number))
+    return menu
+
+
 def random_script(choices: Choices, cluster: Cluster, faults: Sequence[str]) -> Script:
     """A script with these faults. Without lags, it has only steps that the brokers support."""
     if not LAGS.keys().isdisjoint(faults):
         return random_elections(choices, faults)
-    cast = (
-        *choices.pick([clients for clients in CASTS if not lacking(cluster, (Step(clients[0]),))] or CASTS, "clients"),
-        "reader",
-    )
-    menu = [
-        Step(client, action, number)
-        for client in cast
-        for action, numbers in ACTIONS[Step(client).kind].items()
-        if action not in RARE and (action in WEIGHTS or choices.flag("has an action"))
-        for number in [choices.pick(numbers[:3], "number") if numbers else None for _ in range(WEIGHTS.get(action, 1))]
-    ]
-    menu = [step for step in menu if not lacking(cluster, (step,))] or [Step("plain", "send", 0)]
+    supported_casts = [clients for clients in CASTS if not lacking(cluster, (Step(clients[0]),))]
+    cast = (*choices.pick(supported_casts or CASTS, "clients"), "reader")
+    menu = [step for step in random_menu(choices, cast) if not lacking(cluster, (step,))] or [Step("plain", "send", 0)]
     steps: list[Step] = []
     for fault in (*faults, ""):
         for _ in range(choices.between(0 if steps else 3, 14 // (1 + len(faults)) + 2, "steps")):
             step = choices.pick(menu, "step")
             is_hit = step.action in ("send", "commit", "offsets") and choices.happens("lost response", once_in=8)
-            steps.append(step._replace(fault=choices.pick(REQUEST_FAULTS[-2:], "fault")) if is_hit else step)
+            steps.append(step._replace(fault=choices.pick(RESPONSE_FAULTS, "fault")) if is_hit else step)
         if fault in REQUEST_FAULTS and not steps[-1].fault and choices.happens("at a request", once_in=3):
             steps[-1] = steps[-1]._replace(fault=fault)
         elif fault:

@@ -62,7 +62,8 @@ class Player:
         """Have a request sent. Returns its response in the form that can be compared."""
         if api == "ConsumerGroupHeartbeat" and not self.known["$member"]:
             self.known["$member"] = "first"
-        self.count, fields = 0, self._fill_template(template)
+        fields = self._fill_template(template)
+        self.count = 0
         response = send_request(fields)
         self._learn(api, fields, response)
         return self.normal(response)
@@ -72,7 +73,7 @@ class Player:
         errors = set(errors_in(response))
         if "connection" in response:
             pass
-        elif api == "JoinGroup" and errors <= {79}:
+        elif api == "JoinGroup" and errors <= {ErrorCode.member_id_required}:
             known["$member"], known["$generation"] = response["member_id"], response["generation_id"]
         elif api == "JoinGroup" and errors == {ErrorCode.unknown_member_id} and fields["member_id"] == known["$member"]:
             known["$member"] = ""
@@ -100,7 +101,8 @@ class Player:
             fields = {name: self._fill_template(item) for name, item in value.items()}
             return self._batch(**fields["$batch"]) if "$batch" in fields else fields
         if isinstance(value, str) and (match := re.fullmatch(r"(\$[a-z$]+)([-+]1)?", value)):
-            return self.known[match[1]] + int(match[2]) if match[2] else self.known[match[1]]
+            name, increment = match.groups()
+            return self.known[name] + int(increment) if increment else self.known[name]
         return value
 
     def _batch(self, count: int, time: int, codec: int, damage: str, **stamp: int) -> bytes:
@@ -127,10 +129,9 @@ class Player:
             return {key: self.normal(item, key) for key, item in value.items() if key not in LOCAL}
         if isinstance(value, list) and name not in PLACED:
             own_items = [item for item in value if not FOREIGN.search(self._order_of(item))]
-            items = [
-                self.normal(item)
-                for item in (own_items if name == "synonyms" else sorted(own_items, key=self._order_of))
-            ]
+            if name != "synonyms":  # their order is their precedence
+                own_items.sort(key=self._order_of)
+            items = [self.normal(item) for item in own_items]
             return sorted(items, key=lambda producer: producer["producer_id"]) if name == "active_producers" else items
         if name == "records":
             headers = (header for header, _ in split_batches(value or b""))
@@ -151,7 +152,8 @@ class Player:
             return self._numbered_id(name.replace("leader", "member_id"), value)
         if isinstance(value, bytes | str):
             return value.hex() if isinstance(value, bytes) else value.replace(self.prefix, "$")
-        return "now" if "time" in name and isinstance(value, int) and 10**12 < value < 10**13 else value
+        is_clock_time = "time" in name and isinstance(value, int) and 10**12 < value < 10**13  # in ms, since 2001
+        return "now" if is_clock_time else value
 
 
 def differences(there: Any, here: Any, path: str = "") -> Iterator[str]:

@@ -36,7 +36,7 @@ CLEANUPS: Final[Mapping[str, Mapping[str, object]]] = {
     "expire": {**ROLLED, "cleanup.policy": "delete", "retention.ms": HOUR_MS},
     "trim": {},
 }
-"""The settings of the topic if the script has such a step. Records before the first two are two hours old."""
+"""The settings of the topic if the script has such a step. Records before `compact` or `expire` are two hours old."""
 OPTIONAL_SETTINGS: Final = "segment.ms", "min.cleanable.dirty.ratio"
 """Settings that only bring a cleanup forward. A broker without Kafka's segments may refuse them."""
 GROUP = 0
@@ -107,7 +107,7 @@ class Stage:
         return 0
 
     def require_two_partitions(self) -> None:
-        """Raises Unsupported."""
+        """Raise Unsupported if the topic has only one partition."""
         if len(self.partitions) < 2:
             raise Unsupported("topics with two partitions")
 
@@ -128,7 +128,9 @@ class Stage:
 
     def coordinator(self, client: str = "group", kind: int = GROUP) -> Route:
         """The route to the coordinator of the group or of a transactional id. Its second part is that name."""
-        for number in range(0 if (client, kind) in self.keys else NAMES_TRIED):
+        if (client, kind) in self.keys:
+            return "coordinator", self.keys[client, kind], kind
+        for number in range(NAMES_TRIED):
             key = self.keys[client, kind] = f"{self.topic}-{client}-{number}"
             if kind == GROUP:
                 self.groups.add(key)
@@ -138,7 +140,8 @@ class Stage:
 
     def group_id(self, client: str = "group") -> str:
         """The id under which the broker knows a group of the script."""
-        return self.coordinator(client)[1]
+        _, group_id, _ = self.coordinator(client)
+        return group_id
 
     def sibling(self, topic: str, home: Address | None = None) -> Stage:
         """A stage with the same connections, and an oracle of its own. What it creates is removed with the rest."""
@@ -162,7 +165,7 @@ class Stage:
     def offset_fields(self, partition: int, offset: int) -> Fields:
         """What OffsetCommit and TxnOffsetCommit have in common."""
         entry = {"partition_index": partition, "committed_offset": offset, "committed_metadata": ""}
-        return {"group_id": self.coordinator()[1], "topics": [self.topic_fields() | {"partitions": [entry]}]}
+        return {"group_id": self.group_id(), "topics": [self.topic_fields() | {"partitions": [entry]}]}
 
     def commit(self, partition: int, member: Fields) -> str:
         """Commit an offset outside a transaction."""
@@ -175,7 +178,7 @@ class Stage:
         return f"offset {offset} of t-{partition} is committed"
 
     def eventually(self, look: Callable[[], T], seconds: float | None = None) -> T:
-        """Look again while a violation may pass."""
+        """Call `look` until it raises no violation. Only a violation that `may_pass` is retried."""
         if seconds is None:
             seconds = self.settle
         for _ in self.cluster.attempts(seconds):
@@ -221,7 +224,7 @@ class Stage:
         former_id = self.described.get("topic_id")  # a broker may still describe a deleted topic of this name
         for wanted, seconds in ((1, None), (2, PARTITIONS_SECONDS)):
             for _ in self.cluster.attempts(seconds):
-                self.described = self.client.describe(self.topic, create=not can_create)[0]
+                self.described, _ = self.client.describe(self.topic, create=not can_create)
                 is_former = former_id is not None and self.described.get("topic_id") == former_id
                 if len(self.partitions) >= wanted and not is_former:
                     break

@@ -28,7 +28,8 @@ CUTS: Final = ("isolate", *REPLICA_CUTS, "heal")
 BROKER_FAULTS: Final = (*RESTARTS, "pause", *CUTS)
 WITHOUT_FOLLOWERS: Final = "acks", "attempt", "elect", "read", "commit", "repeat", "abort-empty"
 """The actions that make sense while a replica is cut off. Others would only wait for it."""
-REQUEST_FAULTS: Final = (*RESTARTS, "pause", "lose-response", "delay-response")
+RESPONSE_FAULTS: Final = "lose-response", "delay-response"
+REQUEST_FAULTS: Final = (*RESTARTS, "pause", *RESPONSE_FAULTS)
 """The faults that strike while the last request of a step is under way."""
 
 NONE = range(0)
@@ -78,7 +79,7 @@ ACTIONS: Final[Mapping[str, Mapping[str, range]]] = {
     },
 }
 """What each kind of client can do, and the numbers that each action takes."""
-STEP: Final = re.compile(r"(([a-z2]+)(?:-[ab])?) ([a-z-]+)(?: ([0-9]))?(?: @([a-z-]+))?")
+STEP: Final = re.compile(r"((?P<kind>[a-z2]+)(?:-[ab])?) ([a-z-]+)(?: ([0-9]))?(?: @([a-z-]+))?")
 
 
 class Step(NamedTuple):
@@ -104,16 +105,18 @@ Script = tuple[Step, ...]
 
 
 def parse_step(text: str) -> Step:
-    """Raises ValueError, which says what would be right."""
+    """Parse `CLIENT ACTION [NUMBER] [@FAULT]`, or a fault alone. Raises ValueError, which says what would be right."""
     text = " ".join(text.split())
     if text in BROKER_FAULTS:
         return Step(fault=text)
-    if (match := STEP.fullmatch(text)) is None or match[2] not in ACTIONS:
+    match = STEP.fullmatch(text)
+    if match is None or match["kind"] not in ACTIONS:
         raise ValueError(f"must be one of {', '.join(BROKER_FAULTS)}, or an action of one of {', '.join(ACTIONS)}")
     client, kind, action, number, fault = match.groups()
     if (numbers := ACTIONS[kind].get(action)) is None:
         raise ValueError(f"the actions of {client} are {', '.join(ACTIONS[kind])}")
-    if int(number) not in numbers if number else numbers:
+    is_number_valid = int(number) in numbers if number else not numbers
+    if not is_number_valid:
         raise ValueError(f"{action} takes " + (f"a number from {numbers[0]} to {numbers[-1]}" if numbers else "none"))
     if fault and fault not in REQUEST_FAULTS:
         raise ValueError(f"the faults at a request are {', '.join(REQUEST_FAULTS)}")
@@ -156,13 +159,15 @@ class SavedScript(NamedTuple):
 
 def read_script(node: Node) -> SavedScript:
     """The script in a file. Raises UserError."""
-    if "kind" not in (members := node.mapping()) or members["kind"].value != KIND:
+    members = node.mapping()
+    if "kind" not in members or members["kind"].value != KIND:
         node.refuse("is no script that `verify --start` has saved, so it can't be played on a broker")
     if "version" in members and not 1 <= members["version"].integer() <= FORMAT_VERSION:
         members["version"].refuse(f"must be 1 to {FORMAT_VERSION}; a higher one needs a newer logproof")
     fields = node.fields(("kind", "version", "steps"), ("guarantee", "property", "nodes"))
     steps = []
-    if not 0 < len(items := fields["steps"].items()) <= STEPS_MAX:
+    items = fields["steps"].items()
+    if not 0 < len(items) <= STEPS_MAX:
         fields["steps"].refuse(f"must have 1 to {STEPS_MAX} steps")
     for item in items:
         try:

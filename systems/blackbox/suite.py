@@ -150,7 +150,9 @@ def merge_symptoms(runner: Runner, results: Sequence[Played]) -> None:
     """Report one bug once: if a script also fails without its faults and cleanups, these are not to blame."""
     violations = [(result, result.violation) for result in results if result.violation]
     violated = {violation.property for _, violation in violations}
-    suspects = [pair for pair in violations if PLAIN_FORMS.get(pair[1].property) in violated]
+    suspects = [
+        (result, violation) for result, violation in violations if PLAIN_FORMS.get(violation.property) in violated
+    ]
     controls = runner.play([without_faults(result.cut_short) for result, _ in suspects])
     for (result, violation), control in zip(suspects, controls, strict=True):
         if control.violation and control.violation.property == PLAIN_FORMS[violation.property]:
@@ -172,11 +174,12 @@ def entry_of(played: Played, *, is_random: bool) -> Entry:
 
 
 def random_scripts(runner: Runner, effort: str, seed: int) -> Iterator[Script]:
-    """A seed gives the same scripts, if the brokers offer the same."""
+    """The random scripts of a run. A seed gives the same scripts, if the brokers offer the same APIs."""
     choices = choices_from_seed(seed)
     for faults in ((), *SEQUENCES, *(MORE_SEQUENCES if effort == "deep" else ())):
         for _ in range(RANDOM_SCRIPTS[effort]):
-            if obstacle(runner, script := random_script(choices, runner.cluster, faults)) is None:
+            script = random_script(choices, runner.cluster, faults)
+            if obstacle(runner, script) is None:
                 yield script
 
 
@@ -195,9 +198,10 @@ def shrink(
     if quick:
         report(f"shrinking the scripts of {', '.join(quick)}")
     shrunk = runner.shrink(list(quick.values()), SHRINK_SETTLE * patience, now() + SHRINK_PATIENCES * patience)
-    again = runner.play([result.cut_short for result in shrunk for _ in range(REPEATS)])
+    reruns = runner.play([result.cut_short for result in shrunk for _ in range(REPEATS)])
+    reruns_by_name = {name: reruns[REPEATS * index : REPEATS * (index + 1)] for index, name in enumerate(quick)}
     for name, played in shortest.items():
-        repeats = again[REPEATS * list(quick).index(name) :][:REPEATS] if name in quick else []
+        repeats = reruns_by_name.get(name, [])
         same = [result for result in repeats if result.violation and result.violation.property == name]
         best = min(same, key=size_of, default=played)
         assert best.violation is not None

@@ -53,7 +53,7 @@ class Tail:
             stage.eventually(partial(self._catch_up, client))
             for partition in (*partitions, 0):
                 waiting = pool.submit(self._fetch, client)
-                Event().wait(WAIT_MS / 3000)
+                Event().wait(WAIT_MS / 3000)  # a third of the fetch's wait, in seconds
                 Producer(stage, "plain").send(partition)
                 waiting.result()
                 self.reader.read()  # a record that is lost is not the fault of this way to fetch

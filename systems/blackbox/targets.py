@@ -72,7 +72,7 @@ class TargetOptions:
     security: Mapping[str, str] | None = None
 
     def target(self) -> Target:
-        """Raises UserError."""
+        """The target that the options describe. Raises UserError if they don't fit together."""
         if (self.start is None) == (self.bootstrap is None):
             raise UserError("name the broker with either --start COMMAND or --bootstrap HOST:PORT")
         if self.start is None and (self.nodes != 1 or self.in_memory):
@@ -97,7 +97,7 @@ def open_connection(address: Address, security: Mapping[str, str], seconds: floa
 
 
 class RunningCluster:
-    """See `Target`."""
+    """The `Target` of --bootstrap: a cluster that runs already, and gets no faults."""
 
     nodes = 1
     skip_reasons: Mapping[str, str] = dict.fromkeys(BROKER_FAULTS, "--bootstrap has no faults")
@@ -124,7 +124,7 @@ class RunningCluster:
         raise AssertionError(f"{fault} at {address}: there are no faults")
 
     def cut(self, lagging: Collection[Address], isolated: Collection[Address]) -> None:
-        """Never called either."""
+        """Never called, because there are no faults."""
         raise AssertionError(f"cuts of {lagging} and {isolated}: there are no faults")
 
     def failure(self) -> str:
@@ -136,7 +136,7 @@ class RunningCluster:
 
 
 class StartedNodes:
-    """See `Target`. The command is one for `sh`, and runs until its node ends."""
+    """The `Target` of --start. The command is one for `sh`, and runs until its node ends."""
 
     def __init__(self, command: str, nodes: int, security: Mapping[str, str], *, in_memory: bool) -> None:
         self.nodes = nodes
@@ -201,9 +201,10 @@ class StartedNodes:
         return [(LOOPBACK, self._port(node, "port")) for node in range(self.nodes)]
 
     def _node_of(self, address: Address) -> int:
-        node = (address[1] - self._first) // BLOCK
+        host, port = address
+        node = (port - self._first) // BLOCK
         if not 0 <= node < self.nodes:
-            raise UserError(f"--start: the broker advertises {address[0]}:{address[1]}; let it advertise {{port}}")
+            raise UserError(f"--start: the broker advertises {host}:{port}; let it advertise {{port}}")
         return node
 
     def connect(self, address: Address, seconds: float) -> socket.socket:

@@ -28,9 +28,10 @@ class TransactionalProducer:
     def __init__(self, stage: Stage, name: str, former_owner: Callable[[], tuple[int, str, int]]) -> None:
         self.stage = stage
         self.route = stage.coordinator(name, TRANSACTION)
+        _, self._transactional_id, _ = self.route
         self._former_owner = former_owner
         self.is_version_2 = name.startswith("txn2")
-        self.producer = Producer(stage, name.partition("-")[0], self.route[1])
+        self.producer = Producer(stage, name.partition("-")[0], self._transactional_id)
         self.session: Session | None = None
         self.zombie: Session | None = None
         """The instance before the current one."""
@@ -51,7 +52,11 @@ class TransactionalProducer:
         is_main: bool = False,
         final: Collection[int] = (),
     ) -> Fields:
-        identity = {"transactional_id": self.route[1], "producer_id": session.id, "producer_epoch": session.epoch}
+        identity = {
+            "transactional_id": self._transactional_id,
+            "producer_id": session.id,
+            "producer_epoch": session.epoch,
+        }
         fields = fields | identity | {f"v3_and_below_{name}": value for name, value in identity.items()}
         fields["transactions"] = [identity | {"topics": fields.get("v3_and_below_topics")}]  # AddPartitionsToTxn 4
         version = self.stage.client.version(api, self.producer.transaction_version)
@@ -147,18 +152,18 @@ class TransactionalProducer:
         return self.producer.retry(back)
 
     def _send_offset(self, partition: int, offset: int, member: Fields) -> int:
-        session = self._begin()[0]
+        session, _ = self._begin()
         group = self.stage.coordinator()
-        if not self.is_version_2 and (
-            error := error_of(self._send_request(self.route, "AddOffsetsToTxn", session, {"group_id": group[1]}))
-        ):
-            return error
+        if not self.is_version_2:
+            response = self._send_request(self.route, "AddOffsetsToTxn", session, {"group_id": self.stage.group_id()})
+            if error := error_of(response):
+                return error
         fields = self.stage.offset_fields(partition, offset) | member
         return error_of(self._send_request(group, "TxnOffsetCommit", session, fields, is_main=True))
 
     def offsets(self, partition: int) -> str:
         """Commit an offset in the open transaction, or in a new one."""
-        transaction = self._begin()[1]
+        _, transaction = self._begin()
         offset = self.stage.next_offset()
         if error := self._send_offset(partition, offset, {}):
             return self._recover(transaction, f"TxnOffsetCommit is refused with {error_name(error)}")
@@ -183,10 +188,12 @@ class TransactionalProducer:
         return self._end(is_commit=False)
 
     def _end(self, *, is_commit: bool) -> str:
-        if (session := self.session) is None or (transaction := session.transaction) is None:
+        session = self.session
+        if session is None or session.transaction is None:
             if session is not None and session is self._successor:
                 return "the broker has aborted the transaction"
             raise Skipped("no transaction is open")
+        transaction = session.transaction
         response = self._send_request(self.route, "EndTxn", session, {"committed": is_commit}, is_main=True)
         if error := error_of(response):
             if is_commit and (self.stage.client.copies > 1 or error == ErrorCode.unknown_server_error):
@@ -268,7 +275,7 @@ class TransactionalProducer:
 
     def abandon_offsets(self) -> str:
         """A new instance commits only an offset, and hangs. The group must have one already."""
-        (session, seconds) = self._start_short()
+        session, seconds = self._start_short()
         summary = self.offsets(0)
         reader = Reader(self.stage)
 
@@ -290,7 +297,8 @@ class TransactionalProducer:
 
     def zombie_send(self, partition: int) -> str:
         """The instance before the current one goes on with its transaction."""
-        if error := self._add(zombie := self._zombie_session(), partition):
+        zombie = self._zombie_session()
+        if error := self._add(zombie, partition):
             return f"refused with {error_name(error)}"
         return self.producer.expect_refusal(self.producer.build(zombie, partition), "zombie_accepted")
 
@@ -306,7 +314,8 @@ class TransactionalProducer:
 
     def _expect_fenced(self, api: str, zombie: Session, fields: Fields) -> str:
         self._threatened = self.session.transaction if self.session else None
-        if not (error := error_of(self._send_request(self.route, api, zombie, fields, is_main=True))):
+        error = error_of(self._send_request(self.route, api, zombie, fields, is_main=True))
+        if not error:
             raise Violated("zombie_accepted", f"{api} of the old epoch {zombie.epoch} succeeds")
         return f"refused with {error_name(error)}"
 
