@@ -173,7 +173,7 @@ def load_system(subject: str) -> tuple[Path, System]:
 
 def missing_methods(system: object) -> list[str]:
     """The methods that an object lacks to be a system."""
-    needed = ["client", *(["inject", "heal"] if getattr(system, "faults", ()) else [])]
+    needed = ["client", "inject", "heal"] if getattr(system, "faults", ()) else ["client"]
     return [name for name in needed if not callable(getattr(system, name, None))]
 
 

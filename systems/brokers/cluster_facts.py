@@ -1,4 +1,4 @@
-"""Reads what an audit of settings needs from a running cluster. It asks, and changes nothing.
+"""Reads what an audit of settings needs from a running cluster. It changes nothing.
 
 Source: KafkaApis.handleTopicMetadataRequest of Apache Kafka: a list of all topics leaves out those that the client may
 not describe, but a request for a name is refused, whether the topic exists or not.
@@ -50,9 +50,9 @@ def read_topics(admin: Foreign, metadata: Foreign, names: Sequence[str], seconds
     """Each topic with its replicas and its settings."""
     for start in range(0, len(names), TOPICS_AT_ONCE):
         batch = names[start : start + TOPICS_AT_ONCE]
-        listed = [admin_library().ConfigResource("topic", name) for name in batch if name in metadata.topics]
-        if listed:
-            for resource, future in admin.describe_configs(listed, request_timeout=seconds).items():
+        resources = [admin_library().ConfigResource("topic", name) for name in batch if name in metadata.topics]
+        if resources:
+            for resource, future in admin.describe_configs(resources, request_timeout=seconds).items():
                 partitions = [
                     Placement(
                         tuple(partition.replicas),
@@ -61,8 +61,8 @@ def read_topics(admin: Foreign, metadata: Foreign, names: Sequence[str], seconds
                     for partition in metadata.topics[resource.name].partitions.values()
                 ]
                 if error := error_of(future):
-                    why = "this needs the permission DescribeConfigs" if error == DENIED else error
-                    yield TopicFacts(resource.name, partitions, problem=f"the settings can't be read: {why}")
+                    reason = "this needs the permission DescribeConfigs" if error == DENIED else error
+                    yield TopicFacts(resource.name, partitions, problem=f"the settings can't be read: {reason}")
                 else:
                     config = {
                         name: entry.value for name, entry in future.result().items() if name in WANTED and entry.value
@@ -75,13 +75,15 @@ def read_topics(admin: Foreign, metadata: Foreign, names: Sequence[str], seconds
 def hidden_topics(admin: Foreign, seconds: float, *, may_read_acls: bool) -> Iterator[str]:
     """Why the list of topics may not be complete.
 
-    It is if the client may describe a topic that no ACL names, and one for each name or prefix that an ACL has.
-    librdkafka gives an empty list of ACLs, and no error, if the broker refuses to tell them.
+    The list is complete if the client may describe a topic that no ACL names, and one for each name or prefix that an
+    ACL has. librdkafka gives an empty list of ACLs, and no error, if the broker refuses to describe them.
     """
     module = admin_library()
     advice = "name the topics with --topic, or"
-    any_ = module.ResourcePatternType.ANY, None, None, module.AclOperation.ANY, module.AclPermissionType.ANY
-    acls = admin.describe_acls(module.AclBindingFilter(module.ResourceType.TOPIC, None, *any_), request_timeout=seconds)
+    wildcards = module.ResourcePatternType.ANY, None, None, module.AclOperation.ANY, module.AclPermissionType.ANY
+    acls = admin.describe_acls(
+        module.AclBindingFilter(module.ResourceType.TOPIC, None, *wildcards), request_timeout=seconds
+    )
     error = error_of(acls) or ("" if may_read_acls else "CLUSTER_AUTHORIZATION_FAILED")
     names = {UNUSED_NAME}
     if not error:
@@ -95,8 +97,8 @@ def hidden_topics(admin: Foreign, seconds: float, *, may_read_acls: bool) -> Ite
     if DENIED in errors:
         yield f"the topics that ACLs may hide from this user: {advice} allow it to describe all topics"
     elif errors or error not in ("", "_UNSUPPORTED_FEATURE", "SECURITY_DISABLED"):
-        why = min(errors, default=error)
-        yield f"whether ACLs hide topics from this user ({why}): {advice} allow it to describe the cluster"
+        reason = min(errors, default=error)
+        yield f"whether ACLs hide topics from this user ({reason}): {advice} allow it to describe the cluster"
 
 
 def has_modern_groups(admin: Foreign, seconds: float) -> bool:

@@ -40,8 +40,7 @@ class Layout(NamedTuple):
     def changes_since(self, before: Layout) -> list[str]:
         """The faults that it shows."""
         moved = [key for key, leader in self.leaders.items() if before.leaders.get(key, leader) != leader]
-        lost = [f"broker {broker} is gone" for broker in sorted(before.brokers - self.brokers)]
-        changes = list(lost)
+        changes = [f"broker {broker} is gone" for broker in sorted(before.brokers - self.brokers)]
         if moved:
             changes.append(f"the leader of {', '.join(moved)} has changed")
         if not changes and before.is_in_sync and not self.is_in_sync:
@@ -60,7 +59,7 @@ class Cluster:
         self._endpoint = Endpoint(bootstrap, settings, f"logproof-{os.urandom(TOKEN_BYTES).hex()}-")
         self.left: list[str] = []
         """The groups and topics that could not be removed, each with the reason."""
-        self._made: tuple[str, ...] = ()
+        self._created_topics: tuple[str, ...] = ()
         self._groups = set[str]()
         self._admin: Foreign = None
         self._layout: Layout | None = None
@@ -86,7 +85,7 @@ class Cluster:
         before = self._layout
         with suppress(library().KafkaException):
             topics = {}
-            for name in self._made:  # a large cluster should not be asked for all topics again and again
+            for name in self._created_topics:  # a large cluster should not be asked for all topics again and again
                 metadata = self._admin.list_topics(self.prefix + name, timeout=1)
                 topics[name] = metadata.topics[self.prefix + name]
             parts = {
@@ -95,11 +94,11 @@ class Cluster:
                 for number, partition in topic.partitions.items()
             }
             is_in_sync = all(len(part.isrs) == len(part.replicas) for part in parts.values())
-            self._layout = now = Layout(
+            self._layout = layout = Layout(
                 frozenset(metadata.brokers), {key: parts[key].leader for key in sorted(parts)}, is_in_sync
             )
-            self._brokers |= now.brokers
-            return now.changes_since(before or now), is_in_sync and now.brokers == self._brokers
+            self._brokers |= layout.brokers
+            return layout.changes_since(before or layout), is_in_sync and layout.brokers == self._brokers
         return [], False
 
     def start(self) -> None:
@@ -108,13 +107,13 @@ class Cluster:
 
     def stop(self) -> None:
         """Remove the created topics and groups."""
-        created = self._made
-        self._made = ()
+        created = self._created_topics
+        self._created_topics = ()
         if created:
             self.left = remove_groups(self._endpoint, sorted(self._groups)) + remove_topics(self._endpoint, created)
 
     def prepare(self, topics: Topics) -> None:
-        self._made = topics.names
+        self._created_topics = topics.names
         make_topics(self._endpoint, topics)
 
     def client(self, settings: ClientSettings) -> Client:

@@ -204,7 +204,8 @@ class KafkaCluster:
 
     def _is_up(self, broker: Broker) -> bool:
         with suppress(OSError):
-            return len(requests.describe_topic(broker.port, None)[0]) == len(self.brokers)
+            live_brokers, _ = requests.describe_topic(broker.port, None)
+            return len(live_brokers) == len(self.brokers)
         return False
 
     def move_leadership(self, key: tuple[str, int], replicas: Sequence[int], through: Broker) -> None:
@@ -240,7 +241,8 @@ class KafkaCluster:
         end = now() + seconds
         while now() < end:
             with suppress(OSError, Refused):
-                if is_reached(partitions := requests.describe_topic(through.port, topic)[1]):
+                _, partitions = requests.describe_topic(through.port, topic)
+                if is_reached(partitions):
                     return partitions
             Event().wait(LOOK_SECONDS)
         raise TimeoutError(f"broker {through.number} does not know of {description} after {seconds:.0f} s")
@@ -257,10 +259,10 @@ def run_tool(command: list[str]) -> str:
 
     Raises UserError, with its error message, if it fails.
     """
-    done = subprocess.run(  # noqa: S603 - fixed but for folders
+    process = subprocess.run(  # noqa: S603 - fixed but for folders
         command, capture_output=True, text=True, check=False, timeout=TOOL_SECONDS, stdin=subprocess.DEVNULL
     )
-    if done.returncode != 0:
-        name = command[command.index("-cp") + 2]
-        raise UserError(f"{name} fails: {(done.stderr or done.stdout).strip()}")
-    return done.stdout
+    if process.returncode != 0:
+        main_class = command[command.index("-cp") + 2]
+        raise UserError(f"{main_class} fails: {(process.stderr or process.stdout).strip()}")
+    return process.stdout

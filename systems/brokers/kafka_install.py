@@ -85,16 +85,16 @@ def install(report: Callable[[str], None], version: str = VERSION) -> Path:
     shutil.rmtree(partial, ignore_errors=True)
     command = [maven, "-B", "-q", "-f", str(pom), "dependency:copy-dependencies", f"-DoutputDirectory={partial}"]
     try:
-        done = subprocess.run(  # noqa: S603 - fixed but for the folder
+        process = subprocess.run(  # noqa: S603 - fixed but for the folder
             command, capture_output=True, text=True, check=False, timeout=INSTALL_SECONDS, stdin=subprocess.DEVNULL
         )
     except subprocess.TimeoutExpired:
         raise UserError(
             f"mvn did not download Apache Kafka's jars within {INSTALL_SECONDS} s: check the network connection"
         ) from None
-    if done.returncode != 0:
-        words = (done.stdout + done.stderr).strip().splitlines()
-        raise UserError("mvn can't download Apache Kafka's jars:\n  " + "\n  ".join(words[:5]))
+    if process.returncode != 0:
+        lines = (process.stdout + process.stderr).strip().splitlines()
+        raise UserError("mvn can't download Apache Kafka's jars:\n  " + "\n  ".join(lines[:5]))
     shutil.rmtree(folder, ignore_errors=True)
     partial.rename(folder)
     return folder
@@ -108,6 +108,8 @@ def compile_java(source: Path, jars: Path, folder: Path) -> None:
     path = ":".join(str(jar) for jar in sorted(jars.glob("*.jar")))
     command = [java(), "--module", "jdk.compiler/com.sun.tools.javac.Main", "-cp", path, "-d", str(folder)]
     command += ["--release", str(JAVA_MIN), "-encoding", "UTF-8"]
-    done = subprocess.run([*command, str(source)], capture_output=True, text=True, check=False)  # noqa: S603 - fixed
-    if done.returncode != 0:
-        raise UserError(f"{source.name} can't be compiled; this needs a JDK: {(done.stdout + done.stderr).strip()}")
+    process = subprocess.run([*command, str(source)], capture_output=True, text=True, check=False)  # noqa: S603 - fixed
+    if process.returncode != 0:
+        raise UserError(
+            f"{source.name} can't be compiled; this needs a JDK: {(process.stdout + process.stderr).strip()}"
+        )
