@@ -45,7 +45,9 @@ class LogFile:
         """The last lines, for an error message, after the line that begins their stack trace."""
         with suppress(OSError):
             lines = self.path.read_text(errors="replace").splitlines()
-            causes = [line for line in lines[-CRASH_LINES:-TAIL_LINES] if CRASH.match(line)][-1:]
-            shown = [*causes, *["..."] * len(causes), *lines[-TAIL_LINES:]]
+            causes = [line for line in lines[-CRASH_LINES:-TAIL_LINES] if CRASH.match(line)]
+            shown = lines[-TAIL_LINES:]
+            if causes:
+                shown = [causes[-1], "...", *shown]
             return f"{self.path} ends with:\n  " + "\n  ".join(shown)
         return f"{self.path} can't be read"

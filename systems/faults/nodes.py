@@ -37,7 +37,7 @@ def can_cut_links() -> bool:
 
 
 class LocalNodes(Generic[ServiceT]):
-    """Holds nothing until it is used, and can be used again after `close`."""
+    """The nodes of one cluster. It holds no resources until it is used, and can be used again after `close`."""
 
     def __init__(self, name: str) -> None:
         self._name = name

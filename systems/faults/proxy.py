@@ -23,6 +23,9 @@ from logproof.systems.faults.process import LOOPBACK, require_free_port
 
 T = TypeVar("T")
 CHUNK_BYTES = 1 << 16
+SIZE_BYTES = 4
+API_KEY = slice(SIZE_BYTES, SIZE_BYTES + 2)
+"""A request begins with its size and its API key."""
 
 
 class Proxy:
@@ -152,12 +155,14 @@ class Proxy:
             while not self._is_kafka and (data := await reader.read(CHUNK_BYTES)):
                 await self._forward(writer, data)
             while self._is_kafka:
-                size = await reader.readexactly(4)
+                size = await reader.readexactly(SIZE_BYTES)
                 request = size + await reader.readexactly(int.from_bytes(size))
-                if (api_key := int.from_bytes(request[4:6])) == self._awaiting_response:
+                api_key = int.from_bytes(request[API_KEY])
+                if api_key == self._awaiting_response:
                     self._deaf.add(sender)
                 if api_key == self._wanted:
-                    self._wanted, self._held = None, (writer, request)
+                    self._wanted = None
+                    self._held = writer, request
                     self._has_held.set()
                 else:
                     await self._forward(writer, request)

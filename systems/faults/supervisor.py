@@ -36,6 +36,7 @@ def children() -> list[int]:
     pids = []
     for name in filter(str.isdigit, os.listdir("/proc") if sys.platform == "linux" else ()):
         with suppress(OSError, IndexError), open(f"/proc/{name}/stat", "rb") as file:
+            # The file begins with "PID (COMMAND) STATE PARENT", and the command may have spaces and brackets.
             parent = int(file.read().rpartition(b")")[2].split()[1])
             if parent == os.getpid():
                 pids.append(int(name))
