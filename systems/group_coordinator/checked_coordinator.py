@@ -112,7 +112,7 @@ class CheckedCoordinator(KafkaCoordinator):
     def check_commit(self, data: Mapping[str, Any], response: Mapping[str, Any]) -> None:
         """Report a violation if a member commits the offset of a partition that it does not have, or not any more."""
         errors = [partition["errorCode"] for topic in response.get("topics", ()) for partition in topic["partitions"]]
-        if 0 in errors and not self.committers.may_commit(data):
+        if Error.NONE in errors and not self.committers.may_commit(data):
             self.problems.append(LATE_COMMIT)
 
     # -- what Apache Kafka does
@@ -128,8 +128,9 @@ class CheckedCoordinator(KafkaCoordinator):
             self.reported.pop(member, None)
         if reply.get("assignment"):
             self.reported[member] = numbers_of(reply["assignment"]["topicPartitions"])
-        response = RESPONSES.get(reply["errorCode"], state.NOTHING), 0, 0
-        if response[0] == state.ASSIGNED:
+        kind = RESPONSES.get(reply["errorCode"], state.NOTHING)
+        response = kind, 0, 0
+        if kind == state.ASSIGNED:
             kind = state.ASSIGNED if member in self.reported else state.NOTHING
             response = kind, reply["memberEpoch"], self.reported.get(member, 0)
         instance_id = instance_id_of(self.reader.instance(data["instanceId"]))
@@ -241,6 +242,7 @@ class CheckedCoordinator(KafkaCoordinator):
         expected = self.spec.expected.columns[:compared]
         if (row != expected).any():
             differences = self.checker.differences(row, expected)
+            # A difference in the group epoch is reported first, and then one in the kind of response.
             difference = min(differences, key=lambda text: (not text.startswith("epoch is"), ".kind is" not in text))
             self.problems.append(f"KIP-848 is violated: {difference}{error}")
 

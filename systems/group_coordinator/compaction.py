@@ -30,16 +30,16 @@ class Compaction(NamedTuple):
 
 def compact(log: Log, compaction: Compaction) -> list[list[RawRecord]]:
     """What is left of a log."""
-    left = [list(batch) for batch in log]
-    later = set[bytes]()
+    compacted = [list(batch) for batch in log]
+    later_keys = set[bytes]()
     for number in range(compaction.end - 1, compaction.start - 1, -1):
         kept = list[RawRecord]()
-        for record in reversed(log[number]):
-            if record[0] not in later and not (compaction.removes_tombstones and record[1] is None):
-                kept.append(record)
-            later.add(record[0])
-        left[number] = kept[::-1]
-    return left
+        for key, value in reversed(log[number]):
+            if key not in later_keys and not (compaction.removes_tombstones and value is None):
+                kept.append((key, value))
+            later_keys.add(key)
+        compacted[number] = kept[::-1]
+    return compacted
 
 
 def compactions(batches: int, *, removes_tombstones: bool) -> Iterator[Compaction]:

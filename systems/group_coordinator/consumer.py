@@ -67,7 +67,7 @@ class Consumer:
         return f"{self.number}-{self.incarnation}"
 
     def give_up(self) -> None:
-        """Wait no longer for a response. Who joins must start over."""
+        """Stop waiting for a response. A classic member that was waiting must join again."""
         self.must_send_all_fields = True
         if self.awaited is not None and not self.is_modern:
             self.abandon()

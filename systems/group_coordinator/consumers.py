@@ -17,6 +17,7 @@ from typing import Any, Final
 
 from logproof.model.group.coordinator.encoding.messages import ASSIGNMENT, SUBSCRIPTION
 from logproof.model.group.coordinator.encoding.names import id_text
+from logproof.model.protocol import LEAVES, LEAVES_FOR_A_WHILE
 from logproof.systems.group_coordinator.consumer import Consumer
 from logproof.systems.group_coordinator.kafka_coordinator import (
     CoordinatorCrash,
@@ -76,9 +77,9 @@ class Consumers:
     def perform(self, step: Step) -> None:
         """Carry out a step."""
         self.steps.append(step)
-        action, which = step
+        action, argument = step
         if action == "wait":
-            self.take(self.coordinator.wait(which))
+            self.take(self.coordinator.wait(argument))
         elif action == "commit as nobody":
             self.commit(None)
         elif action == "delete the group":
@@ -88,9 +89,9 @@ class Consumers:
             for consumer in self.consumers:
                 consumer.give_up()
         elif action == "miss an answer":
-            self.miss_response(which)
+            self.miss_response(argument)
         else:
-            self.act(self.consumers[which], action)
+            self.act(self.consumers[argument], action)
 
     def act(self, consumer: Consumer, action: str) -> None:
         """Let a consumer do something."""
@@ -122,13 +123,13 @@ class Consumers:
         """Let all consumers run without disturbances. Returns the partitions that don't have exactly one owner then."""
         for consumer in self.consumers:
             consumer.give_up()  # the response to its last request may have gone to a connection that it has closed
-        rests = dict.fromkeys(range(MEMBERS), 0)
+        down_until = dict.fromkeys(range(MEMBERS), 0)
         for number in range(ROUNDS):
             for consumer in self.consumers:
-                if rests[consumer.number] <= number:
-                    before = len(self.crashes)
+                if down_until[consumer.number] <= number:
+                    crashes_before = len(self.crashes)
                     self.perform(("give up" if consumer.is_modern else "heartbeat", consumer.number))
-                    rests[consumer.number] = number + ROUNDS_OF_REST * (len(self.crashes) - before)
+                    down_until[consumer.number] = number + ROUNDS_OF_REST * (len(self.crashes) - crashes_before)
             self.perform(("wait", HEARTBEAT_MS))
         owned = [partition for consumer in self.consumers for partition in consumer.assigned]
         return [partition for partition in range(PARTITIONS) if owned.count(partition) != 1]
@@ -185,8 +186,8 @@ class Consumers:
 
     def send_modern(self, consumer: Consumer, action: str) -> None:
         """Send a heartbeat, which says what the consumer owns, or that it leaves."""
-        for_a_while = -2 if consumer.instance else -1
-        leaves: dict[str, int] = {"leave": -1, "go away": for_a_while, "unsubscribe": for_a_while}
+        for_a_while = LEAVES_FOR_A_WHILE if consumer.instance else LEAVES
+        leaves: dict[str, int] = {"leave": LEAVES, "go away": for_a_while, "unsubscribe": for_a_while}
         epoch = leaves.get(action, consumer.epoch)
         if epoch < 0 and consumer.epoch <= 0:
             return

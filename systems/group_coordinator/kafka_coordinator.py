@@ -1,6 +1,6 @@
 """Apache Kafka's own group coordinator, without a broker: it handles requests, writes its log, and reads logs.
 
-Time passes only when it is told to, and nothing is left to chance but the ids of classic members. So the same requests
+Time passes only in calls of `wait`, and nothing is left to chance but the ids of classic members. So the same requests
 give the same log, up to these ids. It takes milliseconds to read a log, and every log gets a coordinator of its own.
 
 Source: org.apache.kafka.coordinator.group.GroupCoordinatorShard, run by `KafkaCoordinator.java` in the same folder.

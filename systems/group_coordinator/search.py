@@ -80,15 +80,18 @@ class Plan(NamedTuple):
     def describe(self) -> Iterator[str]:
         """The steps in words."""
         modern = list(self.modern)
-        for action, which in self.steps:
+        for action, argument in self.steps:
             if action == "wait":
-                yield f"{which // 1000} s pass"
+                yield f"{argument // 1000} s pass"
             elif action in OF_NOBODY:
                 yield OF_NOBODY[action]
             else:
-                kind = f"group.protocol={'consumer' if modern[which] else 'classic'}{', static' * self.static[which]}"
-                yield f"consumer {which} ({kind}) {ACTS[action]}"
-                modern[which] ^= action == "upgrade"
+                kind = "group.protocol=consumer" if modern[argument] else "group.protocol=classic"
+                if self.static[argument]:
+                    kind += ", static"
+                yield f"consumer {argument} ({kind}) {ACTS[action]}"
+                if action == "upgrade":
+                    modern[argument] = not modern[argument]
 
 
 @dataclass(frozen=True, slots=True)
@@ -133,7 +136,10 @@ def draw_plan(choices: Choices) -> Plan:
     static = tuple(choices.flag(f"consumer {number} is static") for number in range(MEMBERS))
     modern = tuple(choices.flag(f"consumer {number} uses KIP-848") for number in range(MEMBERS))
     left_out = {action for action in dict(STEPS) if action not in COMMON and choices.flag(f"there is no {action!r}")}
-    steps = [step for step in STEPS for _ in range(COMMON.get(step[0], step[0] not in left_out))]
+    steps = list[Step]()
+    for action, argument in STEPS:
+        if action not in left_out:
+            steps += [(action, argument)] * COMMON.get(action, 1)
     return Plan(static, modern, tuple(choices.pick(steps, "step") for _ in range(STEPS_OF_A_RUN)))
 
 
@@ -183,7 +189,7 @@ def settle(coordinator: CheckedCoordinator, consumers: Consumers, plan: Plan) ->
     try:
         if not consumers.settle():
             return None
-    except CoordinatorCrash:  # the coordinator contradicts its own log, which is told elsewhere
+    except CoordinatorCrash:  # the coordinator contradicts its own log, which is reported elsewhere
         return None
     return CoordinatorViolation(f"{UNSETTLED}, although the group is {coordinator.state(GROUP).get('state')}", plan)
 
@@ -243,12 +249,15 @@ def find_again(
         return settle(coordinator, consumers, plan)
     if violation.compaction is None:
         reasons = (*(f"{crash} in {crash.place}" for crash in consumers.crashes), *coordinator.problems)
-        return next((p for reason in reasons if (p := CoordinatorViolation(reason, plan)).kind == violation.kind), None)
+        candidates = (CoordinatorViolation(reason, plan) for reason in reasons)
+        return next((candidate for candidate in candidates if candidate.kind == violation.kind), None)
     if not consumers.log or any(crash.has_written for crash in consumers.crashes):
         return None
     whole = load(coordinator, consumers.log, GROUP)
     for compaction in compactions(len(consumers.log), removes_tombstones=violation.compaction.removes_tombstones):
         reason = problem(coordinator, consumers.log, compaction, whole, GROUP)
-        if reason is not None and (again := CoordinatorViolation(reason, plan, compaction)).kind == violation.kind:
-            return again
+        if reason is not None:
+            candidate = CoordinatorViolation(reason, plan, compaction)
+            if candidate.kind == violation.kind:
+                return candidate
     return None

@@ -23,6 +23,8 @@ from logproof.systems.group_coordinator.kafka_coordinator import KafkaCoordinato
 
 RECORDS_AT_ONCE = 5_000
 NO_PRODUCER = -1
+CONTROL_TYPE = slice(2, 4)
+"""The key of a control record has a version and a type, of two bytes each."""
 ENDS: Mapping[int, str] = {ControlType.COMMIT: "commit", ControlType.ABORT: "abort"}
 COPY_AGAIN = "copy the directory again"
 
@@ -46,7 +48,9 @@ class StoredRecord(NamedTuple):
         if isinstance(self.key, str):
             return [self.key, self.producer_id]
         value = None if self.value is None else self.value.hex()
-        return [self.key.hex(), value, *([] if self.producer_id == NO_PRODUCER else [self.producer_id])]
+        if self.producer_id == NO_PRODUCER:
+            return [self.key.hex(), value]
+        return [self.key.hex(), value, self.producer_id]
 
 
 class IncompleteBatch(NamedTuple):
@@ -175,7 +179,7 @@ def read_batch(data: bytes, position: int) -> Iterator[StoredRecord]:
         key = record.key or b""
         if not header.is_control:
             yield StoredRecord(record.offset, key, record.value, producer_id)
-        elif (kind := int.from_bytes(key[2:4], "big")) in ENDS:
+        elif (kind := int.from_bytes(key[CONTROL_TYPE], "big")) in ENDS:
             yield StoredRecord(record.offset, ENDS[kind], None, header.producer_id)
 
 
@@ -194,10 +198,10 @@ def load_folder(coordinator: KafkaCoordinator, folder: Path) -> Contents:
     """Let a new coordinator load a log. If it fails, it tries again without the group that it can't read."""
     log, incomplete = read_log(folder)
     unreadable = list[Unreadable]()
-    left = log
-    while (failed := load(coordinator, left)) is not None:
-        unreadable.append(failed)
-        left = [record for record in left if record.group != failed.group]
+    remaining_records = log
+    while (failure := load(coordinator, remaining_records)) is not None:
+        unreadable.append(failure)
+        remaining_records = [record for record in remaining_records if record.group != failure.group]
     coordinator.send_request({"do": "serve"})
     groups = coordinator.send_request({"do": "groups"})[0]["groups"]
     groups.sort(key=lambda group: str(group["group"]))
