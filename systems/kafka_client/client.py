@@ -135,12 +135,12 @@ class KafkaClient:
             try:
                 self._producer.commit_transaction(self._settings.timeout_seconds)
             except self._kafka.KafkaException as error:
-                last = error
+                last_error = error
                 if not error.args[0].retriable():
                     break
             else:
                 return
-        raise OutcomeUnknown(last.args[0].name()) from last
+        raise OutcomeUnknown(last_error.args[0].name()) from last_error
 
     def abort_transaction(self) -> None:
         """Abort the transaction."""
@@ -152,8 +152,8 @@ class KafkaClient:
         problem: str | None = None
         end = now() + seconds
         while len(records) < self._settings.poll_records_max:
-            left = max(end - now(), 0)
-            message = self._consumer.poll(min(left, MORE_RECORDS_SECONDS) if records else left)
+            seconds_left = max(end - now(), 0)
+            message = self._consumer.poll(min(seconds_left, MORE_RECORDS_SECONDS) if records else seconds_left)
             if message is None:
                 break
             error = message.error()
@@ -225,8 +225,8 @@ class KafkaClient:
 
     def commit(self, positions: Mapping[str, int]) -> None:
         """Commit and wait. Most errors leave the outcome unknown, because the library retries by itself."""
-        done = self._call(self._consumer.commit, offsets=self._partitions(positions), asynchronous=False)
-        for partition in done or ():
+        results = self._call(self._consumer.commit, offsets=self._partitions(positions), asynchronous=False)
+        for partition in results or ():
             if partition.error is not None:
                 raise OutcomeUnknown(partition.error.name())
 
@@ -292,7 +292,8 @@ def decode_value(content: bytes | None) -> int | str | None:
     """The value of a record: an integer, or text if it was not sent by this program."""
     if content is None:
         return None
-    return int(content) if content.isdigit() and len(content) <= 18 else content.decode(errors="backslashreplace")
+    is_int64 = content.isdigit() and len(content) <= 18
+    return int(content) if is_int64 else content.decode(errors="backslashreplace")
 
 
 def membership(metadata: bytes) -> tuple[int | None, str]:
@@ -301,5 +302,5 @@ def membership(metadata: bytes) -> tuple[int | None, str]:
         return None, ""
     start = len(GROUP_METADATA)
     (generation,) = struct.unpack_from("=i", metadata, start)
-    _, member, *_ = metadata[start + 4 :].split(b"\0")
+    _group, member, *_ = metadata[start + 4 :].split(b"\0")
     return (generation if generation >= 0 else None), member.decode()

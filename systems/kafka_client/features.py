@@ -58,7 +58,8 @@ def log_in(connection: socket.socket, settings: Mapping[str, str]) -> None:
         raise UserError(f"sasl.mechanism={mechanism}: this command logs in with PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512")
 
     def send_request(api: str, fields: Mapping[str, object]) -> str:
-        if (response := exchange(connection, api, 1, fields))["error_code"]:
+        response = exchange(connection, api, 1, fields)
+        if response["error_code"]:
             raise UserError(f"the login of {user} with {mechanism} is refused with error {response['error_code']}")
         return str(response.get("auth_bytes", b"").decode(errors="replace"))
 
@@ -85,8 +86,10 @@ def tls_context(settings: Mapping[str, str]) -> ssl.SSLContext:
         context.load_verify_locations(cadata=settings["ssl.ca.pem"])
     elif location == "probe":
         context.load_default_certs()
+    elif Path(location).is_dir():
+        context.load_verify_locations(capath=location)
     else:
-        context.load_verify_locations(*((None, location) if Path(location).is_dir() else (location,)))
+        context.load_verify_locations(cafile=location)
     if "ssl.key.pem" in settings:
         # Python reads keys only from files. This one is locked with a password that is only in memory.
         password = os.urandom(32).hex().encode()

@@ -59,12 +59,13 @@ def read_pem(text: str) -> Store:
 
 
 def read_pkcs12(data: bytes, password: str) -> Store:
-    """Raises ValueError."""
+    """The certificates and the key in a PKCS #12 file. Raises ValueError if they can't be read."""
     require_cryptography()
     from cryptography.hazmat.primitives.serialization import Encoding, pkcs12  # noqa: PLC0415 - few need it
 
     key, own, others = pkcs12.load_key_and_certificates(data, password.encode() or None)
-    chain = b"".join(certificate.public_bytes(Encoding.PEM) for certificate in (*([own] if own else []), *others))
+    certificates = [own, *others] if own else others
+    chain = b"".join(certificate.public_bytes(Encoding.PEM) for certificate in certificates)
     return Store(chain.decode(), "" if key is None else write_key(key, b""))
 
 
@@ -101,7 +102,8 @@ def read_jks(stream: BytesIO, password: str | None) -> Store:
 
 def unprotect(info: bytes, password: bytes) -> bytes:
     """The key in an EncryptedPrivateKeyInfo of JKS: a salt, the key under a stream of hashes, and a check."""
-    _, rest = split_der(split_der(info)[0])
+    content, _ = split_der(info)
+    _algorithm, rest = split_der(content)
     data, _ = split_der(rest)
     block = data[:SHA1_BYTES]
     locked = data[SHA1_BYTES:-SHA1_BYTES]
@@ -118,6 +120,7 @@ def unprotect(info: bytes, password: bytes) -> bytes:
 
 def split_der(data: bytes) -> tuple[bytes, bytes]:
     """The content of the first element, and what follows the element."""
+    # After the tag, one byte has the length, or 0x80 plus the number of further bytes that have it.
     start = 2 + max(data[1] - 0x80, 0)
     end = start + (int.from_bytes(data[2:start]) if start > 2 else data[1])
     return data[start:end], data[end:]

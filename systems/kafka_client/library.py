@@ -111,9 +111,8 @@ def make_topics(at: Endpoint, topics: Topics, seconds: float = 30.0) -> None:
         for name in topics.names
     ]
     try:
-        for name, creation in admin.create_topics(
-            new_topics, operation_timeout=seconds, request_timeout=seconds
-        ).items():
+        creations = admin.create_topics(new_topics, operation_timeout=seconds, request_timeout=seconds)
+        for name, creation in creations.items():
             place = name
             creation.result(seconds)
         end = now() + seconds
@@ -178,12 +177,8 @@ def wait_for_isr(endpoint: Endpoint, key: str, isr: Collection[int], seconds: fl
     current_isr = set[int]()
     while now() < end:
         with suppress(library().KafkaException, KeyError):
-            current_isr = set(
-                admin.list_topics(endpoint.prefix + topic, timeout=5)
-                .topics[endpoint.prefix + topic]
-                .partitions[partition]
-                .isrs
-            )
+            metadata = admin.list_topics(endpoint.prefix + topic, timeout=5)
+            current_isr = set(metadata.topics[endpoint.prefix + topic].partitions[partition].isrs)
             if current_isr == set(isr):
                 return
         Event().wait(PAUSE_SECONDS)

@@ -26,6 +26,8 @@ RESPONSE_MILLISECONDS = 50_000
 RESPONSE_BYTES_MAX = 100 << 20
 ELECTION_NOT_NEEDED = 84
 GROUP_RESOURCE = 32
+CORRELATION_ID = 7
+"""An arbitrary one, since a connection has one request at a time."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,16 +48,16 @@ def exchange(connection: socket.socket, api: str, version: int, fields: Mapping[
 
 
 def send(connection: socket.socket, api: str, version: int, fields: Mapping[str, Any]) -> Header:
-    """The first half of `exchange`."""
-    from logproof.systems.wire import codec  # noqa: PLC0415 - only who asks a broker needs kio
+    """Send a request. Returns its header, which `receive` needs."""
+    from logproof.systems.wire import codec  # noqa: PLC0415 - only requests to a broker need kio
 
-    header = codec.Header(codec.API_KEYS[api], version, 7)
+    header = codec.Header(codec.API_KEYS[api], version, CORRELATION_ID)
     connection.sendall(codec.encode_request(header, "", dict(fields)))
     return header
 
 
 def receive(connection: socket.socket, header: Header) -> dict[str, Any]:
-    """The second half."""
+    """Read the response to the request with this header."""
     from logproof.systems.wire import codec  # noqa: PLC0415
 
     return codec.decode_response(header, read_frame(connection))
@@ -72,7 +74,7 @@ def read_frame(connection: socket.socket) -> bytes:
 
 
 def read_exactly(connection: socket.socket, size: int) -> bytes:
-    """Raises ConnectionError if fewer bytes come."""
+    """Read `size` bytes. Raises ConnectionError if the connection closes before."""
     data = bytearray()
     while len(data) < size:
         if not (chunk := connection.recv(size - len(data))):
@@ -93,7 +95,8 @@ def errors_in(response: Any) -> Iterator[int]:
         yield error
     if not isinstance(response, dict | list):
         return
-    for part in response.values() if isinstance(response, dict) else response:
+    parts = response.values() if isinstance(response, dict) else response
+    for part in parts:
         yield from errors_in(part)
 
 

@@ -16,7 +16,7 @@ ITERATIONS: Final = range(4096, 1_000_001)
 
 
 def log_in_by_scram(mechanism: str, user: str, password: str, exchange: Callable[[str], str]) -> None:
-    """`exchange` sends a message, and returns the server's. Raises ValueError if that is wrong."""
+    """Log in. `exchange` sends a message, and returns the server's. Raises ValueError if that is wrong."""
     digest = f"sha{mechanism[-3:]}"
     nonce = os.urandom(16).hex()
     name = user.replace("=", "=3D").replace(",", "=2C")
@@ -28,7 +28,7 @@ def log_in_by_scram(mechanism: str, user: str, password: str, exchange: Callable
         raise ValueError(f"the challenge {server_first!r:.200} has a wrong nonce, salt or number of iterations")
 
     salted = hashlib.pbkdf2_hmac(digest, password.encode(), b64decode(challenge["s"]), iterations)
-    client_final = f"c=biws,r={challenge['r']}"
+    client_final = f"c=biws,r={challenge['r']}"  # biws is "n,," in Base64: no channel binding
     transcript = f"{client_first},{server_first},{client_final}".encode()
     client_key = hmac.digest(salted, b"Client Key", digest)
     signature = hmac.digest(hashlib.new(digest, client_key).digest(), transcript, digest)
