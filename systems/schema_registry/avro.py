@@ -65,7 +65,8 @@ def read_schemas(options: Iterable[str], topics: Sequence[str]) -> dict[str, str
             parse_schema(SchemaRegistry(), Schema(text))
         except (UserError, UnicodeDecodeError) as error:
             raise UserError(f"{path or option}: {error}") from error
-        for topic in [name] if has_name else topics:
+        names = [name] if has_name else topics
+        for topic in names:
             schemas[subject_of(topic, topics)] = text
     return schemas
 

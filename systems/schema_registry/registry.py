@@ -11,6 +11,9 @@ from contextlib import suppress
 from typing import Final, NamedTuple
 
 LATEST: Final = -1
+SUBJECT_NOT_FOUND: Final = 40401
+VERSION_NOT_FOUND: Final = 40402
+SCHEMA_NOT_FOUND: Final = 40403
 
 
 class NotFound(Exception):
@@ -63,12 +66,12 @@ class SchemaRegistry:
 
     def schema(self, schema_id: int) -> Schema:
         if schema_id not in self._schemas:
-            raise NotFound(40403, f"Schema {schema_id} not found")
+            raise NotFound(SCHEMA_NOT_FOUND, f"Schema {schema_id} not found")
         return self._schemas[schema_id]
 
     def ids_of(self, subject: str) -> Sequence[int]:
         if subject not in self.subjects:
-            raise NotFound(40401, f"Subject '{subject}' not found.")
+            raise NotFound(SUBJECT_NOT_FOUND, f"Subject '{subject}' not found.")
         return self.subjects[subject]
 
     def id_of_version(self, subject: str, version: int) -> int:
@@ -76,11 +79,11 @@ class SchemaRegistry:
         if version == LATEST:
             return ids[-1]
         if not 1 <= version <= len(ids):
-            raise NotFound(40402, f"Version {version} not found.")
+            raise NotFound(VERSION_NOT_FOUND, f"Version {version} not found.")
         return ids[version - 1]
 
     def id_of_schema(self, subject: str, schema: Schema) -> int:
         schema_id = self._ids.get(schema.normalized(), 0)
         if schema_id not in self.ids_of(subject):
-            raise NotFound(40403, "Schema not found")
+            raise NotFound(SCHEMA_NOT_FOUND, "Schema not found")
         return schema_id
