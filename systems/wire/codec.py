@@ -36,6 +36,8 @@ API_KEYS: Final = {name.title().replace("_", ""): key for key, name in api_key_m
 HEADER: Final = struct.Struct(">hhi")
 ASSIGNMENT = ConsumerProtocolAssignment
 SUBSCRIPTION = ConsumerProtocolSubscription
+CONSUMER_VERSION_BYTES: Final = 2
+"""A subscription or an assignment begins with its version."""
 request_schema = cache(load_request_schema)
 response_schema = cache(load_response_schema)
 
@@ -73,8 +75,10 @@ def decode_request(header: Header, frame: bytes) -> tuple[str, Fields]:
 
 def decode_response(header: Header, frame: bytes) -> Fields:
     """The fields of the response to a request with some header. Raises Malformed."""
+    # In every version of ApiVersions, the error code follows the four bytes of the correlation id.
     is_too_new = header.api_key == API_KEYS["ApiVersions"] and frame[4:6] == ErrorCode.unsupported_version.to_bytes(2)
-    return decode(response_schema(header.api_key, 0 if is_too_new else header.version), frame)[1]
+    _, body = decode(response_schema(header.api_key, 0 if is_too_new else header.version), frame)
+    return body
 
 
 def encode_request(header: Header, client_id: str, fields: Fields) -> bytes:
@@ -118,15 +122,16 @@ def coders_of(schema: Any) -> tuple[Coder, Coder]:
 
 def encode_for_consumers(schema: Any, fields: Fields) -> bytes:
     """A `SUBSCRIPTION` or an `ASSIGNMENT`, as the requests of classic groups carry it."""
-    return bytes(2) + entity_coder(schema).bytes_of(fields)
+    return bytes(CONSUMER_VERSION_BYTES) + entity_coder(schema).bytes_of(fields)
 
 
 def decode_for_consumers(schema: Any, data: bytes) -> Fields:
-    """The fields with which each version of these begins. None of them if the bytes are something else."""
+    """The fields of a `SUBSCRIPTION` or an `ASSIGNMENT`, without those of later versions. Empty if it is neither."""
     try:
-        return cast("Fields", entity_coder(schema).read(data, 2, [0])[0])
+        fields, _ = entity_coder(schema).read(data, CONSUMER_VERSION_BYTES, [0])
     except UNREADABLE:
         return {}
+    return cast("Fields", fields)
 
 
 def offset_commit_of_version_2(frame: bytes) -> bytes:
@@ -147,7 +152,12 @@ def offset_commit_of_version_2(frame: bytes) -> bytes:
         size = take(2)
         return size + take(max(int.from_bytes(size, signed=True), 0))
 
-    parts = [head, string(), string(), take(4), string(), b"\xff" * 8]
+    client_id = string()
+    group_id = string()
+    generation = take(4)
+    member_id = string()
+    default_retention = (-1).to_bytes(8, signed=True)
+    parts = [head, client_id, group_id, generation, member_id, default_retention]
     topics = take(4)
     parts.append(topics)
     for _ in range(int.from_bytes(topics)):
@@ -155,5 +165,8 @@ def offset_commit_of_version_2(frame: bytes) -> bytes:
         partitions = take(4)
         parts += topic, partitions
         for _ in range(int.from_bytes(partitions)):
-            parts += take(20)[:12], string()
+            index_and_offset = take(4 + 8)
+            _timestamp = take(8)
+            metadata = string()
+            parts += index_and_offset, metadata
     return b"".join(parts)

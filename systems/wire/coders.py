@@ -93,6 +93,7 @@ def steps_of(schema: type) -> Iterator[tuple[Any, ...]]:
     the bytes of the default, and the coder.
     """
     plain = (field for field in layout_of(schema) if field.tag is None)
+    # Numbers have the key True, so neighbours form one group. Any other field has its own name, and stays alone.
     for _, group in groupby(plain, lambda field: (field.kind in NUMBERS and not field.is_array) or field.name):
         first, *_ = run = list(group)
         if len(run) > 1:
@@ -108,6 +109,7 @@ def entity_coder(schema: Any) -> Coder:
     """The coder of an entity. Tagged fields are only there if they are set."""
     steps = list(steps_of(schema))
     is_flexible = schema.__flexible__
+    tag_count_bytes = 1 if is_flexible else 0
     tagged = {
         field.tag: (field.name, field_coder(schema, field)) for field in layout_of(schema) if field.tag is not None
     }
@@ -122,7 +124,8 @@ def entity_coder(schema: Any) -> Coder:
                 values.update(zip(key, layout.unpack_from(frame, position)))  # noqa: B905 - a keyword would slow it down
                 position += layout.size
         has_tags = is_flexible and frame[position]
-        return values, read_tags(frame, position, elements, tagged, values) if has_tags else position + is_flexible
+        end = read_tags(frame, position, elements, tagged, values) if has_tags else position + tag_count_bytes
+        return values, end
 
     def write(values: Fields, put: Put) -> None:
         for layout, key, default, coder in steps:
@@ -161,7 +164,8 @@ def sized_coder(schema: Any, field: Field, element: Coder | None) -> Coder:
     is_text = element is None and field.kind == "string"
     is_compact = schema.__flexible__ and (schema.__name__, field.name) != ("RequestHeader", "client_id")
     fixed = struct.Struct(">h" if is_text else ">i")
-    none = varint(1 - field.is_nullable) if is_compact else fixed.pack(-field.is_nullable)
+    null_length = -1 if field.is_nullable else 0
+    none = varint(null_length + 1) if is_compact else fixed.pack(null_length)
 
     def read(frame: bytes, position: int, elements: list[int]) -> tuple[Any, int]:
         if not is_compact:
@@ -174,9 +178,8 @@ def sized_coder(schema: Any, field: Field, element: Coder | None) -> Coder:
             require_null(schema, field, size, len(frame) - position)
             return None, position
         if element is None:
-            return frame[position : position + size].decode() if is_text else frame[
-                position : position + size
-            ], position + size
+            data = frame[position : position + size]
+            return (data.decode() if is_text else data), position + size
         items = []
         for _ in count(size, elements):
             item, position = element.read(frame, position, elements)

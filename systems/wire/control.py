@@ -112,7 +112,7 @@ class Control:
         return topics[topic]
 
     def partition(self, topic: str, index: int) -> PartitionId:
-        """One of a topic."""
+        """The id of a partition of a topic."""
         partitions = self.partitions(topic)
         if index not in range(len(partitions)):
             raise UserError(f"topic {topic!r} has partitions 0 to {len(partitions) - 1}, not {index!r}")
@@ -154,8 +154,8 @@ class Control:
         name = f"logproof-{next(self._transactions)}"
         partition = self.partition(topic, index)
         coordinator = self.leader(TRANSACTIONS_TOPIC, 0)
-        begun = await send_request(coordinator, InitTransactionsRequest(name, (NO_PRODUCER_ID, NO_EPOCH), version=1))
-        producer = begun.producer_id, begun.producer_epoch
+        session = await send_request(coordinator, InitTransactionsRequest(name, (NO_PRODUCER_ID, NO_EPOCH), version=1))
+        producer = session.producer_id, session.producer_epoch
         await send_request(coordinator, AddPartitionsToTxnRequest(name, producer, partition, version=1))
         batch = encode(Batch(0, new_records, producer=Producer(*producer, 0), is_transactional=True))
         write = TransactionalProduceRequest(name, round(WAIT_SECONDS * 1000), partition, batch, version=1)
@@ -185,11 +185,11 @@ class Control:
     def committed(self, group_id: str, topic: str) -> dict[int, int]:
         """The committed offsets of a group, by the indexes of the partitions."""
         hosted = self.group(group_id)
-        known = hosted.offsets.committed if hosted else {}
+        commits = hosted.offsets.committed if hosted else {}
         return {
-            i: known[partition].offset
-            for i, partition in enumerate(self.partitions(topic))
-            if partition in known and known[partition].offset >= 0
+            index: commits[partition].offset
+            for index, partition in enumerate(self.partitions(topic))
+            if partition in commits and commits[partition].offset >= 0
         }
 
     async def commit_the_start(self, group_id: str, topics: Sequence[str]) -> None:
@@ -219,10 +219,16 @@ class Control:
         group = hosted.group
         visitor = self.registry.new_member("visitor")
         if isinstance(group, ClassicGroup):
-            like = next(iter(group.members.values()))
+            template = next(iter(group.members.values()))
             for member in (NO_MEMBER, visitor):
                 join = JoinGroupRequest(
-                    member, visitor, None, NO_GENERATION, like.owned, timeouts_ms=like.timeouts_ms, group_id=group_id
+                    member,
+                    visitor,
+                    None,
+                    NO_GENERATION,
+                    template.owned,
+                    timeouts_ms=template.timeouts_ms,
+                    group_id=group_id,
                 )
                 self._send_to_coordinator(join).cancel()
             self.expel(group_id, visitor)

@@ -19,7 +19,7 @@ from typing import Final
 
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.faults.process import LOOPBACK
-from logproof.systems.faults.proxy import let_others_run
+from logproof.systems.faults.proxy import SIZE_BYTES, let_others_run
 from logproof.systems.wire.apis.call import Call, Disconnect, Endpoints
 from logproof.systems.wire.apis.records import is_plain_write, produce_together
 from logproof.systems.wire.apis.table import API_VERSIONS, APIS
@@ -100,14 +100,14 @@ class Listeners:
         transport = "SSL" if self._tls else "PLAINTEXT"
         self.endpoints.security_protocol = f"SASL_{transport}" if self._users else transport
         for broker in self.endpoints.cluster.brokers:
-            address = (host, port and port + broker)
+            broker_port = port + broker if port else 0
             family = socket.AF_INET6 if ":" in host else socket.AF_INET
             try:
-                listener = socket.create_server(address, family=family)
+                listener = socket.create_server((host, broker_port), family=family)
             except (OSError, TypeError) as error:
                 await self.close()
                 reason = str(getattr(error, "strerror", None) or error).partition(" (while")[0]
-                raise UserError(f"broker {broker} can't listen on {host}, port {address[1]}: {reason}") from error
+                raise UserError(f"broker {broker} can't listen on {host}, port {broker_port}: {reason}") from error
             connect = partial(self._connect, broker)
             self._servers.append(
                 await asyncio.start_server(connect, sock=listener, limit=CHUNK_BYTES, start_serving=False)
@@ -188,10 +188,10 @@ class Listeners:
         try:
             while not (frames := self._take_frames(rest)):
                 if (more := len(rest) - SMALL_BYTES - counted) > 0:
-                    counted, self._unfinished_bytes = counted + more, self._unfinished_bytes + more
-                    if self._unfinished_bytes > (
-                        limit := self.endpoints.cluster.settings.number("queued.max.request.bytes")
-                    ):
+                    counted += more
+                    self._unfinished_bytes += more
+                    limit = self.endpoints.cluster.settings.number("queued.max.request.bytes")
+                    if self._unfinished_bytes > limit:
                         raise Malformed(
                             f"the unfinished frames of all clients exceed queued.max.request.bytes, {limit:,}"
                         )
@@ -208,16 +208,19 @@ class Listeners:
         position = 0
         limit = self._frame_bytes_max
         with memoryview(data) as view:
-            while position + 4 <= len(data) and (size := int.from_bytes(view[position : position + 4])) <= min(
-                limit, len(data) - position - 4
-            ):
-                frame_start = position + 4
+            while (frame_start := position + SIZE_BYTES) <= len(data):
+                size = int.from_bytes(view[position:frame_start])
+                if size > limit or frame_start + size > len(data):
+                    break
                 position = frame_start + size
                 frames.append(bytes(view[frame_start:position]))
         if not frames and data.startswith(TLS_HANDSHAKE):
             raise Malformed("the client speaks TLS; set security.protocol=PLAINTEXT, or serve with TLS")
-        if not frames and len(data) >= 4 and (size := int.from_bytes(start := bytes(data[:4]))) > limit:
-            raise Malformed(f"a frame begins with {start!r}, which claims {size:,} bytes; the limit is {limit:,}")
+        if not frames and len(data) >= SIZE_BYTES:
+            start = bytes(data[:SIZE_BYTES])
+            size = int.from_bytes(start)
+            if size > limit:
+                raise Malformed(f"a frame begins with {start!r}, which claims {size:,} bytes; the limit is {limit:,}")
         del data[:position]
         return frames
 
@@ -226,8 +229,9 @@ class Listeners:
         frame = frames.popleft()
         if login.is_raw:
             token: bytes = login.authenticate(frame).get("auth_bytes", b"")
-            return b"" if login.failure else len(token).to_bytes(4) + token
-        if (header := read_header(frame))[:2] == OLD_OFFSET_COMMIT:
+            return b"" if login.failure else len(token).to_bytes(SIZE_BYTES) + token
+        header = read_header(frame)
+        if (header.api_key, header.version) == OLD_OFFSET_COMMIT:
             frame = offset_commit_of_version_2(frame)
             header = read_header(frame)
         api = APIS.get(header.api_key)
@@ -256,11 +260,12 @@ class Listeners:
         """Remove the plain writes that follow one and are like it. A malformed frame stays for its turn."""
         with suppress(Malformed):
             for _ in range(min(len(frames), TOGETHER_MAX - 1)):
-                if (header := read_header(frames[0]))[:2] != (API_KEYS[first.api], first.version):
+                header = read_header(frames[0])
+                if header.api_key != API_KEYS[first.api] or header.version != first.version:
                     return
                 call = Call(self.endpoints, first.broker, first.api, first.version, *decode_request(header, frames[0]))
-                body, like = call.body, first.body
-                if not is_plain_write(call) or body["acks"] != like["acks"] or body["timeout"] != like["timeout"]:
+                is_alike = call.body["acks"] == first.body["acks"] and call.body["timeout"] == first.body["timeout"]
+                if not (is_alike and is_plain_write(call)):
                     return
                 frames.popleft()
                 yield header, call

@@ -41,9 +41,10 @@ class Decisions(TransactionObserver):
         except TooLarge:
             self.was_too_large = True
             return
-        self.count += not problem
         if problem:
             self.wrong.append(f"transactional id {change.transactional_id!r}: {problem}")
+        else:
+            self.count += 1
 
 
 @dataclass(slots=True)
@@ -78,7 +79,8 @@ class PartitionChecker:
         states = self.states
         checker = self.checker or SpecChecker("cluster", self.states)
         step = checker.find_wrong_step(is_last=is_last)
-        self.checked, self.steps = checker.checked, self.earlier_steps + checker.trace_check.steps
+        self.checked = checker.checked
+        self.steps = self.earlier_steps + checker.trace_check.steps
         self.checker = checker if self.checked > len(states.initial) else None
         if step is None:
             return None

@@ -276,7 +276,7 @@ class LiveCluster:
 
     def _deliver(self, message: Message, now: int) -> None:
         ends = message.sender, message.receiver
-        if self.down.isdisjoint(ends) and (self.cut.isdisjoint(ends) or ends[0] == ends[1]):
+        if self.down.isdisjoint(ends) and (self.cut.isdisjoint(ends) or message.sender == message.receiver):
             self._nodes.perform(message.delivery, now)
         elif message.loss is not None:
             self.loop.call_later(LOSS_SECONDS, self._perform_late, message.loss)
@@ -330,7 +330,7 @@ class LiveCluster:
             for offset in (replica.high_watermark, replica.log.end_offset)
         }
         waits = all(
-            number == state.leader or isinstance(partition.fetches[number], ParkedFetch) for number in state.replicas
+            broker == state.leader or isinstance(partition.fetches[broker], ParkedFetch) for broker in state.replicas
         )
         return waits and len(marks) == 1 and state.isr - self.down - self.cut == set(state.replicas)
 

@@ -23,6 +23,8 @@ RECORDS_MIN: Final = 40
 """Fewer records are decoded sooner than machine code is called."""
 UNUSUAL: Final = -1 << 60
 """In place of a number that is cut off or has more bytes than usual, and of a result for records that are not sound."""
+NULL_LENGTH: Final = 1
+"""-1 in the zigzag encoding. That doubles a length, and makes a negative number odd."""
 
 
 def check_records_quickly(header: BatchHeader, data: bytes, config: LogConfig) -> None:
@@ -34,19 +36,20 @@ def check_records_quickly(header: BatchHeader, data: bytes, config: LogConfig) -
 
 
 def is_one_sound_record(header: BatchHeader, data: bytes, config: LogConfig) -> bool:
-    """Whether a batch has one record without compression, deltas or headers. Lengths are doubled, and null is 1."""
+    """Whether a batch has one record without compression, deltas or headers. Lengths stay in the zigzag encoding."""
     if header.attributes & ~TRANSACTIONAL_BIT or header.max_timestamp != header.base_timestamp:
         return False
     try:
         length, start = read_varint(data, HEADER_BYTES)
-        key, position = read_varint(data, start + 3)
-        value, position = read_varint(data, position + key // 2)
+        key_length, position = read_varint(data, start + 3)  # after the attributes and the two deltas
+        value_length, position = read_varint(data, position + key_length // 2)
     except (IndexError, ValueError):
         return False
-    is_whole = length == 2 * (len(data) - start) and data[start + 1 : start + 3] + data[
-        position + value // 2 :
-    ] == bytes(3)
-    return is_whole and (not config.compacts if key == 1 else key % 2 == 0) and (value == 1 or value % 2 == 0)
+    deltas = data[start + 1 : start + 3]
+    header_count = data[position + value_length // 2 :]
+    is_whole = length == 2 * (len(data) - start) and deltas + header_count == bytes(3)
+    is_key_valid = not config.compacts if key_length == NULL_LENGTH else key_length % 2 == 0
+    return is_whole and is_key_valid and (value_length == NULL_LENGTH or value_length % 2 == 0)
 
 
 def is_sound(header: BatchHeader, data: bytes, config: LogConfig) -> bool:

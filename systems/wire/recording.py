@@ -89,9 +89,8 @@ class Recording:
                 sends.append(self._awaiting_response[content].popleft())
                 continue
             text = (content.value or b"")[:TEXT_MAX].decode(errors="replace")
-            message = self._latest[content] = self._latest[without_timestamp(content)] = (
-                f"{next(self._messages)}: {text}"
-            )
+            message = f"{next(self._messages)}: {text}"
+            self._latest[content] = self._latest[without_timestamp(content)] = message
             sends.append(Send(content, message, self._idle.pop() if self._idle else next(self._processes)))
             self.record(Event("invoke", sends[-1].process, "send", [["send", key, message]]))
         return sends
@@ -123,7 +122,8 @@ class Recording:
             known = self._readers.pop((client, key, offset), None)
             process = next(self._processes) if known is None else known
             fields = {"group": f"client {client}"}
-            self._readers[client, key, contents[-1][1] + 1] = process
+            _, last_offset = contents[-1]
+            self._readers[client, key, last_offset + 1] = process
             self.record(Event("invoke", process, "poll", [["poll"]], fields=fields))
             self.record(Event("ok", process, "poll", [["poll", {key: polled}]], fields=fields))
 

@@ -1,4 +1,4 @@
-"""Logins by SASL with PLAIN or SCRAM, and TLS with a certificate that is made again. They are for testing clients.
+"""Logins by SASL with PLAIN or SCRAM, and TLS with a new certificate for each run. They are for testing clients.
 
 Source: SaslServerAuthenticator of Apache Kafka; KIP-43, KIP-84, KIP-152; RFC 4616 for PLAIN.
 Left out: certificates of clients, logins that expire, and authorization: every user may do everything.
@@ -40,7 +40,7 @@ class Credential(NamedTuple):
 
     @staticmethod
     def of_password(mechanism: str, user: str, password: str) -> Credential:
-        """Apache Kafka takes the bytes of a password as they are, without SASLprep."""
+        """The credential for a password. Apache Kafka takes its bytes as they are, without SASLprep."""
         salt = hashlib.sha256(user.encode()).digest()
         salted = hashlib.pbkdf2_hmac(f"sha{mechanism[-3:]}", password.encode(), salt, ITERATIONS)
         return Credential.of(mechanism, salt, salted, ITERATIONS)

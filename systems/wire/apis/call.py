@@ -38,7 +38,7 @@ CLUSTER_ID: Final = "bG9ncHJvb2YtY2x1c3RlcQ"
 TOPIC: Final = 2
 """The type of resource that a topic is."""
 LOG_DIR: Final = "/memory"
-FIRST_TOPIC_ID: Final = 0x6C6F6770726F6F66 << 64
+FIRST_TOPIC_ID: Final = int.from_bytes(b"logproof") << 64
 """The id of a topic is this, plus the number of its first partition."""
 VERSION_2_SINCE: Final = {"Produce": 12, "TxnOffsetCommit": 5, "EndTxn": 5}
 """The first versions of requests that belong to transactions of version 2 (KIP-890)."""
@@ -67,7 +67,7 @@ def failure(error: int, text: str = "") -> Fields:
 
 
 def require(condition: object, error: int, text: str = "") -> None:
-    """Raise Refusal unless something is so."""
+    """Raise Refusal unless a condition holds."""
     if not condition:
         raise Refusal(error, text)
 
@@ -105,6 +105,14 @@ class Offer(NamedTuple):
     protocols: tuple[tuple[str, bytes], ...]
 
 
+class ElectedProtocol(NamedTuple):
+    """The protocol that a generation of a classic group has elected."""
+
+    generation: int
+    protocol_type: str
+    name: str
+
+
 class LastHeartbeat(NamedTuple):
     """What a member has last said. A heartbeat of KIP-848 leaves out what has not changed."""
 
@@ -125,8 +133,8 @@ class Registry:
     assignments: Numbering[bytes] = field(default_factory=lambda: Numbering(b""))
     heard: dict[tuple[str, int], LastHeartbeat] = field(default_factory=dict)
     """Keyed by the group and the member, since clients choose their member ids."""
-    protocols: dict[str, tuple[int, str, str]] = field(default_factory=dict)
-    """The last generation of each classic group, with the type and the name of its protocol."""
+    protocols: dict[str, ElectedProtocol] = field(default_factory=dict)
+    """The protocol of the last generation of each classic group."""
     credentials: Credentials = field(default_factory=dict)
     configs: dict[tuple[int, str], dict[str, str]] = field(default_factory=dict)
     """What clients have set for topics, brokers and groups, by the type and the name of the resource."""
@@ -222,7 +230,7 @@ class Call:
         return 2 if self.api in VERSION_2_SINCE and self.version >= VERSION_2_SINCE[self.api] else 1
 
     async def send_request(self, request: Request) -> Any:
-        """The response of the broker. A producer that is told that it is fenced is so, and its transaction aborts."""
+        """The response of the broker. An injected fencing error really fences the producer, and aborts its work."""
         if self.refusal in FENCED and (transactional_id := getattr(request, "transactional_id", None)):
             self.endpoints.cluster.abort(transactional_id)
         response = await self.endpoints.cluster.send_request(self.broker, request) if self.is_carried_out else None
@@ -280,13 +288,13 @@ class Call:
 
     def as_topics(self, partitions: Iterable[PartitionId]) -> Iterator[Fields]:
         """Topics with the indexes of some partitions, as far as these exist."""
-        known = self.metadata.partitions
+        states = self.metadata.partitions
         places = sorted(
-            (known[partition].topic.name, known[partition].index) for partition in partitions if partition in known
+            (states[partition].topic.name, states[partition].index) for partition in partitions if partition in states
         )
-        for name, same in groupby(places, key=lambda place: place[0]):
+        for name, topic_places in groupby(places, key=lambda place: place[0]):
             label = {"name": name, "topic_name": name, "topic_id": topic_id_of(self.metadata.topics[name])}
-            yield label | {"partitions": [index for _, index in same]}
+            yield label | {"partitions": [index for _, index in topic_places]}
 
 
 def topic_id_of(partitions: Sequence[PartitionId]) -> UUID:
@@ -296,22 +304,21 @@ def topic_id_of(partitions: Sequence[PartitionId]) -> UUID:
 
 def paired(named: Iterable[RequestedPartition], results: Iterable[Any]) -> Iterator[tuple[RequestedPartition, Any]]:
     """Each partition with its result. There are only results for those that the broker knows; the others get None."""
-    left = iter(results)
-    return ((requested, None if requested.partition is None else next(left)) for requested in named)
+    remaining = iter(results)
+    return ((requested, None if requested.partition is None else next(remaining)) for requested in named)
 
 
 def by_topic(responses: Iterable[tuple[RequestedPartition, Fields]], key: str = "partitions") -> list[Fields]:
     """The topics of a response, each with the responses for its partitions under a key."""
-    return [
-        topic
-        | {
-            key: [
-                {"index": requested.number, "partition": requested.number, "partition_index": requested.number} | fields
-                for requested, fields in same
-            ]
-        }
-        for topic, same in groupby(responses, key=lambda response: response[0].topic)
-    ]
+    topics = []
+    for topic, topic_responses in groupby(responses, key=lambda response: response[0].topic):
+        # The APIs have three names for the index of a partition.
+        partitions = [
+            {"index": requested.number, "partition": requested.number, "partition_index": requested.number} | fields
+            for requested, fields in topic_responses
+        ]
+        topics.append(topic | {key: partitions})
+    return topics
 
 
 def refusal_of(request: Request, error: Error) -> Response:

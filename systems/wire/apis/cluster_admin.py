@@ -77,11 +77,12 @@ async def describe_quorum(call: Call) -> Fields:
 
 async def describe_log_dirs(call: Call) -> Fields:
     """Report the sizes of the broker's logs."""
-    sizes = [
-        (entry, {"partition_size": sum(len(batch.data) for batch in replica.log.batches)})
-        for entry in {requested.partition: requested for requested in call.partitions(call.body["topics"])}.values()
-        if (replica := call.replica(entry.partition)) is not None
-    ]
+    distinct = {requested.partition: requested for requested in call.partitions(call.body["topics"])}
+    sizes = []
+    for partition, requested in distinct.items():
+        replica = call.replica(partition)
+        if replica is not None:
+            sizes.append((requested, {"partition_size": sum(len(batch.data) for batch in replica.log.batches)}))
     return {"results": [{"log_dir": LOG_DIR, "topics": by_topic(sizes)}]}
 
 
@@ -129,9 +130,9 @@ async def elect_leaders(call: Call) -> Fields:
         for requested in call.partitions(wanted)
     ]
     reported = (
-        result
-        for result in results
-        if wanted is not None or result[1].get("error_code") != ErrorCode.election_not_needed
+        (requested, fields)
+        for requested, fields in results
+        if wanted is not None or fields.get("error_code") != ErrorCode.election_not_needed
     )
     return {"replica_election_results": by_topic(reported, "partition_result")}
 
@@ -162,21 +163,12 @@ async def alter_partition_reassignments(call: Call) -> Fields:
 
 async def list_partition_reassignments(call: Call) -> Fields:
     """Report which partitions are being moved."""
-    named = (
-        requested
-        for requested in call.partitions(call.body["topics"], "partition_indexes")
-        if requested.partition is not None
-    )
-    moving = (
-        (
-            requested,
-            {
-                "replicas": state.replicas,
-                "adding_replicas": sorted(state.adding),
-                "removing_replicas": sorted(state.removing),
-            },
-        )
-        for requested in named
-        if (state := call.metadata.partitions[requested.partition or 0]).adding or state.removing
-    )
-    return {"topics": by_topic(moving)}
+    reassignments = list[tuple[RequestedPartition, Fields]]()
+    for requested in call.partitions(call.body["topics"], "partition_indexes"):
+        if requested.partition is None:
+            continue
+        state = call.metadata.partitions[requested.partition]
+        if state.adding or state.removing:
+            changes = {"adding_replicas": sorted(state.adding), "removing_replicas": sorted(state.removing)}
+            reassignments.append((requested, {"replicas": state.replicas, **changes}))
+    return {"topics": by_topic(reassignments)}

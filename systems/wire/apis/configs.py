@@ -51,8 +51,8 @@ SECRET: Final = re.compile(r".*(password|jaas\.config|keystore\.key|certificates
 def entry_of(call: Call, name: str, setting: Setting, override: str | None, of_broker: str) -> Fields:
     """A setting, with the settings that it falls back to."""
     given = call.settings.given.get(of_broker)
-    sources = (name, override, OF_THE_TOPIC), (of_broker, given, OF_THE_BROKER)
-    present = [source for source in (*sources, (of_broker, setting.default, DEFAULT)) if source[1] is not None]
+    sources = (name, override, OF_THE_TOPIC), (of_broker, given, OF_THE_BROKER), (of_broker, setting.default, DEFAULT)
+    present = [(key, value, source) for key, value, source in sources if value is not None]
     synonyms = [{"name": key, "value": value, "source": source} for key, value, source in present if key]
     _, value, source = present[0]
     entry = {"name": name, "value": value, "config_source": source, "config_type": setting.kind, "documentation": None}
@@ -159,7 +159,8 @@ async def alter_configs(call: Call) -> Fields:
 
 def alter_without_effect(call: Call, kind: int, name: str, changes: list[Fields]) -> None:
     """Store settings of a group, a broker, or ("") all brokers. Raises Refusal for one that would have an effect."""
-    is_known = name in ("", *map(str, call.endpoints.cluster.brokers)) if kind == BROKER else kind == GROUP and name
+    is_broker = kind == BROKER and name in ("", *map(str, call.endpoints.cluster.brokers))
+    is_known = is_broker or (kind == GROUP and name)
     require(
         is_known, ErrorCode.invalid_request, "Here, only the settings of topics, brokers and groups can be changed."
     )

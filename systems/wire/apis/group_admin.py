@@ -9,7 +9,7 @@ from logproof.model.group.coordinator.classic_group import ClassicGroup
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.coordinator import Group
 from logproof.model.group.coordinator.generations import State
-from logproof.model.group.partitions import partitions_of
+from logproof.model.group.partitions import PartitionSet, partitions_of
 from logproof.model.protocol import DeleteGroupRequest
 from logproof.systems.wire.apis.call import Call, LastHeartbeat, failure
 from logproof.systems.wire.apis.membership import exists
@@ -49,7 +49,8 @@ def summary_of(call: Call, group_id: str, group: Group) -> Fields:
     kind = protocol_type = "consumer"
     if isinstance(group, ClassicGroup):  # without a generation, the protocol is that of an earlier group with this id
         kind = "classic"
-        protocol_type = call.registry.protocols.get(group_id, (0, ""))[1] if group.generation else ""
+        protocol = call.registry.protocols.get(group_id)
+        protocol_type = protocol.protocol_type if protocol is not None and group.generation else ""
     return {"group_id": group_id, "group_state": state_of(group), "group_type": kind, "protocol_type": protocol_type}
 
 
@@ -97,7 +98,7 @@ async def describe_groups(call: Call) -> Fields:
                 {"group_id": group_id, "group_state": "Dead"} | (allowed(call) if is_silent else failure(error))
             )
             continue
-        name = registry.protocols[group_id][2] if group.state is State.STABLE else ""
+        name = registry.protocols[group_id].name if group.state is State.STABLE else ""
         members = [
             member_of(call, group_id, number, member.instance)
             | {"member_metadata": dict(registry.offers.values[member.owned].protocols).get(name, b"")}
@@ -110,6 +111,10 @@ async def describe_groups(call: Call) -> Fields:
 
 async def consumer_group_describe(call: Call) -> Fields:
     """Describe groups of KIP-848."""
+
+    def assignment(partitions: PartitionSet) -> Fields:
+        return {"topic_partitions": list(call.as_topics(partitions_of(partitions)))}
+
     groups = list[Fields]()
     for group_id in call.body["group_ids"]:
         group = find(call, group_id)
@@ -120,13 +125,8 @@ async def consumer_group_describe(call: Call) -> Fields:
         members = [
             member_of(call, group_id, number, member.instance)
             | {"member_epoch": member.epoch, "member_type": CONSUMER_MEMBER}
-            | {
-                name: {"topic_partitions": list(call.as_topics(partitions_of(partitions)))}
-                for name, partitions in (
-                    ("assignment", member.assigned | member.pending_revocation),
-                    ("target_assignment", group.target[number]),
-                )
-            }
+            | {"assignment": assignment(member.assigned | member.pending_revocation)}
+            | {"target_assignment": assignment(group.target[number])}
             for number, member in group.members.items()
         ]
         epochs = {"group_epoch": group.epoch, "assignment_epoch": group.target_epoch, "assignor_name": "uniform"}

@@ -37,7 +37,7 @@ from logproof.model.protocol import (
     LeaveGroupRequest,
     SyncGroupRequest,
 )
-from logproof.systems.wire.apis.call import Call, LastHeartbeat, Offer, failure
+from logproof.systems.wire.apis.call import Call, ElectedProtocol, LastHeartbeat, Offer, failure
 from logproof.systems.wire.apis.patterns import matcher
 from logproof.systems.wire.codec import SUBSCRIPTION, ErrorCode, Fields, decode_for_consumers
 
@@ -107,7 +107,10 @@ def changes_protocol(call: Call, instance: int | None, offer: Offer) -> bool:
     """Whether a group elects another protocol once a static member has returned with an offer."""
     group_id = call.body["group_id"]
     group = classic_group(call, group_id)
-    if group is None or instance is None or (member := group.member_of(instance)) is None:
+    if group is None or instance is None:
+        return False
+    member = group.member_of(instance)
+    if member is None:
         return False
     before = offers_in(call, group_id)
     after = before | {member: offer}
@@ -116,8 +119,10 @@ def changes_protocol(call: Call, instance: int | None, offer: Offer) -> bool:
 
 def subscription_in(offer: Offer) -> tuple[str, ...]:
     """The topics of a consumer."""
-    is_consumer = offer.protocol_type == "consumer" and offer.protocols
-    return tuple(decode_for_consumers(SUBSCRIPTION, offer.protocols[0][1]).get("topics", ())) if is_consumer else ()
+    if offer.protocol_type != "consumer" or not offer.protocols:
+        return ()
+    _, metadata = offer.protocols[0]
+    return tuple(decode_for_consumers(SUBSCRIPTION, metadata).get("topics", ()))
 
 
 async def join_group(call: Call) -> Fields:
@@ -125,19 +130,18 @@ async def join_group(call: Call) -> Fields:
     body = call.body
     registry = call.registry
     group_id = call.body["group_id"]
-    offer = Offer(
-        body["protocol_type"], tuple((offer["name"], bytes(offer["metadata"])) for offer in body["protocols"])
-    )
+    protocols = tuple((protocol["name"], bytes(protocol["metadata"])) for protocol in body["protocols"])
+    offer = Offer(body["protocol_type"], protocols)
     member, instance = identity(call, body)
-    refused = {"member_id": body["member_id"], "generation_id": NO_GENERATION, "protocol_name": None}
+    refusal = {"member_id": body["member_id"], "generation_id": NO_GENERATION, "protocol_name": None}
     if not group_id:
-        return refused | {"error_code": ErrorCode.invalid_group_id}
+        return refusal | {"error_code": ErrorCode.invalid_group_id}
     least_ms, most_ms = (call.settings.number(f"group.{limit}.session.timeout.ms") for limit in ("min", "max"))
     if not least_ms <= body["session_timeout"] <= most_ms:
-        return refused | {"error_code": ErrorCode.invalid_session_timeout}
-    is_stranger = member != NO_MEMBER and not exists(hosted_group(call, group_id))
-    if not is_stranger and elect_protocol([offer, *offers_in(call, group_id).values()]) is None:
-        return refused | {"error_code": Error.INCONSISTENT_GROUP_PROTOCOL}
+        return refusal | {"error_code": ErrorCode.invalid_session_timeout}
+    is_unknown_member = member != NO_MEMBER and not exists(hosted_group(call, group_id))
+    if not is_unknown_member and elect_protocol([offer, *offers_in(call, group_id).values()]) is None:
+        return refusal | {"error_code": Error.INCONSISTENT_GROUP_PROTOCOL}
     spare = registry.new_member(body.get("group_instance_id") or call.client_id) if member == NO_MEMBER else member
     call.endpoints.members.add((group_id, spare))
     registry.heard.setdefault((group_id, spare), LastHeartbeat(call.client_id))
@@ -158,17 +162,18 @@ async def join_group(call: Call) -> Fields:
     if response.error == Error.MEMBER_ID_REQUIRED and call.version < 4:
         response = await call.send_request(structs.replace(request, member_id=spare))
     if response.error == Error.MEMBER_ID_REQUIRED:
-        refused["member_id"] = registry.member_id(spare)
-    return refused | {"error_code": response.error} if response.error else join_response(call, offer, response)
+        refusal["member_id"] = registry.member_id(spare)
+    return refusal | {"error_code": response.error} if response.error else join_response(call, offer, response)
 
 
 def join_response(call: Call, offer: Offer, response: JoinGroupResponse) -> Fields:
     """The response to a member that has joined. All members of a generation get the same protocol."""
     registry = call.registry
     group_id = call.body["group_id"]
-    if registry.protocols.get(group_id, (None,))[0] != response.generation or len(response.members or ()) == 1:
+    protocol = registry.protocols.get(group_id)
+    if protocol is None or protocol.generation != response.generation or len(response.members or ()) == 1:
         name = elect_protocol([*offers_in(call, group_id).values()] or [offer]) or ""
-        registry.protocols[group_id] = response.generation, offer.protocol_type, name
+        registry.protocols[group_id] = ElectedProtocol(response.generation, offer.protocol_type, name)
     _, protocol_type, name = registry.protocols[group_id]
     group = classic_group(call, group_id)
     leader = group.leader if group else None
@@ -193,32 +198,39 @@ def join_response(call: Call, offer: Offer, response: JoinGroupResponse) -> Fiel
 
 
 def identity(call: Call, fields: Fields) -> tuple[int, int | None]:
-    """The numbers of the member id and the instance id. A member that names an unknown instance is a stranger."""
+    """The numbers of the member id and the instance id. A member that names an unknown instance counts as unknown."""
     instance_id = fields.get("group_instance_id")
     member = call.registry.member(fields.get("member_id"))
     instance = call.registry.instance(instance_id)
     group = None if instance is None else classic_group(call, call.body["group_id"])
     is_stranger = group and instance is not None and member != NO_MEMBER and group.member_of(instance) is None
-    return call.registry.member(STRANGER) if is_stranger else member, instance
+    if is_stranger:
+        member = call.registry.member(STRANGER)
+    return member, instance
 
 
 async def sync_group(call: Call) -> Fields:
     """Take the assignments of the leader, and send a member its own."""
     body = call.body
     registry = call.registry
-    named = (body.get("protocol_type"), body.get("protocol_name"))
-    known = registry.protocols.get(body["group_id"])
-    is_member = identity(call, body)[0] in offers_in(call, body["group_id"])
-    is_other = is_member and known and known[0] == body["generation_id"] and known[1:] != named
-    if call.version >= 5 and (None in named or is_other):
+    claimed_protocol = (body.get("protocol_type"), body.get("protocol_name"))
+    protocol = registry.protocols.get(body["group_id"])
+    member, _ = identity(call, body)
+    is_inconsistent = (
+        member in offers_in(call, body["group_id"])
+        and protocol is not None
+        and protocol.generation == body["generation_id"]
+        and (protocol.protocol_type, protocol.name) != claimed_protocol
+    )
+    if call.version >= 5 and (None in claimed_protocol or is_inconsistent):
         return {"error_code": Error.INCONSISTENT_GROUP_PROTOCOL}
     if not body["group_id"]:
         return {"error_code": ErrorCode.invalid_group_id}
-    given = {
+    assignments = {
         registry.member(entry["member_id"]): registry.assignments.number(bytes(entry["assignment"]))
         for entry in body["assignments"]
     }
-    request = SyncGroupRequest(*identity(call, body), body["generation_id"], given, group_id=body["group_id"])
+    request = SyncGroupRequest(*identity(call, body), body["generation_id"], assignments, group_id=body["group_id"])
     response = await call.send_request(request)
     if response.error == Error.COORDINATOR_LOAD_IN_PROGRESS:  # as in Apache Kafka: the rebalance must start over
         return {"error_code": Error.REBALANCE_IN_PROGRESS}
@@ -295,13 +307,12 @@ async def consumer_group_heartbeat(call: Call) -> Fields:
     registry.heard[group_id, member] = heard
     interval_ms = call.settings.number("group.consumer.heartbeat.interval.ms")
     assignment = {"topic_partitions": list(call.as_topics(partitions_of(response.assignment)))}
+    sends_assignment = response.member_epoch > JOINS and (is_full(body) or response.assignment != old_assignment)
     return {
         "member_id": registry.member_id(member),
         "member_epoch": response.member_epoch,
         "heartbeat_interval": interval_ms if response.member_epoch >= JOINS else 0,
-        "assignment": assignment
-        if response.member_epoch > JOINS and (is_full(body) or response.assignment != old_assignment)
-        else None,
+        "assignment": assignment if sends_assignment else None,
     }
 
 
@@ -322,17 +333,18 @@ def heartbeat_error(call: Call) -> str | None:
     body = call.body
     joins = call.body["member_epoch"] == JOINS
     has_topics = body["subscribed_topic_names"] is not None or body.get("subscribed_topic_regex") is not None
-    faults = {
-        "The member id can't be empty.": not body["member_id"] and (call.version >= 1 or not joins),
-        "The ids of the group, the instance and the rack can't be empty.": ""
-        in (body["group_id"], body["instance_id"], body["rack_id"]),
-        "This member can't have this epoch.": body["member_epoch"]
-        < (LEAVES if body["instance_id"] is None else LEAVES_FOR_A_WHILE),
-        "A member joins without partitions.": joins and body["topic_partitions"] != [],
-        "A member joins with a rebalance timeout and a subscription.": joins
-        and (body["rebalance_timeout"] == -1 or not has_topics),
-    }
-    return next((text for text, is_so in faults.items() if is_so), None)
+    if not body["member_id"] and (call.version >= 1 or not joins):
+        return "The member id can't be empty."
+    if "" in (body["group_id"], body["instance_id"], body["rack_id"]):
+        return "The ids of the group, the instance and the rack can't be empty."
+    lowest_epoch = LEAVES if body["instance_id"] is None else LEAVES_FOR_A_WHILE
+    if body["member_epoch"] < lowest_epoch:
+        return "This member can't have this epoch."
+    if joins and body["topic_partitions"] != []:
+        return "A member joins without partitions."
+    if joins and (body["rebalance_timeout"] == -1 or not has_topics):
+        return "A member joins with a rebalance timeout and a subscription."
+    return None
 
 
 def heard_in(call: Call, before: LastHeartbeat | None) -> LastHeartbeat:

@@ -35,16 +35,16 @@ def refusal_of_offset(call: Call, requested: RequestedPartition) -> int:
 
 def offsets_in(call: Call, named: Sequence[RequestedPartition]) -> tuple[PartitionOffset, ...]:
     """The offsets of a commit that get to the coordinator."""
-    return tuple(
-        PartitionOffset(requested.partition, fields["committed_offset"], fields.get("committed_leader_epoch", NO_EPOCH))
-        for requested in named
-        if requested.partition is not None and not refusal_of_offset(call, requested)
-        for fields in (requested.fields,)
-    )
+    offsets = []
+    for requested in named:
+        if requested.partition is not None and not refusal_of_offset(call, requested):
+            leader_epoch = requested.fields.get("committed_leader_epoch", NO_EPOCH)
+            offsets.append(PartitionOffset(requested.partition, requested.fields["committed_offset"], leader_epoch))
+    return tuple(offsets)
 
 
 def metadata_in(call: Call, named: Sequence[RequestedPartition]) -> tuple[str, ...]:
-    """The metadata of the same offsets."""
+    """The metadata of the offsets that get to the coordinator."""
     return tuple(
         requested.fields["committed_metadata"] or "" for requested in named if not refusal_of_offset(call, requested)
     )
@@ -103,15 +103,15 @@ async def offsets_of(call: Call, group: Fields) -> Fields:
     by_partition = {offset.partition: offset for offset in response.offsets}
     responses = list[tuple[RequestedPartition, Fields]]()
     texts = dict(zip(by_partition, response.metadata, strict=False))
-    for one in named:
-        partition, offset, leader_epoch = by_partition.get(one.partition) or PartitionOffset(-1, NO_OFFSET)
-        is_stable = one.partition is None or one.partition in by_partition
+    for entry in named:
+        partition, offset, leader_epoch = by_partition.get(entry.partition) or PartitionOffset(-1, NO_OFFSET)
+        is_stable = entry.partition is None or entry.partition in by_partition
         error = Error.NONE if is_stable and response.error is Error.UNSTABLE_OFFSET_COMMIT else response.error
         if offset != NO_OFFSET or error or not wants_all:
             text = texts.get(partition, "")
             fields = {"committed_offset": offset, "committed_leader_epoch": leader_epoch, "metadata": text}
-            is_unknown_id = call.version >= 10 and not one.topic["name"]
-            responses.append((one, fields | {"error_code": one.unknown if is_unknown_id else error}))
+            is_unknown_id = call.version >= 10 and not entry.topic["name"]
+            responses.append((entry, fields | {"error_code": entry.unknown if is_unknown_id else error}))
     return {"group_id": group_id, "topics": by_topic(responses)}
 
 

@@ -66,16 +66,28 @@ from logproof.systems.wire.settings import value_in
 
 MAX_TIMESTAMP = -3
 EARLIEST_LOCAL = -4
-SINCE_VERSION: Final = {LATEST: 0, EARLIEST: 0, MAX_TIMESTAMP: 7, EARLIEST_LOCAL: 8, -5: 9, -6: 11}
+LATEST_TIERED = -5
+EARLIEST_PENDING_UPLOAD = -6
+NO_VERSION: Final = 1 << 15
+"""Above every version of a request."""
+SINCE_VERSION: Final = {
+    LATEST: 0,
+    EARLIEST: 0,
+    MAX_TIMESTAMP: 7,
+    EARLIEST_LOCAL: 8,
+    LATEST_TIERED: 9,
+    EARLIEST_PENDING_UPLOAD: 11,
+}
 """The first version of ListOffsets that has each special time."""
 ZSTD_SINCE: Final = 7
 NO_KEY: Final = "A compacted topic takes no record without a key."
 FETCH_WAIT_MAX_MS: Final = 30_000
-CONCURRENT_RETRIES, CONCURRENT_BACKOFF_SECONDS = 5, 0.02
+CONCURRENT_BACKOFF_SECONDS = 0.02
+CONCURRENT_RETRIES = 5
 """With transactions of version 2, the broker itself waits a little for the end of the last transaction."""
 READ_COMMITTED: Final = 1
 OLD_ERRORS: Final[Mapping[Error, tuple[int, Error]]] = {
-    Error.PRODUCER_FENCED: (1 << 15, Error.INVALID_PRODUCER_EPOCH),
+    Error.PRODUCER_FENCED: (NO_VERSION, Error.INVALID_PRODUCER_EPOCH),
     Error.TRANSACTION_ABORTABLE: (11, Error.INVALID_TXN_STATE),
     Error.CONCURRENT_TRANSACTIONS: (12, Error.NOT_ENOUGH_REPLICAS),
 }
@@ -130,9 +142,8 @@ async def produce_together(calls: Sequence[Call]) -> list[Fields]:
     writes = list(map(Write.of, calls))
     first = calls[0]
     batches = tuple([batch for write in writes for batch in write.batches])
-    results = iter(
-        (await first.send_request(ProduceRequest(first.body["acks"], first.body["timeout"], batches))).partitions
-    )
+    response = await first.send_request(ProduceRequest(first.body["acks"], first.body["timeout"], batches))
+    results = iter(response.partitions)
     return [write.response(call, results) for write, call in zip(writes, calls, strict=True)]
 
 
@@ -142,7 +153,8 @@ async def produce_in_transaction(call: Call, partition: PartitionId, batch: byte
         call.body["transactional_id"], call.body["timeout"], partition, batch, version=call.transaction_version
     )
     result: Produced = (await call.send_request(request)).partitions[0]
-    for _ in range(CONCURRENT_RETRIES if call.transaction_version == 2 and not call.refusal else 0):
+    retries = CONCURRENT_RETRIES if call.transaction_version == 2 and not call.refusal else 0
+    for _ in range(retries):
         if result.error == Error.CONCURRENT_TRANSACTIONS:
             await asyncio.sleep(CONCURRENT_BACKOFF_SECONDS)
             result = (await call.send_request(request)).partitions[0]
@@ -176,7 +188,8 @@ def refusal_of_batch(call: Call, requested: RequestedPartition) -> int:
     is_whole = len(data) >= LENGTH_END + int.from_bytes(data[LENGTH_AT:LENGTH_END])
     attributes = attributes_of(data) if is_whole else 0
     lacks_id = attributes & TRANSACTIONAL_BIT and call.body["transactional_id"] is None
-    if (error := call.refused_partitions.get((requested.topic["name"], requested.number))) or lacks_id:
+    error = call.refused_partitions.get((requested.topic["name"], requested.number))
+    if error or lacks_id:
         return error or ErrorCode.transactional_id_authorization_failed
     if requested.partition is None or is_internal(requested.topic["name"]):
         return requested.unknown if requested.partition is None else Error.INVALID_TOPIC_EXCEPTION
@@ -199,9 +212,10 @@ def time_limits_of(configs: tuple[tuple[str, str], ...]) -> tuple[int, int]:
 
 def has_timely_records(call: Call, requested: RequestedPartition, data: bytes) -> bool:
     """Whether the timestamps of a batch are within the limits of its topic. Any other fault is the leader's matter."""
-    first, last = time_limits_of(call.metadata.topic(requested.topic["name"]).configs)
+    before_ms, after_ms = time_limits_of(call.metadata.topic(requested.topic["name"]).configs)
     now = call.endpoints.cluster.now
-    if (first < now or timestamps_of(data)[1] > now + last) and leads(call, requested):
+    # Records are decoded only if one can be too old at all, or if the batch's max timestamp is too new.
+    if (before_ms < now or timestamps_of(data)[1] > now + after_ms) and leads(call, requested):
         return all(text is NO_KEY for _, text in wrong_records(call, requested))
     return True
 
@@ -213,13 +227,15 @@ def wrong_records(call: Call, requested: RequestedPartition) -> Iterator[tuple[i
     topic = call.metadata.topic(requested.topic["name"])
     now = call.endpoints.cluster.now
     data = requested.fields["records"] or b""
-    first, last = time_limits_of(topic.configs)
+    before_ms, after_ms = time_limits_of(topic.configs)
     with suppress(CorruptBatch):
-        for place, record in enumerate(records(data) if read_header(data).size_bytes == len(data) else ()):
+        if read_header(data).size_bytes != len(data):
+            return
+        for place, record in enumerate(records(data)):
             if topic.is_compacted and record.key is None:
                 yield place, NO_KEY
-            elif record.timestamp != NO_TIMESTAMP and not now - first <= record.timestamp <= now + last:
-                yield place, f"Timestamp {record.timestamp} is not from {now - first} to {now + last}."
+            elif record.timestamp != NO_TIMESTAMP and not now - before_ms <= record.timestamp <= now + after_ms:
+                yield place, f"Timestamp {record.timestamp} is not from {now - before_ms} to {now + after_ms}."
 
 
 def leads(call: Call, requested: RequestedPartition) -> bool:
@@ -232,14 +248,8 @@ def produce_result(call: Call, requested: RequestedPartition, result: Produced) 
     """What became of a batch."""
     if result.error:
         is_of_records = result.error in (Error.INVALID_RECORD, ErrorCode.invalid_timestamp) and not call.refusal
-        errors = (
-            [
-                {"batch_index": index, "batch_index_error_message": text}
-                for index, text in wrong_records(call, requested)
-            ]
-            if is_of_records
-            else []
-        )
+        reasons = wrong_records(call, requested) if is_of_records else ()
+        errors = [{"batch_index": index, "batch_index_error_message": text} for index, text in reasons]
         return failure(result.error) | {"base_offset": NO_OFFSET, "record_errors": errors}
     replica = call.replica(requested.partition)
     start_offset = replica.log.start_offset if replica else NO_OFFSET
@@ -314,9 +324,8 @@ async def gather(call: Call, request: FetchRequest, bytes_min: int) -> list[Fetc
             structs.replace(part, fetch_offset=max(part.fetch_offset, end))
             for part, end in zip(parts, ends, strict=True)
         )
-        latest = (
-            await call.send_request(structs.replace(request, partitions=parts, max_wait_ms=end_ms - cluster.now))
-        ).partitions
+        next_request = structs.replace(request, partitions=parts, max_wait_ms=end_ms - cluster.now)
+        latest = (await call.send_request(next_request)).partitions
         fetched = [new if new.error else join_fetches(old, new) for old, new in zip(fetched, latest, strict=True)]
     return fetched
 
@@ -336,8 +345,11 @@ def within(
         room = min(bytes_max - used, requested.fields["partition_max_bytes"])
         data = result.records
         end = 0
-        while end < len(data) and ((after := end + read_header(data, end).size_bytes) <= room or not used + end):
-            end = after
+        while end < len(data):
+            batch_end = end + read_header(data, end).size_bytes
+            if batch_end > room and used + end > 0:
+                break
+            end = batch_end
         used += end
         yield requested, structs.replace(result, records=data[:end])
 
@@ -377,9 +389,10 @@ async def list_offsets(call: Call) -> Fields:
     counts = Counter((requested.topic["name"], requested.number) for requested in named)
     responses = list[tuple[RequestedPartition, Fields]]()
     for place, entry in {(requested.topic["name"], requested.number): requested for requested in named}.items():
+        time = entry.fields["timestamp"]
         if counts[place] > 1:
             responses.append((entry, {"error_code": ErrorCode.invalid_request}))
-        elif (time := entry.fields["timestamp"]) < 0 and call.version < SINCE_VERSION.get(time, 1 << 15):
+        elif time < 0 and call.version < SINCE_VERSION.get(time, NO_VERSION):
             responses.append((entry, {"error_code": ErrorCode.unsupported_version}))
         else:
             responses.append((entry, await offset_of(call, entry)))
@@ -394,7 +407,8 @@ async def offset_of(call: Call, requested: RequestedPartition) -> Fields:
         requested.partition, time_of(call, requested), requested.fields.get("current_leader_epoch", NO_EPOCH)
     )
     result: FoundOffset = (await call.send_request(ListOffsetsRequest((query,)))).partitions[0]
-    if result.offset == NO_OFFSET or (replica := call.replica(requested.partition)) is None:
+    replica = call.replica(requested.partition)
+    if result.offset == NO_OFFSET or replica is None:
         return {"error_code": result.error}
     end = replica.last_stable_offset if call.body.get("isolation_level") == READ_COMMITTED else replica.high_watermark
     if query.timestamp >= 0:
@@ -443,7 +457,10 @@ async def offset_for_leader_epoch(call: Call) -> Fields:
 
 
 def end_of_epoch(call: Call, one: RequestedPartition, result: FoundOffset) -> Fields:
-    """The log of the model knows only the epochs of its records. Apache Kafka's also knows that of its leader."""
+    """Where a leader epoch ends.
+
+    The log of the model knows only the epochs of its records. Apache Kafka's also knows that of its leader.
+    """
     epoch = one.fields["leader_epoch"]
     replica = call.replica(one.partition)
     if result.error or replica is None or not 0 <= epoch <= replica.state.leader_epoch:

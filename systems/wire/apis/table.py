@@ -50,23 +50,23 @@ def error_code(error: str | int) -> int:
 async def api_versions(call: Call) -> Fields:
     """Report the versions. Produce is offered from version 0, as in Apache Kafka, or librdkafka would not compress."""
     keys = [
-        {"api_key": key, "min_version": api.lowest if key else 0, "max_version": api.highest}
+        {"api_key": key, "min_version": 0 if api.name == "Produce" else api.lowest, "max_version": api.highest}
         for key, api in APIS.items()
     ]
     levels = (
         ("transaction.version", 2, call.endpoints.cluster.transaction_version),
         ("eligible.leader.replicas.version", 1, 1),
     )
-    listed = [
+    features = [
         {"name": name, "max_version": highest, "min_version_level": level, "max_version_level": level}
         for name, highest, level in levels
     ]
     # Old clients can't read a supported range that begins at 0, as all of these do (KAFKA-17492).
-    supported = listed if call.version >= 4 else []
+    supported = features if call.version >= 4 else []
     return {
         "api_keys": keys,
         "supported_features": supported,
-        "finalized_features": listed,
+        "finalized_features": features,
         "finalized_features_epoch": 1,
     }
 

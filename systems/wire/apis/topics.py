@@ -97,9 +97,8 @@ async def describe_topic_partitions(call: Call) -> Fields:
     """Describe topics in the order of their names, a page at a time."""
     cursor = call.body["cursor"] or {"topic_name": "", "partition_index": 0}
     names = sorted({topic["name"] for topic in call.body["topics"]} or call.metadata.topics)
-    if cursor["partition_index"] < 0 or (
-        call.body["cursor"] and call.body["topics"] and cursor["topic_name"] not in names
-    ):
+    is_cursor_elsewhere = call.body["cursor"] and call.body["topics"] and cursor["topic_name"] not in names
+    if cursor["partition_index"] < 0 or is_cursor_elsewhere:
         return {"topics": [{"name": name, "error_code": ErrorCode.invalid_request} for name in names]}
     room = max(min(call.body["response_partition_limit"], PAGE_MAX), 1)
     topics = list[Fields]()
@@ -131,22 +130,25 @@ async def create(
         for other in call.metadata.topics:
             is_distinct = other.replace(".", "_") != name.replace(".", "_")
             require(is_distinct, Error.INVALID_TOPIC_EXCEPTION, f"Topic '{name}' collides with existing topic: {other}")
-    if problem := config_error(whole := {**call.settings.of_topics, **config}):
+    full_config = {**call.settings.of_topics, **config}
+    if problem := config_error(full_config):
         raise Refusal(ErrorCode.invalid_config, problem)
     brokers = placement(size, placed) if placed else ()
-    size = (len(placed), len(brokers[0])) if placed else size
-    partitions = call.settings.number("num.partitions") if size[0] == -1 else size[0]
-    replicas = call.settings.number("default.replication.factor") if size[1] == -1 else size[1]
+    partitions, replicas = (len(placed), len(brokers[0])) if placed else size
+    if partitions == -1:
+        partitions = call.settings.number("num.partitions")
+    if replicas == -1:
+        replicas = call.settings.number("default.replication.factor")
     require(replicas > 0, Error.INVALID_REPLICATION_FACTOR)
     require_room(call, partitions)
-    topic = topic_of(name, partitions, replicas, whole)
+    topic = topic_of(name, partitions, replicas, full_config)
     is_dry = call.body.get("validate_only")
     dry_run = Controller(call.metadata).create_topic(topic, brokers) if is_dry else None
     await carry_out(call, CreateTopicsRequest((topic,), (brokers,)), dry_run)
     if not is_dry:
         call.registry.configs[TOPIC, name] = {key: value.strip() for key, value in config.items()}
         call.endpoints.cluster.warn_of(
-            f"topic {name}: {text}" for text in warnings_about(whole, call.settings.of_topics)
+            f"topic {name}: {text}" for text in warnings_about(full_config, call.settings.of_topics)
         )
     ids = call.metadata.topics.get(name)
     topic_id = topic_id_of(ids) if ids else None

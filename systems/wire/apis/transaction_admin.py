@@ -30,9 +30,10 @@ async def describe_producers(call: Call) -> Fields:
                 "producer_id": producer.producer_id,
                 "producer_epoch": producer.epoch,
                 "coordinator_epoch": producer.coordinator_epoch,
+                "last_sequence": producer.last_sequence,
+                "last_timestamp": producer.timestamp,
+                "current_txn_start_offset": -1 if producer.transaction_start is None else producer.transaction_start,
             }
-            | {"last_sequence": producer.last_sequence, "last_timestamp": producer.timestamp}
-            | {"current_txn_start_offset": -1 if producer.transaction_start is None else producer.transaction_start}
             for producer in replica.producers.states.entries.values()
         ]
         return {"active_producers": producers}
@@ -97,11 +98,12 @@ async def list_transactions(call: Call) -> Fields:
     ids = body["producer_id_filters"]
     age_ms = body.get("duration_filter", -1)
     entries = ((name, entry) for coordinator in coordinators for name, entry in coordinator.entries.items())
+    descriptions = (
+        describe_transaction(call, name, entry) for name, entry in entries if entry.current.state is not State.DEAD
+    )
     transactions = [
         transaction
-        for transaction in (
-            describe_transaction(call, name, entry) for name, entry in entries if entry.current.state is not State.DEAD
-        )
+        for transaction in descriptions
         if (not states or transaction["transaction_state"] in states) and (not ids or transaction["producer_id"] in ids)
         if age_ms < 0 or call.endpoints.cluster.now - transaction["transaction_start_time"] > age_ms
         if matches(transaction["transactional_id"])

@@ -47,8 +47,9 @@ async def init_producer_id(call: Call) -> Fields:
     name = call.body["transactional_id"]
     refused = {"producer_id": NO_PRODUCER_ID, "producer_epoch": NO_EPOCH}
     producer = producer_in(call.body)
+    producer_id, epoch = producer
     timeout_ms = call.body["transaction_timeout"]
-    if (producer[0] == NO_PRODUCER_ID) != (producer[1] == NO_EPOCH):
+    if (producer_id == NO_PRODUCER_ID) != (epoch == NO_EPOCH):
         return refused | {"error_code": ErrorCode.invalid_request}
     if name is not None:
         if not name or not 0 < timeout_ms <= call.settings.number("transaction.max.timeout.ms"):
@@ -60,7 +61,7 @@ async def init_producer_id(call: Call) -> Fields:
         InitProducerIdRequest() if name is None else InitTransactionsRequest(name, producer, timeout_ms)
     )
     if response.error:
-        return refused | {"error_code": known_error(call, response.error, 4)}
+        return refused | {"error_code": known_error(call, response.error, fenced_since=4)}
     return {"producer_id": response.producer_id, "producer_epoch": response.producer_epoch}
 
 
