@@ -109,60 +109,60 @@ def _poll_value(records: Sequence[Record]) -> Json:
     return ["poll", by_key]
 
 
-def _send_all(client: Sender, pairs: list[tuple[str, int]], done: list[Any], first: int) -> list[SendResult]:
-    """Send records, and write their outcomes into `done`, from position `first` on."""
-    sent = list(client.send(pairs))
-    for number, ((key, value), result) in enumerate(zip(pairs, sent, strict=True), first):
-        done[number] = ["send", key, [result.offset, value]]
-    return sent
+def _send_all(client: Sender, pairs: list[tuple[str, int]], values: list[Any], first: int) -> list[SendResult]:
+    """Send records, and write their outcomes into `values`, from position `first` on."""
+    results = list(client.send(pairs))
+    for number, ((key, value), result) in enumerate(zip(pairs, results, strict=True), first):
+        values[number] = ["send", key, [result.offset, value]]
+    return results
 
 
 def run_send(client: Sender, operation: Operation) -> Outcome:
     """Send all records of an operation together."""
     pairs = [(micro[1], micro[2]) for micro in operation.micro_operations if micro[0] == "send"]
-    done: list[Any] = list(invoke_value(operation, {}))  # type: ignore[arg-type]
+    values: list[Any] = list(invoke_value(operation, {}))  # type: ignore[arg-type]
     try:
-        results = _send_all(client, pairs, done, 0)
+        results = _send_all(client, pairs, values, 0)
     except Refused as problem:
-        return Outcome("fail", done, str(problem))
+        return Outcome("fail", values, str(problem))
     except OutcomeUnknown as problem:
-        return Outcome("info", done, str(problem), needs_new_client=True)
+        return Outcome("info", values, str(problem), needs_new_client=True)
     types = {result.outcome for result in results}
     error = next((result.error for result in results if result.outcome != "ok"), None)
     if types == {"ok"}:
-        return Outcome("ok", done)
+        return Outcome("ok", values)
     if types == {"fail"}:
-        return Outcome("fail", done, error)
-    return Outcome("info", done, error, needs_new_client=True)
+        return Outcome("fail", values, error)
+    return Outcome("info", values, error, needs_new_client=True)
 
 
 def _run_transaction(
     client: Client, operation: Operation, poll_seconds: float, before_end: Callable[[], None]
 ) -> Outcome:
-    done: list[Any] = list(invoke_value(operation, {}))  # type: ignore[arg-type]
+    values: list[Any] = list(invoke_value(operation, {}))  # type: ignore[arg-type]
     first_polled: dict[str, int] = {}
     error: str | None = ABORTED if operation.abort else None
     try:
         client.begin()
-        _run_micro_operations(client, operation, done, first_polled, poll_seconds)
+        _run_micro_operations(client, operation, values, first_polled, poll_seconds)
         before_end()
     except (Refused, OutcomeUnknown) as problem:
         error = str(problem)
     if error is not None:
-        return Outcome("fail", done, error, needs_new_client=not _undo(client, first_polled))
+        return Outcome("fail", values, error, needs_new_client=not _undo(client, first_polled))
     try:
         client.commit_transaction()
     except Refused as problem:
-        return Outcome("fail", done, str(problem), needs_new_client=True)
+        return Outcome("fail", values, str(problem), needs_new_client=True)
     except OutcomeUnknown as problem:
-        return Outcome("info", done, str(problem), needs_new_client=True)
-    return Outcome("ok", done)
+        return Outcome("info", values, str(problem), needs_new_client=True)
+    return Outcome("ok", values)
 
 
 def _run_micro_operations(
-    client: Client, operation: Operation, done: list[Any], first_polled: dict[str, int], poll_seconds: float
+    client: Client, operation: Operation, values: list[Any], first_polled: dict[str, int], poll_seconds: float
 ) -> None:
-    """Perform micro-operations in order, with consecutive sends together. The results are written into `done`.
+    """Perform micro-operations in order, with consecutive sends together. The results are written into `values`.
 
     `first_polled` gets the offset of the first record that was polled from each key.
     """
@@ -171,18 +171,18 @@ def _run_micro_operations(
         first = numbered[0][0]
         if kind == "send":
             pairs = [(micro[1], micro[2]) for _, micro in numbered if micro[0] == "send"]
-            failed = [result for result in _send_all(client, pairs, done, first) if result.outcome != "ok"]
+            failed = [result for result in _send_all(client, pairs, values, first) if result.outcome != "ok"]
             if failed:
                 raise OutcomeUnknown(failed[0].error)
             continue
         for number, _ in numbered:
             if kind == "commit":
                 positions = client.positions()
-                done[number] = ["commit", dict(positions)]
+                values[number] = ["commit", dict(positions)]
                 client.send_offsets(positions)
             else:
                 records = client.poll(poll_seconds)
-                done[number] = _poll_value(records)
+                values[number] = _poll_value(records)
                 for record in records:
                     first_polled.setdefault(record.key, record.offset)
 

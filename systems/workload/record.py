@@ -152,38 +152,39 @@ def _main_phase(
 
     Returns descriptions of the faults, and what is missing of the planned ones, if anything.
     """
-    done: list[str] = []
-    due = list(faults)
+    descriptions: list[str] = []
+    pending_faults = list(faults)
     heal_at: float | None = None
     with (
-        _noticing(session, done, report),
+        _noticing(session, descriptions, report),
         _run_in_threads(session, [worker.run for worker in workers]) as still_running,
     ):
         while still_running():
             if now() >= end:
                 session.enough.set()
             if heal_at is not None and now() >= heal_at:
-                _heal(session, done, report)
+                _heal(session, descriptions, report)
                 heal_at = None
             elif (
                 heal_at is None
-                and due
-                and sum(worker.operations_begun for worker in workers) >= due[0].after_operations
+                and pending_faults
+                and sum(worker.operations_begun for worker in workers) >= pending_faults[0].after_operations
             ):
-                fault = due.pop(0)
+                fault = pending_faults.pop(0)
                 session.recorder.record(Event("info", FAULTS, FAULT_BEGINS, fault.kind))
-                _record_fault_event(session, "fault", session.system.inject(fault.kind, fault.key), done, report)
+                text = session.system.inject(fault.kind, fault.key)
+                _record_fault_event(session, "fault", text, descriptions, report)
                 heal_at = now() + fault.seconds
-    missing = [describe_missing(len(faults), len(faults) - len(due))] if due else []
+    missing = [describe_missing(len(faults), len(faults) - len(pending_faults))] if pending_faults else []
     if heal_at is not None:
         if heal_at > now():
             missing.append(f"the last fault ended {heal_at - now():.0f} s early")
-        _heal(session, done, report)
-    return done, "; ".join(missing)
+        _heal(session, descriptions, report)
+    return descriptions, "; ".join(missing)
 
 
 @contextmanager
-def _noticing(session: Session, done: list[str], report: Callable[[str], None]) -> Iterator[None]:
+def _noticing(session: Session, descriptions: list[str], report: Callable[[str], None]) -> Iterator[None]:
     """Record the faults that others cause, if the system can notice them."""
     notice = getattr(session.system, "notice", None)
     stop = threading.Event()
@@ -193,10 +194,10 @@ def _noticing(session: Session, done: list[str], report: Callable[[str], None]) 
         while notice is not None and not stop.is_set():
             faults, is_whole = notice()
             for text in faults:
-                _record_fault_event(session, "fault", text, done, report)
+                _record_fault_event(session, "fault", text, descriptions, report)
             is_disturbed |= bool(faults)
             if is_disturbed and is_whole:
-                _record_fault_event(session, "heal", HEALED, done, report)
+                _record_fault_event(session, "heal", HEALED, descriptions, report)
                 is_disturbed = False
             stop.wait(NOTICE_SECONDS)
 
@@ -207,16 +208,16 @@ def _noticing(session: Session, done: list[str], report: Callable[[str], None]) 
             stop.set()
 
 
-def _heal(session: Session, done: list[str], report: Callable[[str], None]) -> None:
+def _heal(session: Session, descriptions: list[str], report: Callable[[str], None]) -> None:
     session.system.heal()
-    _record_fault_event(session, "heal", HEALED, done, report)
+    _record_fault_event(session, "heal", HEALED, descriptions, report)
 
 
 def _record_fault_event(
-    session: Session, function: str, text: str, done: list[str], report: Callable[[str], None]
+    session: Session, function: str, text: str, descriptions: list[str], report: Callable[[str], None]
 ) -> None:
     session.recorder.record(Event("info", FAULTS, function, text))
-    done.append(text)
+    descriptions.append(text)
     report(text)
 
 

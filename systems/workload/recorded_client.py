@@ -96,8 +96,8 @@ class RecordedClient:
             fields = {"transactional_id": self._settings.name}
         value = invoke_value(operation, self._client.positions())
         self._recorder.record(Event("invoke", self._process, operation.function, value, fields=fields))
-        done = perform(self._client, operation, start or {}, POLL_SECONDS, before_end)
+        outcome = perform(self._client, operation, start or {}, POLL_SECONDS, before_end)
         self._recorder.record(
-            Event(done.type, self._process, operation.function, done.value, done.error, fields=fields)
+            Event(outcome.type, self._process, operation.function, outcome.value, outcome.error, fields=fields)
         )
-        return done
+        return outcome

@@ -73,7 +73,9 @@ def draw_plan(workload: Workload) -> Plan:
     rng.shuffle(subscribes)
     clients = []
     for number in range(count):
-        share = workload.operations // count + (number < workload.operations % count)
+        share = workload.operations // count
+        if number < workload.operations % count:
+            share += 1
         kinds = (bool(transactional[number]), bool(subscribes[number]))
         clients.append(ClientPlan(f"client-{number}", *kinds, tuple(generator.operations(share, *kinds))))
     return Plan(workload, tuple(clients), tuple(_draw_faults(workload, rng)))
@@ -116,12 +118,10 @@ class _OperationGenerator:
     def operations(self, count: int, transactional: bool, subscribes: bool) -> Iterator[Operation]:  # noqa: FBT001 - a kind
         """Yield the operations of a client. The first one makes it consume some keys."""
         for number in range(count):
-            drawn = (
-                self._draw_consuming(subscribes=subscribes)
-                if number == 0
-                else self._draw_operation(transactional, subscribes)
-            )
-            yield drawn
+            if number == 0:
+                yield self._draw_consuming(subscribes=subscribes)
+            else:
+                yield self._draw_operation(transactional, subscribes)
 
     def _draw_operation(self, transactional: bool, subscribes: bool) -> Operation:  # noqa: FBT001 - a kind of client
         workload = self._workload

@@ -168,8 +168,9 @@ def record_group_workload(workload: Workload, seed: int) -> Recording:
         auto_commit_interval_ms=1000,
         max_poll_records=workload.poll_records_max,
     )
-    counts = max(round(workload.operations * workload.poll_share), 1), round(workload.operations * workload.crash_share)
-    return record_group(settings, seed, counts, faults, brokers)
+    polls = max(round(workload.operations * workload.poll_share), 1)
+    crashes = round(workload.operations * workload.crash_share)
+    return record_group(settings, seed, (polls, crashes), faults, brokers)
 
 
 def scenario_of(workload: Workload) -> Scenario:

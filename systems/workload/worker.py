@@ -155,7 +155,7 @@ class Worker:
         return None
 
     def settings(self, *, final: bool) -> ClientSettings:
-        """What the client is asked to be; in the final reads, one without transactions and in a group of its own."""
+        """The settings of the client. In the final reads, it has no transactions, and a group of its own."""
         workload = self._session.workload
         plan = self._plan
         return ClientSettings(
@@ -185,9 +185,9 @@ class Worker:
         if outcome.needs_new_client:
             self._replace_client()
         elif self._zombie is not None and (operation.function, outcome.type) == ("txn", "ok"):
-            woken = self._zombie.wake(self._session.recorder)
+            zombie_outcome = self._zombie.wake(self._session.recorder)
             self._zombie = None
-            self._count("txn", woken)
+            self._count("txn", zombie_outcome)
 
     def _leave_client_open(self, operation: Operation) -> None:
         """Let the client hang. The next one takes its place, and after its first transaction, the old one wakes up."""
