@@ -107,7 +107,7 @@ class Every:
 
         def tick(*, fires: bool = True) -> None:
             nonlocal times_left
-            if not run.is_healed:
+            if times_left and not run.is_healed:
                 if fires and fire():
                     times_left -= 1
                 if times_left:

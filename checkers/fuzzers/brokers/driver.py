@@ -8,6 +8,7 @@ from typing import Final
 
 from logproof.checkers.fuzzers.brokers.agenda import Agenda
 from logproof.checkers.fuzzers.brokers.duties import STOPS, Duties, check_files
+from logproof.checkers.fuzzers.brokers.lookups import check_lookup
 from logproof.checkers.fuzzers.brokers.pending_requests import TIMELY, PendingRequest
 from logproof.checkers.fuzzers.brokers.reactions import Reactions
 from logproof.checkers.fuzzers.components.harness import Harness
@@ -60,8 +61,9 @@ class BrokersDriver:
         self.numbers = count()
 
     def run(self) -> None:
-        weights = {self.produce: 8, self.fetch: 6, self.delete_records: 2, self.commit_offset: 2}
+        weights = {self.produce: 8, self.fetch: 6, self.delete_records: 3, self.commit_offset: 2}
         weights |= {self.change_topic: 3, self.change_network: 2, self.inject_fault: 5}
+        weights |= {self.list_offsets: 3, self.find_coordinator: 1}
         self.perform(events.ElectFirstLeaders(self.cluster.controllers.newest))
         for _ in range(ROUNDS):
             self.choices.pick_by_weight(weights, "step")()
@@ -93,6 +95,7 @@ class BrokersDriver:
             call = self.pending.pop(outgoing.request_id)
             if not call.broker.has_stopped:
                 call.check(outgoing.response, self.agenda.now)
+                check_lookup(call.broker, call.request, outgoing.response)
         self.cluster.responses.clear()
         self.pending = {key: call for key, call in self.pending.items() if not call.broker.has_stopped}
         for call in self.pending.values():
@@ -130,7 +133,8 @@ class BrokersDriver:
 
     def produce(self) -> None:
         partition, broker = self.choose_replica()
-        batch = encode(Batch(0, [Record(0, self.agenda.now, self.choices.one_of(b"a", b"b"), b"")]))
+        keys = self.choices.pick(((b"a",), (b"b",), (b"a", b"b")), "keys")
+        batch = encode(Batch(0, [Record(offset, self.agenda.now, key, b"") for offset, key in enumerate(keys)]))
         acks = self.choices.pick((ACKS_ALL, ACKS_ALL, 1, 0), "acks")
         self.send(
             broker, protocol.ProduceRequest(acks, self.choices.pick(TIMEOUTS_MS, "timeout"), ((partition, batch),))
@@ -148,6 +152,15 @@ class BrokersDriver:
         partition, broker = self.choose_replica()
         part = protocol.DeletePartition(partition, self.choose_offset(partition, broker))
         self.send(broker, protocol.DeleteRecordsRequest((part,), self.choices.pick(TIMEOUTS_MS, "timeout")))
+
+    def list_offsets(self) -> None:
+        partition, broker = self.choose_replica()
+        past_ms = self.choices.between(0, self.agenda.now, "time in ms")
+        timestamp = self.choices.one_of(0, past_ms, protocol.EARLIEST, protocol.LATEST)
+        self.send(broker, protocol.ListOffsetsRequest((protocol.OffsetQuery(partition, timestamp),)))
+
+    def find_coordinator(self) -> None:
+        self.send(self.choices.pick(BROKERS, "broker"), protocol.FindCoordinatorRequest("g"))
 
     def commit_offset(self) -> None:
         _, broker = self.choose_replica(OFFSETS_TOPIC)

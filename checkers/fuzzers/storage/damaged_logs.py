@@ -221,8 +221,9 @@ class DamagedLogDriver:
             is_cut = tail.is_cut_without_checkpoint
         self.announce(f"open a copy that ends with {tail.name}, and has these files: {', '.join(files)}")
         disk = SimulatedDisk.from_image(tuple(files.items()))
+        was_clean = self.was_closed and RECOVERY_POINT in files and self.choices.flag("the clean shutdown is known")
         try:
-            cut: object = PartitionLog.open(disk, DIRECTORY, self.config, 0).repairs.cut_bytes
+            cut: object = PartitionLog.open(disk, DIRECTORY, self.config, 0, was_clean=was_clean).repairs.cut_bytes
         except DamagedLog:
             cut = REFUSED
         TAILS.require_equal("the bytes that are cut", cut, len(tail.data) if is_cut else REFUSED)

@@ -15,13 +15,16 @@ from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.storage.variants import REFUSED, result_or_refusal
 from logproof.checkers.results.violation import Property
 from logproof.model.log.config import NOT_NEGATIVE, CleanupPolicy, LogConfig
+from logproof.model.log.disk.file_names import SEGMENT_KINDS
 from logproof.model.log.partition_log import PartitionLog
 from logproof.model.log.records.batch import NO_TIMESTAMP, Batch, encode
 from logproof.model.log.records.record import Record
-from logproof.model.log.validation import InvalidRecord, UnexpectedOffset
+from logproof.model.log.segment import Segment
+from logproof.model.log.validation import InvalidRecord, StaleLeaderEpoch, UnexpectedOffset
 
 SEGMENTS = Property("LOG-7", "segments_begin_and_go_at_their_limits", "size and age decide, to the byte and the ms")
 REFUSALS = Property("LOG-4", "logs_refuse_what_does_not_fit", "a log takes just the settings and batches that fit")
+DURABLE = Property("LOG-4", "complete_segments_are_durable", "a segment is flushed whole when the next one begins")
 CONTINUED = Property("LOG-1", "fetched_batches_continue_the_log", "offsets and leader epochs never go back")
 DIRECTORY: Final = "orders-0"
 STEPS: Final = 40
@@ -94,14 +97,24 @@ class LogLimitsDriver:
         self.try_settings()
         self.try_size()
         self.try_fetch()
+        self.try_epochs()
 
     def append(self) -> None:
         timestamp = self.choices.pick((self.now, self.now - 3, NO_TIMESTAMP, 0), "timestamp")
         self.announce(f"{self.now} ms: append a batch with the timestamp {timestamp}")
+        active = self.log.segments[-1]
         self.log.append_as_leader(batch_at(0, timestamp), 0, self.now)
         if not self.segments[-1].has_room(timestamp, self.config, self.now):
             self.segments.append(ExpectedSegment(self.segments[-1].end_offset, self.now))
+            self.check_durable(active)
         self.segments[-1].timestamps.append(timestamp)
+
+    def check_durable(self, segment: Segment) -> None:
+        """A recovery trusts a complete segment, and can't see that an index of transactions is missing."""
+        files = dict(self.disk.image)
+        after_crash = dict(self.disk.crash(self.choices).image)
+        for path in map(segment.path, SEGMENT_KINDS):
+            DURABLE.require(after_crash.get(path) == files.get(path), f"a power failure would change {path}")
 
     def may_delete(self, first: ExpectedSegment) -> bool:
         config = self.config
@@ -140,6 +153,15 @@ class LogLimitsDriver:
             self.log.close()
         self.log = PartitionLog.open(self.disk, DIRECTORY, self.config, self.now, was_clean=was_clean)
         self.segments[-1].opened_ms = self.now
+
+    def try_epochs(self) -> None:
+        """A leader knows where the last epoch has ended, also before it has appended anything."""
+        second = self.choices.between(1, 3, "leader epoch")
+        self.announce(f"leader epoch 2 begins, and then {second}")
+        self.log.start_epoch(2)
+        is_taken = result_or_refusal(StaleLeaderEpoch, self.log.start_epoch, second) != REFUSED
+        CONTINUED.require_equal("whether that epoch begins", is_taken, second >= 2)
+        CONTINUED.require_equal("the latest epoch", self.log.epochs.latest, max(second, 2))
 
     # -- with other logs
 

@@ -68,18 +68,20 @@ class Resets(Check):
     """Notes in the ledger up to where consumers with auto.offset.reset=latest may have skipped records."""
 
     request: ListOffsetsRequest | None = None
+    request_id: RequestId | None = None
 
     @classmethod
     def applies_to(cls, run: Run) -> bool:
         return run.has_cluster and any(consumer.auto_offset_reset == "latest" for consumer in run.system.consumers)
 
-    def receive_request(self, _broker: int, _request_id: RequestId, request: Request, _now: int) -> None:
-        """ListOffsets gets a response at once."""
+    def receive_request(self, _broker: int, request_id: RequestId, request: Request, _now: int) -> None:
+        """ListOffsets gets a response at once. A waiting DeleteRecords may get one of the same class meanwhile."""
+        self.request_id = request_id
         self.request = request if isinstance(request, ListOffsetsRequest) else None
 
     def send_response(self, _broker: int, request_id: RequestId, response: Response) -> None:
         """The specs of consumers check when they ask, and what they do with the response."""
-        if self.request is not None and isinstance(response, OffsetsResponse):
+        if self.request is not None and request_id == self.request_id and isinstance(response, OffsetsResponse):
             for query, result in zip(self.request.partitions, response.partitions, strict=True):
                 if query.timestamp == LATEST and not result.error:
                     self.run.ledger.resets[query.partition].append((request_id.client, result.offset))

@@ -165,3 +165,8 @@ def test_plain_runs_combine_every_feature_with_every_other():
         }  # fmt: skip
         pairs |= {(one, other) for one in features for other in features if features[one] and features[other]}
     assert len(pairs) == len(features) ** 2
+
+
+def test_an_action_for_zero_times_never_happens():
+    sends = [Send(when=Every(10, times=30)), Send(when=Every(10, times=0, from_ms=50))]
+    assert Simulation(Scenario(cluster_with(), sends)).run().deployment.applications.tickets == 30
