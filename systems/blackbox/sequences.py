@@ -62,8 +62,8 @@ class Player:
         """Have a request sent. Returns its response in the form that can be compared."""
         if api == "ConsumerGroupHeartbeat" and not self.known["$member"]:
             self.known["$member"] = "first"
-        fields = self._fill_template(template)
         self.count = 0
+        fields = self._fill_template(template)
         response = send_request(fields)
         self._learn(api, fields, response)
         return self.normal(response)

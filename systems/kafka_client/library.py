@@ -110,6 +110,7 @@ def make_topics(at: Endpoint, topics: Topics, seconds: float = 30.0) -> None:
         admin_library().NewTopic(at.prefix + name, topics.partitions, topics.replication, config=dict(topics.settings))
         for name in topics.names
     ]
+    place: str | None = ", ".join(topics.names)
     try:
         creations = admin.create_topics(new_topics, operation_timeout=seconds, request_timeout=seconds)
         for name, creation in creations.items():
