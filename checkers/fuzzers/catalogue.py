@@ -173,7 +173,7 @@ TABLE: Final = (
                  TransactionCoordinatorDriver),
     of_component("producer", "a producer that gets any response", Seeds(10, 50, 100, 1000), ProducerDriver),
     of_component("consumer", "a consumer that gets any response", Seeds(10, 100, 100, 1000), ConsumerDriver),
-    of_component("group-member", "a member that gets any response", Seeds(10, 60, 200, 2000), MemberDriver),
+    of_component("group-member", "a member that gets any response", Seeds(10, 60, 400, 2000), MemberDriver),
     of_component("transactional-producer", "a transactional producer that gets any response", Seeds(10, 40, 100, 1000),
                  TransactionalProducerDriver),
     of_component("client-metadata", "responses to Metadata in any order", Seeds(20, 20, 50, 500), MetadataDriver),

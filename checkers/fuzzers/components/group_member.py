@@ -144,6 +144,8 @@ class MemberDriver:
             switches=bugs_of(harness.bug).group,
         )
         self.instance = choices.pick((None, 1), "instance id")
+        self.refuses_commits = choices.happens("commits fail until it is calm", once_in=3)
+        """Then a revocation lasts, and so meets the next rebalance, a close or its timeout."""
         self.is_calm = False
         self.generation = 0
         self.target = 0
@@ -269,7 +271,10 @@ class MemberDriver:
     # -- the coordinator
 
     def rebalance(self) -> None:
-        self.target = self.choices.pick((0b0, 0b1, 0b11, 0b110, 0b111), "partitions")
+        if self.target and self.choices.flag("one partition less"):
+            self.target = set_of(listed(self.target)[1:])
+        else:
+            self.target = self.choices.pick((0b0, 0b1, 0b11, 0b110, 0b111), "partitions")
         self.announce(f"a rebalance begins, which gives it {listed(self.target)}")
         self.is_rebalancing = True
 
@@ -290,6 +295,8 @@ class MemberDriver:
         self.send_all()
 
     def draw_error(self, request: Request) -> Error | None:
+        if isinstance(request, protocol.OffsetCommitRequest) and self.refuses_commits:
+            return self.choices.pick(UNCLEAR, "error of a commit")
         if not self.choices.happens("an error", once_in=5):
             return Error.NONE
         errors = [*UNCLEAR, *ERRORS.get(type(request), ()) * 2]
