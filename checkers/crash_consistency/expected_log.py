@@ -158,7 +158,7 @@ def epochs_match(actual: Sequence[EpochStart], expected: Sequence[EpochRange]) -
     )
 
 
-def producers_of(batches: Iterable[bytes]) -> tuple[ExpectedProducer, ...]:
+def producers_of(batches: Iterable[bytes], batches_kept: int = BATCHES_KEPT) -> tuple[ExpectedProducer, ...]:
     """The producers of batches, sorted by id."""
     producers = dict[int, ExpectedProducer]()
     for data in batches:
@@ -173,7 +173,7 @@ def producers_of(batches: Iterable[bytes]) -> tuple[ExpectedProducer, ...]:
         if header.is_control:
             producers[producer.id] = replace(producer, transaction_start=None)
             continue
-        last_batches = (*producer.batches, (header.last_sequence, header.last_offset))[-BATCHES_KEPT:]
+        last_batches = (*producer.batches, (header.last_sequence, header.last_offset))[-batches_kept:]
         transaction_start = producer.transaction_start
         if transaction_start is None and header.is_transactional:
             transaction_start = header.base_offset

@@ -11,6 +11,7 @@ from dataclasses import replace
 from typing import TypeVar
 
 from logproof.checkers.crash_consistency.expected_log import (
+    BATCHES_KEPT,
     Allowed,
     AllowedOutcome,
     ExpectedLog,
@@ -92,7 +93,10 @@ def _derived_state_problem(recovered: RecoveredLog, expected: ExpectedLog) -> st
         batch_epochs = ", ".join(map(str, epochs)) or "none"
         return f"its leader epochs are {recovered.epochs}; those of its batches are {batch_epochs}"
     lost_below_start = not recovered.batches and expected.flushed_end < recovered.end == recovered.start
-    producers = () if lost_below_start and not recovered.producers else producers_of(expected.appended_batches)
+    appended = expected.appended_batches
+    # If compaction has removed some of a producer's latest batches, a recovery remembers older ones in their place.
+    batches_kept = BATCHES_KEPT if ends_with(appended, expected.batches) else len(appended)
+    producers = () if lost_below_start and not recovered.producers else producers_of(appended, batches_kept)
     producers = tuple(
         replace(known, transaction_start=readable_start(known.transaction_start, recovered.start))
         for known in producers

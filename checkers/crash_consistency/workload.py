@@ -9,9 +9,10 @@ Left out: more than one partition on a disk.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from copy import deepcopy
 from dataclasses import dataclass, replace
+from itertools import chain, pairwise, product
 
 from logproof.checkers.crash_consistency.expected_log import (
     Allowed,
@@ -224,7 +225,8 @@ class Writer:
         before = self.expected
         self.opened_at = min(self.opened_at, after.end)
         if after.batches:
-            least_end = min(before.flushed_end, after.end)
+            # If the log is to end in a gap, a crash may come before the empty segment that marks this end.
+            least_end = min(before.flushed_end, peek_header(after.batches[-1]).next_offset)
             return PendingOperation(
                 act, (AllowedOutcome(before, least_end, before.start, before.start),), lambda: after, after.end
             )
@@ -269,13 +271,28 @@ class Writer:
         self.compacted_to = max(self.compacted_to, self.high_watermark)
         kept, ends = self._batches_after_compaction()
         steps = [before]
-        for end in ends:
+        for start, end in pairwise((self.log.segments[0].base_offset, *ends)):
+            cleaned = batches_below(kept, end)
             rest = before.batches[len(batches_below(before.batches, end)) :]
-            steps.append(replace(before, batches=(*batches_below(kept, end), *rest)))
+            cleaned_end = peek_header(cleaned[-1]).next_offset if cleaned else start
+            alternatives = self._possible_leftovers(range(max(cleaned_end, start + 1), end))
+            steps += (replace(before, batches=(*cleaned, *leftovers, *rest)) for leftovers in alternatives)
         meanwhile = tuple(prefix for log in dict.fromkeys(steps) for prefix in outcome_when_idle(log))
         return PendingOperation(
             lambda: LogCleaner(self._disk, self.log).clean(self.now), meanwhile, lambda: steps[-1], before.end
         )
+
+    def _possible_leftovers(self, beyond: range) -> Iterator[tuple[bytes, ...]]:
+        """The batches of any of the segments that begin in a range. The last result has none.
+
+        A recovery can't know that a cleaned segment replaces those beyond its last batch. The next cleaning takes them.
+        """
+        alternatives = []
+        for segment in self.log.segments:
+            if segment.base_offset in beyond:
+                batches = batches_below(self.expected.batches, segment.end_offset())
+                alternatives.append((batches[len(batches_below(batches, segment.base_offset)) :], ()))
+        return (tuple(chain(*segments)) for segments in product(*alternatives))
 
     def _batches_after_compaction(self) -> tuple[tuple[bytes, ...], list[int]]:
         """The batches after compaction, and the first offsets of all segments but the first.

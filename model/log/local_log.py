@@ -156,6 +156,7 @@ class LocalLog:
 
         A crash leaves either the old segments or the new one: all files of the new one are named `.swap` before the
         first old one is removed, and when a log is opened, the swap is completed unless there are `.cleaned` files.
+        Old segments beyond the last batch of the new one may then stay until the next cleaning.
         """
         index = self.segments.index(old[0])
         assert list(old) == self.segments[index : index + len(old)], "adjoining segments are replaced"

@@ -76,7 +76,8 @@ class Duties:
 
     def check_leader(self, partition: Partition, leader: Replica) -> None:
         ids = partition.id, leader.number
-        WAKES.require_equal("the high watermark", leader.high_watermark, leader.next_high_watermark())
+        due = [end for end in leader.log.ends if leader.high_watermark < end <= leader.next_high_watermark()]
+        WAKES.require_equal("the ends of the batches that could be committed", due, [])
         self.require_soon(events.CheckIsr(*ids), within_ms=self.settings.replica_lag_time_max_ms // 2)
         if leader.pending is not None and leader.state.partition_epoch == partition.state.partition_epoch:
             _, error = partition.requests[leader.number] or (None, None)

@@ -107,14 +107,14 @@ class PendingRequest:
         request = self.request
         TIMELY.require(now <= self.deadline_ms, f"a {type(request).__name__} waits beyond its timeout")
         if isinstance(request, protocol.FetchRequest):
-            self.check_fetch(fetch_result(self.broker, request), response, now)
+            self.check_fetch(request.partitions[0].fetch_offset, fetch_result(self.broker, request), response, now)
         elif isinstance(request, protocol.ProduceRequest | protocol.DeleteRecordsRequest):
             self.check_write(response, now)
         elif isinstance(request, protocol.GroupRequest) and response is None:
             TIMELY.require(self.broker.groups.contexts, "a request waits for a coordinator that has ended")
         self.is_new = False
 
-    def check_fetch(self, right: Fetched, response: Response | None, now: int) -> None:
+    def check_fetch(self, offset: int, right: Fetched, response: Response | None, now: int) -> None:
         # Nothing wakes a fetch when a follower becomes able to serve it, or when retention passes its offset.
         names_follower = right.preferred_read_replica is not None
         is_due = right.records or right.error not in (Error.NONE, Error.OFFSET_OUT_OF_RANGE)
@@ -125,7 +125,8 @@ class PendingRequest:
             is_moved = (result.error, right.error) == (Error.FENCED_LEADER_EPOCH, Error.NOT_LEADER_OR_FOLLOWER)
             if self.is_new or not is_moved:
                 FETCHED.require_equal("the result of a fetch", result, right)
-            TIMELY.require(has_news or now == self.deadline_ms, "a fetch without news does not wait")
+            is_behind = offset < right.high_watermark  # compaction may have removed all that lies between
+            TIMELY.require(has_news or is_behind or now == self.deadline_ms, "a fetch without news does not wait")
         else:
             TIMELY.require(not (has_news if self.is_new else is_due), "a fetch waits although there is news for it")
 

@@ -35,7 +35,7 @@ def check_files(disk: SimulatedDisk, log: PartitionLog) -> None:
     NOTES.require(cleaned <= end, f"the log is cleaned up to {cleaned}, and ends at {end}")
     files = list(filter(None, map(parse_file_name, disk.names(log.directory))))
     bases = {file.offset for file in files if file.kind == LOG}
-    last_snapshot = max((file.offset for file in files if file.kind == SNAPSHOT), default=0)
+    last_snapshot = max({file.offset for file in files if file.kind == SNAPSHOT} - bases, default=0)
     for file in files:
         is_last_snapshot = file.kind == SNAPSHOT and min(bases) <= file.offset == last_snapshot <= end
         NOTES.require(not file.stage and (file.offset in bases or is_last_snapshot), f"{file.name} is left over")

@@ -13,6 +13,7 @@ import zstandard
 from logproof.checkers.history.detect import READERS, detect_format
 from logproof.checkers.history.history import INTERNED, NIL, NONE, EventType, History, Kind
 from logproof.checkers.host.files.decompress import decompress
+from logproof.checkers.results.verdict import UserError
 
 JSON_LINES = b"""{"process": 0, "type": "invoke", "f": "txn", "value": [["send", 3, 7], ["commit", {"3": 1}]]}
 {"process": 1, "type": "invoke", "f": "send", "value": [["send", "a", 8], ["send", "a", [1, null]]], "time": 6}
@@ -120,7 +121,9 @@ def read_bytes(data: bytes, name: str = "auto", size: int = 1 << 16) -> History:
     chunks = list(decompress(io.BufferedReader(io.BytesIO(data)), "f"))
     whole = b"".join(chunks)
     cut = [whole[start : start + size] for start in range(0, len(whole), size)]
-    return READERS[detect_format(whole, "f") if name == "auto" else name](cut, "f")
+    if name == "auto" and (name := detect_format(whole, "f")) not in READERS:
+        raise UserError(f"f: it is the output of a tool ({name}), and no history")
+    return READERS[name](cut, "f")
 
 
 def pack(data: bytes, packing: int) -> bytes:
