@@ -95,7 +95,7 @@ def _derived_state_problem(recovered: RecoveredLog, expected: ExpectedLog) -> st
     lost_below_start = not recovered.batches and expected.flushed_end < recovered.end == recovered.start
     appended = expected.appended_batches
     # If compaction has removed some of a producer's latest batches, a recovery remembers older ones in their place.
-    batches_kept = BATCHES_KEPT if ends_with(appended, expected.batches) else len(appended)
+    batches_kept = BATCHES_KEPT if len(expected.batches) == len(appended) else len(appended)
     producers = () if lost_below_start and not recovered.producers else producers_of(appended, batches_kept)
     producers = tuple(
         replace(known, transaction_start=readable_start(known.transaction_start, recovered.start))

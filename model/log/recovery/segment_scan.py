@@ -45,7 +45,9 @@ class SegmentScan:
                 self._before_gap = self.offset if header.base_offset > self.offset else None
                 self.offset = header.next_offset
         except CorruptBatch as error:
-            if error.field == "the base offset" and self._before_gap is not None:
+            # The gap is the damage only if this batch would fit without it. A crash may have left zeros here.
+            base_offset = error.found if error.field == "the base offset" else None
+            if isinstance(base_offset, int) and self._before_gap is not None and base_offset > self._before_gap:
                 self.offset = self._before_gap
             raise
 
