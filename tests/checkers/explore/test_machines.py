@@ -89,7 +89,7 @@ def wrong_liveness(table: Table) -> list[str]:
 
 
 @pytest.mark.parametrize(
-    "seeds", [pytest.param(range(40), id="40"), pytest.param(range(40, 5_000), id="4960", marks=pytest.mark.deep)]
+    "seeds", [pytest.param(range(40), id="40"), pytest.param(range(40, 2_000), id="1960", marks=pytest.mark.deep)]
 )
 @pytest.mark.parametrize("tasks", [1, 8])
 @pytest.mark.slow

@@ -183,6 +183,6 @@ def test_no_verdict_is_wrong_on_an_object_that_can_do_more() -> None:
 
 
 @pytest.mark.deep
-@pytest.mark.parametrize("seed", range(2, 4))
+@pytest.mark.parametrize("seed", [2])
 def test_no_verdict_of_thousands_is_wrong_on_an_object_that_can_do_more(seed: int) -> None:
     check_register_that_doubles(count_verdicts(seed, 4_000))

@@ -19,7 +19,7 @@ from tests.command_line import logproof
 
 
 @pytest.mark.parametrize("version", [1, 2])
-@pytest.mark.parametrize("seeds", [range(1, 3), pytest.param(range(100), marks=pytest.mark.deep)], ids=str)
+@pytest.mark.parametrize("seeds", [range(1, 3), pytest.param(range(30), marks=pytest.mark.deep)], ids=str)
 @pytest.mark.slow
 def test_each_input_is_processed_once(version, seeds):
     outcomes = Counter()

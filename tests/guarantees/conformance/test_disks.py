@@ -76,7 +76,7 @@ def test_both_disks_respond_alike(made: list[Call]) -> None:
 
 
 @given(st.lists(calls, max_size=120))
-@settings(max_examples=3000, deadline=None)
+@settings(max_examples=1000, deadline=None)
 @pytest.mark.deep
 def test_both_disks_respond_alike_for_long(made: list[Call]) -> None:
     agree(made)

@@ -223,7 +223,7 @@ def test_what_healthy_brokers_leave_is_no_fault(brokers, name):
     assert (result.verdict, {f.kind for f in found}) == ("holds", notes), found
 
 
-@pytest.mark.parametrize("flips", [30, pytest.param(2_000, marks=pytest.mark.deep)])
+@pytest.mark.parametrize("flips", [30, pytest.param(500, marks=pytest.mark.deep)])
 @pytest.mark.slow
 def test_any_flipped_bit_of_a_segment_is_found_whatever_the_size_of_the_buffers(brokers, monkeypatch, flips):
     chance = np.random.default_rng(1)

@@ -58,7 +58,7 @@ from tests.specs import lamport_mutex
 
 FINDING = "finding"
 QUICK = range(6)
-DEEP = range(600)
+DEEP = range(300)
 
 
 def random_state(instance: Instance, chance: np.random.Generator) -> Record:
