@@ -288,10 +288,10 @@ class Writer:
         A recovery can't know that a cleaned segment replaces those beyond its last batch. The next cleaning takes them.
         """
         alternatives = []
-        for segment in self.log.segments:
-            if segment.base_offset in beyond:
-                batches = batches_below(self.expected.batches, segment.end_offset())
-                alternatives.append((batches[len(batches_below(batches, segment.base_offset)) :], ()))
+        for start, end in pairwise(segment.base_offset for segment in self.log.segments):
+            if start in beyond:
+                batches = batches_below(self.expected.batches, end)
+                alternatives.append((batches[len(batches_below(batches, start)) :], ()))
         return (tuple(chain(*segments)) for segments in product(*alternatives))
 
     def _batches_after_compaction(self) -> tuple[tuple[bytes, ...], list[int]]:

@@ -12,7 +12,6 @@ from logproof.checkers.simulator.options import EVENTS
 from logproof.checkers.simulator.saved.file import known_run
 from logproof.cli.injected_bugs import descriptions
 from logproof.cli.simulate import bugs
-from logproof.cli.simulate.bugs import Found
 from tests.command_line import logproof, logproof_json
 
 EASY, RUNS = "revocation_forgotten", 50
@@ -29,12 +28,12 @@ def test_every_known_bug_of_groups_has_a_saved_run_and_a_row_for_its_source() ->
 def test_a_bug_is_found_and_shrunk(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(bugs, "bug_names", lambda _: (EASY,))
     code, measured = logproof_json("simulate", "bugs", "groups", "--seeds", RUNS)
-    (found,) = (Found(**one) for one in measured["found"])
+    (found,) = measured["found"]
     assert (code, measured["missed"]) == (0, [])
-    assert (found.bug, found.published_as) == (EASY, "KAFKA-16147")
-    assert found.checker in ("a rule", "the spec")
-    assert found.runs <= RUNS
-    assert found.events < EVENTS / 10
+    assert (found["mutant"], found["published_as"]) == (EASY, "KAFKA-16147")
+    assert found["judge"] in ("a rule", "the spec")
+    assert found["runs"] <= RUNS
+    assert found["events"] < EVENTS / 10
 
 
 def test_bugs_that_no_run_shows_are_named(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -56,6 +56,14 @@ SINGLE_READERS_MAX = 4
 """Up to this number of readers without a group have a row of their own in the table."""
 
 
+def _may_read_aborted(history: History, settings: Settings, polls: NDArray[Any]) -> NDArray[np.bool_] | bool:
+    """Which polls are read_uncommitted, in a history that is checked as read_committed."""
+    if settings.isolation != "read_committed":
+        return False
+    events = [event for event, fields in history.fields.items() if fields.get("isolation") == "read_uncommitted"]
+    return np.isin(polls, [*events, *history.partner[events]])
+
+
 def ledger_of(history: History, settings: Settings) -> Ledger:
     """The ledger of a history. Its logs are the keys of the history, and its payloads the codes of the values."""
     outcome = outcomes(history)
@@ -74,15 +82,7 @@ def ledger_of(history: History, settings: Settings) -> Ledger:
 
     sent, senders = rows_at_outcomes(history, [Kind.SEND])
     sends = records_of(marks(sent, senders), _payloads(history, settings, sent), STATUS[outcome[senders]])
-    uncommitted_reads = [
-        event for event, fields in history.fields.items() if fields.get("isolation") == "read_uncommitted"
-    ]
-    may_be_aborted = (
-        np.isin(polls, [*uncommitted_reads, *history.partner[uncommitted_reads]])
-        if settings.isolation == "read_committed"
-        else False
-    )
-    status = np.where(may_be_aborted, Status.UNCERTAIN, Status.CERTAIN)
+    status = np.where(_may_read_aborted(history, settings, polls), Status.UNCERTAIN, Status.CERTAIN)
     deliveries = records_of(marks(delivered, polls), _payloads(history, settings, delivered), status, shares=shares)
     compacted = compacted_topics(history)
     if compacted or settings.compacted:

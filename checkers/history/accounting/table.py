@@ -80,12 +80,9 @@ def balances_of(fates: Fates) -> tuple[Balance, ...]:
             unacknowledged=delivered[cell] - confirmed[cell],
         )
         rows.append(balance)
-    read = {topic for _, topic in readers}
-    rows += [
-        Balance(topic, None, count, 0, 0, 0, count, 0, 0, 0)
-        for topic, count in acknowledged.items()
-        if topic not in read
-    ]
+    for topic in acknowledged.keys() - {topic for _, topic in readers}:
+        unread = acknowledged[topic]
+        rows.append(Balance(topic, None, unread, 0, 0, 0, unread, 0, 0, 0))
     return tuple(sorted(rows, key=lambda row: (row.topic, row.group or "")))
 
 
