@@ -191,9 +191,8 @@ class SimulatedDisk:
             return
         node = source.seen[name]
         replaced = target.seen.get(to_name)
-        self._change("rename", f"{path} to {to}", Entry(source, name, None), Entry(target, to_name, node))
-        if isinstance(replaced, CachedFile):
-            self._used -= len(replaced.content)
+        entries = Entry(source, name, None), Entry(target, to_name, node)
+        self._change("rename", f"{path} to {to}", *entries, removed=replaced)
 
     def remove(self, path: str) -> None:
         """Remove a file or an empty directory."""
@@ -204,9 +203,7 @@ class SimulatedDisk:
             raise not_found_error(path)
         if isinstance(node, Directory) and node.seen:
             raise OSError(errno.ENOTEMPTY, "the directory is not empty", path)
-        self._change("remove", path, Entry(directory, name, None))
-        if isinstance(node, CachedFile):
-            self._used -= len(node.content)
+        self._change("remove", path, Entry(directory, name, None), removed=node)
 
     def flush(self, path: str) -> None:
         """Make the content and the length of a file durable."""
@@ -327,8 +324,10 @@ class SimulatedDisk:
             self._crashed = True
             raise Crashed(f"in operation {self.operations}, {described}")
 
-    def _change(self, kind: str, operation: str, *entries: Entry) -> None:
+    def _change(self, kind: str, operation: str, *entries: Entry, removed: object = None) -> None:
         self._begin_whole(kind, operation)
+        if isinstance(removed, CachedFile):
+            self._used -= len(removed.content)
         self._names.change(NameChange(f"{kind} of {operation}", entries))
         self._files_by_path.clear()
         self._end("{} of {}", kind, operation)
