@@ -302,7 +302,8 @@ class Consumer(NetworkClient):
     def take_coordinator(self, _number: int, response: Response | None, now: int) -> None:
         """Hear who the coordinator is, and give up what another one was asked. If there is none, soon ask again."""
         assert self.member is not None
-        self.is_looking, self.look_ms = False, now + self.member.settings.retry_backoff_ms
+        self.is_looking = False
+        self.look_ms = now + self.member.settings.retry_backoff_ms
         if isinstance(response, FindCoordinatorResponse) and not response.error:
             if response.node_id != self.coordinator:
                 self.effects += (

@@ -275,7 +275,8 @@ class Position:
         """Keep the records from the position on for the application, or note the replica to read from."""
         if self.state is not FetchState.FETCHING:
             return
-        self.high_watermark, data = result.high_watermark, result.records
+        self.high_watermark = result.high_watermark
+        data = result.records
         if result.preferred_read_replica is not None:
             self.preferred_read_replica = result.preferred_read_replica
             self.preferred_until_ms = now + self.settings.metadata_max_age_ms

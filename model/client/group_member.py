@@ -113,7 +113,8 @@ class GroupMember(ABC):
         self.observer = observer
         self.fetcher = fetcher
         self.subscription = fetcher.settings.subscription
-        self.member_id, self.generation = NO_MEMBER, NO_GENERATION
+        self.member_id = NO_MEMBER
+        self.generation = NO_GENERATION
         """The generation or, in a group of KIP-848, the member epoch."""
         self.is_closing = self.is_closed = False
         """Whether the application has closed the consumer, and whether that is done."""

@@ -71,7 +71,8 @@ class ShareConsumer(NetworkClient):
         partition: PartitionId = partitions[self.polls % len(partitions)]
         leader = self.metadata.leaders.get(partition)
         if leader is None or leader.broker == NO_LEADER:
-            self.metadata.is_needed, self.busy_end = True, now + self.settings.processing_ms
+            self.metadata.is_needed = True
+            self.busy_end = now + self.settings.processing_ms
             return self.busy_end
         request = ShareFetchRequest(self.group_id, self.number, partition, self.settings.max_poll_records)
         self.send(leader.broker, request, (), now)
@@ -108,7 +109,8 @@ class ShareConsumer(NetworkClient):
         now: int,
     ) -> None:
         """Hand records to the application, or tell it that an acknowledgement counts. Nothing is asked twice."""
-        self.is_waiting, self.busy_end = False, max(self.busy_end, now + self.settings.processing_ms)
+        self.is_waiting = False
+        self.busy_end = max(self.busy_end, now + self.settings.processing_ms)
         if not isinstance(response, ShareResponse) or response.error:
             self.metadata.is_needed = True
         elif isinstance(request, ShareAcknowledgeRequest):

@@ -156,7 +156,8 @@ class TransactionalProducer:
         """Give the transaction up, whatever is in flight. Returns False if it is too late for that, or too early."""
         if self.phase not in (Phase.WRITING, Phase.STAGING):
             return False
-        self.transaction.commits, self.needs_epoch = False, self.settings.version == 1 and self.unacknowledged > 0
+        self.transaction.commits = False
+        self.needs_epoch = self.settings.version == 1 and self.unacknowledged > 0
         self.enter(Phase.ENDING)
         return True
 

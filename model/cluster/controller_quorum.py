@@ -176,7 +176,8 @@ class ControllerQuorum:
         if not node.leads:
             member.replies.clear()
         if node.applied < member.offset or node.log.start_offset > member.offset:
-            member.offset, member.committed = node.log.snapshot.offset, self.first.copy()
+            member.offset = node.log.snapshot.offset
+            member.committed = self.first.copy()
             for records in self.committed[: member.offset]:
                 member.committed.replay(records)
         while member.offset < node.applied:

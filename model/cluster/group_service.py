@@ -139,7 +139,8 @@ class GroupService:
         log.append(first, acks=1)  # too few replicas don't stop it
         if index in self.former:
             coordinator = self.former.pop(index)
-            coordinator.epoch, coordinator.end_offset = epoch, log.end_offset
+            coordinator.epoch = epoch
+            coordinator.end_offset = log.end_offset
         else:
             groups = [group for group in self.settings.all_groups if index_of(group.group_id, count) == index]
             coordinator = Coordinator(epoch, log, broker.metadata, groups, broker.observer.observe_group)

@@ -256,13 +256,15 @@ class Log:
         later = (entry for entry in producers.index if entry.last_offset >= end)
         producers.index = [*(batch.aborted for batch in left if batch.aborted is not None), *later]
         self.keep([*(EncodedBatch(batch.header, batch.data) for batch in left), *self.batches[count:]])
-        self.cleaned_offset, self.flushed_offset = offsets.end, max(self.flushed_offset, offsets.end)
+        self.cleaned_offset = offsets.end
+        self.flushed_offset = max(self.flushed_offset, offsets.end)
 
     # -- memory and files
 
     def keep(self, batches: list[EncodedBatch]) -> None:
         """Have these batches in memory, and no others."""
-        self.batches, self.ends = batches, [batch.header.next_offset for batch in batches]
+        self.batches = batches
+        self.ends = [batch.header.next_offset for batch in batches]
         before = (self.start_offset, *self.ends)
         gaps = (
             batch.header.base_offset

@@ -183,7 +183,8 @@ def apply_committed(node: Node) -> None:
         entries = node.log.read(node.applied, node.high_watermark - node.applied)
         for entry in entries:
             node.state = apply(node.state, entry)
-        node.applied, node.size = node.high_watermark, node.size + len(entries)
+        node.applied = node.high_watermark
+        node.size = node.size + len(entries)
 
 
 def apply(state: int, entry: Entry) -> int:
@@ -208,7 +209,8 @@ def restore_state(node: Node) -> None:
     """Give the state machine the state of the snapshot."""
     snapshot = node.log.snapshot
     node.high_watermark = node.applied = snapshot.offset
-    node.state, node.size = snapshot.state, snapshot.size
+    node.state = snapshot.state
+    node.size = snapshot.size
 
 
 def replace_disk(node: Node) -> None:

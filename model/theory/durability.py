@@ -189,7 +189,8 @@ def long_run_shares(rates: NDArray[np.float64]) -> NDArray[np.float64]:
     The algorithm of Grassmann, Taksar and Heyman removes one state after the other. It never subtracts, so that tiny
     shares are as exact as large ones.
     """
-    rates, last = rates.copy(), len(rates) - 1
+    rates = rates.copy()
+    last = len(rates) - 1
     for state in range(last, 0, -1):
         rates[:state, state] /= rates[state, :state].sum()
         rates[:state, :state] += np.outer(rates[:state, state], rates[state, :state])

@@ -135,7 +135,8 @@ class ClassicGroup(Generations):
             member.generation = request.generation
             member.owned = request.owned
             member.must_sync = is_unnoticed
-            member.user_data, member.topics = request.user_data, request.topics
+            member.user_data = request.user_data
+            member.topics = request.topics
             if is_stable and not switches.replacement_not_logged:
                 self.write()
             self.respond_with_generation(request_id, request.spare)
@@ -191,7 +192,8 @@ class ClassicGroup(Generations):
         member.generation = request.generation
         member.owned = request.owned
         member.join = request_id
-        member.user_data, member.topics = request.user_data, request.topics
+        member.user_data = request.user_data
+        member.topics = request.topics
         if not was_waiting:
             self.observer.handle_join(self, member_id)
         self.complete_if_all_joined(now)

@@ -410,7 +410,8 @@ class Coordinator:
         del self.groups[group_id]
         if group_id in self.configured or hosted.offsets.is_replicating:
             new = self.groups[group_id] = HostedGroup(hosted.settings, self.metadata, hosted.observer)
-            new.offsets, new.expiry_check_ms = hosted.offsets, now + hosted.settings.offsets_retention_check_interval_ms
+            new.offsets = hosted.offsets
+            new.expiry_check_ms = now + hosted.settings.offsets_retention_check_interval_ms
         if not hosted.group.is_unknown:
             hosted.observer.remove_group()
 

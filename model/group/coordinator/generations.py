@@ -183,7 +183,8 @@ class Generations:
         self.generation = self.last_generation
         if not self.settings.switches.generation_reused:
             self.outbox.records.append(Record(Key(Kind.GENERATION), self.generation))
-        self.initial_end, self.rebalance_end = NEVER, now + self.rebalance_timeout_ms
+        self.initial_end = NEVER
+        self.rebalance_end = now + self.rebalance_timeout_ms
         if not self.members:
             self.state = State.EMPTY
             self.leader = None
@@ -302,7 +303,8 @@ class Generations:
         self.state = State.EMPTY
         if value is None:
             return
-        self.generation, self.leader = value.generation, value.leader
+        self.generation = value.generation
+        self.leader = value.leader
         self.last_generation = max(self.last_generation, self.generation)
         self.empty_ms = 0 if self.settings.switches.empty_since_lost_on_load else value.empty_ms
         for member in value.members:

@@ -29,10 +29,16 @@ from logproof.model.group.coordinator.encoding.fields import (
     Source,
     Struct,
 )
+from logproof.model.group.coordinator.records import Kind
 from logproof.model.log.records.corruption import CorruptBatch
 
 NO_TOPIC_ID: Final = UUID(int=0)
 NEVER_FLEXIBLE: Final = 99
+
+# Apache Kafka has these types of records, too. `Kind` lacks them, since no simulated coordinator writes them.
+LEGACY_OFFSET_KIND: Final = 0
+PARTITION_METADATA_KIND: Final = 4
+REGULAR_EXPRESSION_KIND: Final = 16
 
 
 class Definition(NamedTuple):
@@ -136,12 +142,14 @@ CLASSIC_MEMBER = Struct(
 )
 RACKS = Array(Struct(Field("partition", INT32), Field("racks", Array(TEXT))))
 
-VALUES: Final = {
-    0: OFFSET,
-    1: OFFSET,
-    2: CLASSIC_GROUP,
-    3: define("ConsumerGroupMetadataValue", Field("epoch", INT32), Field("metadata_hash", INT64, 0, tag=0)),
-    4: define(
+VALUES: Final[dict[int, Definition]] = {
+    LEGACY_OFFSET_KIND: OFFSET,
+    Kind.OFFSET: OFFSET,
+    Kind.CLASSIC_GROUP: CLASSIC_GROUP,
+    Kind.GROUP_EPOCH: define(
+        "ConsumerGroupMetadataValue", Field("epoch", INT32), Field("metadata_hash", INT64, 0, tag=0)
+    ),
+    PARTITION_METADATA_KIND: define(
         "ConsumerGroupPartitionMetadataValue",
         Field(
             "topics",
@@ -155,7 +163,7 @@ VALUES: Final = {
             ),
         ),
     ),
-    5: define(
+    Kind.MEMBER: define(
         "ConsumerGroupMemberMetadataValue",
         Field("instance_id", NULLABLE_TEXT),
         Field("rack_id", NULLABLE_TEXT, None),
@@ -173,15 +181,15 @@ VALUES: Final = {
             tag=0,
         ),
     ),
-    6: define(
+    Kind.TARGET_EPOCH: define(
         "ConsumerGroupTargetAssignmentMetadataValue",
         Field("assignment_epoch", INT32),
         Field("assignment_timestamp", INT64, 0, tag=0),
     ),
-    7: define(
+    Kind.TARGET: define(
         "ConsumerGroupTargetAssignmentMemberValue", Field("topic_partitions", Array(Struct(TOPIC_ID, PARTITIONS)))
     ),
-    8: define(
+    Kind.CURRENT: define(
         "ConsumerGroupCurrentMemberAssignmentValue",
         Field("member_epoch", INT32),
         Field("previous_member_epoch", INT32),
@@ -189,7 +197,7 @@ VALUES: Final = {
         Field("assigned_partitions", OWNED_PARTITIONS),
         Field("partitions_pending_revocation", OWNED_PARTITIONS),
     ),
-    16: define(
+    REGULAR_EXPRESSION_KIND: define(
         "ConsumerGroupRegularExpressionValue",
         Field("topics", Array(TEXT)),
         Field("version", INT64),
@@ -197,10 +205,18 @@ VALUES: Final = {
     ),
 }
 """The value of each type of record."""
-KEYS: Final = {
-    0: OFFSET_KEY, 1: OFFSET_KEY, 2: GROUP_KEY, 3: GROUP_KEY, 4: GROUP_KEY, 5: MEMBER_KEY, 6: GROUP_KEY, 7: MEMBER_KEY,
-    8: MEMBER_KEY, 16: Struct(GROUP, Field("regular_expression", TEXT)),
-}  # fmt: skip
+KEYS: Final[dict[int, Struct]] = {
+    LEGACY_OFFSET_KIND: OFFSET_KEY,
+    Kind.OFFSET: OFFSET_KEY,
+    Kind.CLASSIC_GROUP: GROUP_KEY,
+    Kind.GROUP_EPOCH: GROUP_KEY,
+    PARTITION_METADATA_KIND: GROUP_KEY,
+    Kind.MEMBER: MEMBER_KEY,
+    Kind.TARGET_EPOCH: GROUP_KEY,
+    Kind.TARGET: MEMBER_KEY,
+    Kind.CURRENT: MEMBER_KEY,
+    REGULAR_EXPRESSION_KIND: Struct(GROUP, Field("regular_expression", TEXT)),
+}
 """The key of each type of record, after the type."""
 
 # ----------------------------------------------------------------------------- what classic members say of themselves
