@@ -151,7 +151,8 @@ class IdempotentWrites:
         state = self.instance.struct.default()
         assert isinstance(state, spec.State)
         state.leader = self.leader
-        state.producer.epoch, state.producer.acknowledged = self.producer.epoch, self._acknowledged()
+        state.producer.epoch = self.producer.epoch
+        state.producer.acknowledged = self._acknowledged()
         for epoch, (first, sent) in enumerate(zip(self.firsts, self.sent, strict=True)):
             state.producer.first[epoch] = first
             state.producer.sent[epoch] = sent

@@ -31,8 +31,26 @@ ROLES: Final[Mapping[Role, int]] = {
     Role.LEADER: state.LEADER,
     Role.RESIGNED: state.RESIGNED,
 }
+
+# How many columns the records of `specs.quorum.state` take, or runs of their fields.
 WIDTH: Final = 3
-"""The number of fields of an entry."""
+"""The fields of an entry."""
+VOTE_REQUEST_COLUMNS: Final = 5
+SNAPSHOT_COLUMNS: Final = 4
+ROLE_COLUMNS: Final = 6
+"""The fields of a voter from `role` to `has_fetched`. Its snapshot follows."""
+OFFSET_COLUMNS: Final = 5
+"""The fields of a voter from `log_end_offset` to `epoch_start_offset`."""
+LOG_END_COLUMNS: Final = 2
+"""The fields `log_end_offset` and `voter_set` of a log."""
+REQUEST_COLUMNS: Final = 4
+"""The fields of a fetch from `stage` to `last_epoch`. The high watermark follows."""
+
+# Where the later fields of a fetch begin, counted from its first column.
+FETCH_ENTRIES_AT: Final = REQUEST_COLUMNS + 1
+FETCH_SIZE_AT: Final = FETCH_ENTRIES_AT + WIDTH * FETCH_SIZE
+FETCH_SNAPSHOT_AT: Final = FETCH_SIZE_AT + 1
+FETCH_COLUMNS: Final = FETCH_SNAPSHOT_AT + SNAPSHOT_COLUMNS
 
 
 def spec_node(number: int | None) -> int:
@@ -111,7 +129,7 @@ class QuorumStates(Observer, Journal):
         """The role of a node, and what it has on disk besides its log."""
         node: Node = self.quorum.nodes[number]
         return (
-            self.roles[number - CONTROLLER], 6, ROLES[node.role], node.epoch, spec_node(node.leader),
+            self.roles[number - CONTROLLER], ROLE_COLUMNS, ROLES[node.role], node.epoch, spec_node(node.leader),
             spec_node(node.voted), spec_set(node.granted), node.has_fetched,
         )  # fmt: skip
 
@@ -122,8 +140,8 @@ class QuorumStates(Observer, Journal):
         progress = node.progress
         known = [progress[other].end_offset if other in progress else 0 for other in self.numbers]
         return (
-            self.ends[number - CONTROLLER], 5 + len(known), log.end_offset, voter_set(log.voters), log.flushed,
-            node.high_watermark, node.epoch_start_offset, *known,
+            self.ends[number - CONTROLLER], OFFSET_COLUMNS + len(known), log.end_offset, voter_set(log.voters),
+            log.flushed, node.high_watermark, node.epoch_start_offset, *known,
         )  # fmt: skip
 
     def entries(self, entries: tuple[Entry, ...], offset: int) -> list[int]:
@@ -145,35 +163,35 @@ class QuorumStates(Observer, Journal):
         """The room before the start and after the end of a node's log."""
         log = self.quorum.nodes[number].log
         column = self.logs[number - CONTROLLER]
-        return (column, -WIDTH * log.start_offset), (
-            column + WIDTH * log.end_offset,
-            WIDTH * (log.end_offset - self.room),
-        )
+        before_start = column, -WIDTH * log.start_offset
+        after_end = column + WIDTH * log.end_offset, -WIDTH * (self.room - log.end_offset)
+        return before_start, after_end
 
     def snapshot_part(self, number: int) -> tuple[int, ...]:
         """The snapshot before the start of a node's log."""
-        return self.roles[number - CONTROLLER] + 6, 4, *snapshot_fields(self.quorum.nodes[number].log.snapshot)
+        column = self.roles[number - CONTROLLER] + ROLE_COLUMNS
+        return column, SNAPSHOT_COLUMNS, *snapshot_fields(self.quorum.nodes[number].log.snapshot)
 
     def fetch_parts(self, number: int) -> tuple[tuple[int, ...], ...]:
         """The last fetch of a node, and the response to it."""
         column = self.fetches[number - CONTROLLER]
-        size = FETCH_SIZE
-        blank = column, -(10 + WIDTH * size)
+        blank = column, -FETCH_COLUMNS
         fetch: Fetch | None = self.quorum.fetches.get(number)
         if fetch is None:
             return (blank,)
         epoch, offset, last_epoch, _ = fetch.request
         response = fetch.response
         if response is None:
-            return blank, (column, 4, state.REQUEST, epoch, offset, last_epoch)
+            return blank, (column, REQUEST_COLUMNS, state.REQUEST, epoch, offset, last_epoch)
         if isinstance(response, DivergingResponse):
-            return blank, (column, 4, state.DIVERGING, epoch, response.end_offset, response.last_epoch)
+            return blank, (column, REQUEST_COLUMNS, state.DIVERGING, epoch, response.end_offset, response.last_epoch)
         if isinstance(response, Snapshot):
-            head = column, 4, state.SNAPSHOT, epoch, offset, last_epoch
-            return blank, head, (column + 6 + WIDTH * size, 4, *snapshot_fields(response))
+            head = column, REQUEST_COLUMNS, state.SNAPSHOT, epoch, offset, last_epoch
+            return blank, head, (column + FETCH_SNAPSHOT_AT, SNAPSHOT_COLUMNS, *snapshot_fields(response))
         entries = self.entries(response.entries, offset)
-        reply = column, 5 + len(entries), state.RESPONSE, epoch, offset, 0, response.high_watermark, *entries
-        return blank, reply, (column + 5 + WIDTH * size, 1, len(response.entries))
+        count = FETCH_ENTRIES_AT + len(entries)
+        reply = column, count, state.RESPONSE, epoch, offset, 0, response.high_watermark, *entries
+        return blank, reply, (column + FETCH_SIZE_AT, 1, len(response.entries))
 
     def committed_parts(self, number: int) -> tuple[tuple[int, ...], ...]:
         """What a leader has committed first."""
@@ -184,7 +202,7 @@ class QuorumStates(Observer, Journal):
         new_entries = self.entries(node.log.read(before, node.high_watermark - before), before)
         self.committed += new_entries
         self.committed_voters = spec_set(node.log.voters_at(node.high_watermark))
-        end = self.committed_end, 2, node.high_watermark, self.committed_voters
+        end = self.committed_end, LOG_END_COLUMNS, node.high_watermark, self.committed_voters
         return (self.committed_log + WIDTH * before, len(new_entries), *new_entries), end
 
     # -- the changes
@@ -199,7 +217,8 @@ class QuorumStates(Observer, Journal):
         granted = {voter for voter, is_granted in ballot.votes.items() if is_granted} | {number}
         epoch, last_epoch, end_offset, is_pre_vote = ballot.request
         stage = state.PRE_VOTE if is_pre_vote else state.VOTE
-        return self.requests[number - CONTROLLER], 5, stage, epoch, last_epoch, end_offset, spec_set(granted)
+        column = self.requests[number - CONTROLLER]
+        return column, VOTE_REQUEST_COLUMNS, stage, epoch, last_epoch, end_offset, spec_set(granted)
 
     def leader_parts(self, number: int) -> tuple[tuple[int, ...], ...]:
         """What a candidate changes that becomes the leader."""
@@ -281,7 +300,7 @@ class QuorumStates(Observer, Journal):
     def append_parts(self, leader: int) -> tuple[tuple[int, ...], ...]:
         """The last entry of a leader, and the new end of its log."""
         log = self.quorum.nodes[leader].log
-        head = self.ends[leader - CONTROLLER], 2, log.end_offset, voter_set(log.voters)
+        head = self.ends[leader - CONTROLLER], LOG_END_COLUMNS, log.end_offset, voter_set(log.voters)
         return self.log_part(leader, log.end_offset - 1), head
 
     def append(self, leader: int) -> None:

@@ -90,7 +90,8 @@ def objection_to(change: Change, version: int, max_epoch: int) -> str:
 
     `version` is that of the cluster. Raises TooLarge for a transaction with more partitions than the spec can have.
     """
-    change, variant = renumber_partitions(change), FIXED if change.checks_id_mapping else "expired_producer_recovers"
+    variant = FIXED if change.checks_id_mapping else "expired_producer_recovers"
+    change = renumber_partitions(change)
     instance = instance_for(max_epoch, variant)
     error, record = change.decision
     state = next(instance.initial_states())

@@ -98,7 +98,8 @@ class Translation:
         s.is_cooperative = True
         s.state = group.state
         s.last_generation = group.last_generation
-        s.group.generation, s.group.leader = group.generation, self.ids[group.leader]
+        s.group.generation = group.generation
+        s.group.leader = self.ids[group.leader]
         s.group.members = self.ids.set_of(member.number for member in group.members)
         s.awaiting_join = self.ids.set_of(member.number for member in group.members if member.awaits_join)
         s.awaiting_sync = self.ids.set_of(member.number for member in group.members if member.awaits_sync)

@@ -91,7 +91,8 @@ class Translation:
     def state_of(self, group: Snapshot) -> Any:
         """A group without consumers."""
         s: Any = self.instance.struct.default()
-        s.epoch, s.joined = group.epoch, self.ids.set_of(member.number for member in group.members)
+        s.epoch = group.epoch
+        s.joined = self.ids.set_of(member.number for member in group.members)
         s.away = self.ids.set_of(member.number for member in group.members if member.epoch == LEAVES_FOR_A_WHILE)
         s.unassigned = 0 if group.is_assigned else (1 << self.partitions.bound) - 1
         for member in group.members:

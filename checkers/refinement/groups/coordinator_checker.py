@@ -65,7 +65,8 @@ class CoordinatorChecker(GroupObserver):
 
     def see(self, group: Group | None, request: Request | None) -> None:
         """A request is about to reach a coordinator, or (None) has done so. It has this group, or none yet."""
-        self._request, self._last = request, None if group is None else (group, snapshot_of(group))
+        self._request = request
+        self._last = None if group is None else (group, snapshot_of(group))
 
     def undo(self) -> None:
         """The group is what it was at some time before."""

@@ -70,18 +70,24 @@ class Groups(NamedTuple):
         if decoded.producer_id is not None and decoded.commits is None:
             return Groups(self.values, (*staged, *((decoded.producer_id, *entry) for entry in written)))
         if decoded.producer_id is None:
-            staged = tuple(entry for entry in staged if all(entry[1:3] != other[:2] for other in written))
-        else:
-            ended = {
-                entry[1:3]: position
-                for position, entry in enumerate(staged)
-                if entry[0] == decoded.producer_id and decoded.commits
-            }
-            written = [staged[position][1:] for position in ended.values()]
             staged = tuple(
-                entry
-                for position, entry in enumerate(staged)
-                if entry[0] != decoded.producer_id and position > ended.get(entry[1:3], -1)
+                (producer, group_id, key, value)
+                for producer, group_id, key, value in staged
+                if group_id != decoded.group_id or all(key != record.key for record in decoded.records)
+            )
+        else:
+            committed_at = {
+                (group_id, key): position
+                for position, (producer, group_id, key, _) in enumerate(staged)
+                if producer == decoded.producer_id and decoded.commits
+            }
+            committed = (staged[position] for position in committed_at.values())
+            written = [(group_id, key, value) for _, group_id, key, value in committed]
+            # A commit also replaces what other transactions have staged earlier for the same key.
+            staged = tuple(
+                (producer, group_id, key, value)
+                for position, (producer, group_id, key, value) in enumerate(staged)
+                if producer != decoded.producer_id and position > committed_at.get((group_id, key), -1)
             )
         values = dict(self.values)
         for group_id, key, value in written:
@@ -123,9 +129,13 @@ def is_in_log(group: Group, values: Values) -> bool:
     """Whether a group in memory is what its log says. A classic one is written only between its rebalances."""
     if isinstance(group, ConsumerGroup):
         epochs = values.get(Key(Kind.GROUP_EPOCH), 0), values.get(Key(Kind.TARGET_EPOCH), 0)
-        members = {
+        stored_members = {
             number: (member.instance, member.topics, member.rebalance_timeout_ms)
             for number, member in of_kind(values, Kind.MEMBER).items()
+        }
+        members = {
+            number: (member.instance, member.topics, member.rebalance_timeout_ms)
+            for number, member in group.members.items()
         }
         assignments = {
             number: (
@@ -140,11 +150,7 @@ def is_in_log(group: Group, values: Values) -> bool:
         return (
             (group.epoch, group.target_epoch) == epochs
             and group.target == of_kind(values, Kind.TARGET)
-            and {
-                number: (member.instance, member.topics, member.rebalance_timeout_ms)
-                for number, member in group.members.items()
-            }
-            == members
+            and members == stored_members
             and assignments == {number: current[:5] for number, current in of_kind(values, Kind.CURRENT).items()}
         )
     stored = values.get(Key(Kind.CLASSIC_GROUP))
@@ -246,9 +252,11 @@ def confirms(values: Values, request: GroupRequest, response: Response) -> bool:
         if request.member_epoch < JOINS:
             is_away = request.member_epoch == LEAVES_FOR_A_WHILE
             return (member and member.epoch) == (LEAVES_FOR_A_WHILE if is_away else None)
-        if member is None or (about := values.get(Key(Kind.MEMBER, request.member_id))) is None:
+        metadata = values.get(Key(Kind.MEMBER, request.member_id))
+        if member is None or metadata is None:
             return False
-        is_same = about.topics == request.topics and request.rebalance_timeout_ms in (None, about.rebalance_timeout_ms)
+        has_timeout = request.rebalance_timeout_ms in (None, metadata.rebalance_timeout_ms)
+        is_same = metadata.topics == request.topics and has_timeout
         return bool(is_same and (member.epoch, member.assigned) == (response.member_epoch, response.assignment))
     return confirms_offsets(values, request)
 
@@ -281,7 +289,8 @@ class GroupRules:
 
     def begin(self, call: Call[GroupRequest]) -> None:
         """A request arrives."""
-        self.handling, request = call, call.request
+        self.handling = call
+        request = call.request
         hosted = self.hosted(call.broker, request.group_id)
         call.is_right = must_accept(
             None if hosted is None else hosted.group, request, self.logs.cluster.brokers[call.broker].metadata
@@ -378,7 +387,7 @@ class GroupRules:
         reported = offsets_of(response)
         OFFSETS_FETCHED.count()
         for state in self.groups.committed_since(log, since):
-            is_staged = any(entry[1] == request.group_id and entry[2].item in partitions for entry in state.staged)
+            is_staged = any(group == request.group_id and key.item in partitions for _, group, key, _ in state.staged)
             if offsets_in(state.of(request.group_id), partitions) == reported and not (
                 request.require_stable and is_staged
             ):
@@ -428,7 +437,9 @@ class GroupRules:
                 is_due = (
                     old is None or batch.header.max_timestamp - old.committed_ms > hosted.settings.offsets_retention_ms
                 )
-                is_due &= all(entry[1:3] != (decoded.group_id, key) for entry in before.staged)
+                is_due &= all(
+                    (group, staged_key) != (decoded.group_id, key) for _, group, staged_key, _ in before.staged
+                )
             is_free = isinstance(request, protocol.OffsetDeleteRequest) and not is_subscribed(
                 hosted.group, 1 << key.item, broker.metadata
             )

@@ -35,8 +35,11 @@ from logproof.model.protocol import (
 )
 
 SEQUENCES: Final = 1 << 31
+"""Sequence numbers wrap around to 0 here."""
 REMEMBERED: Final = 5
+"""How many batches of each producer a broker remembers, to recognise retries."""
 MESSAGE_BYTES_MAX: Final = (1 << 20) + 12
+"""The default of max.message.bytes."""
 CRC_AT: Final = 17
 """From this byte on, a batch is in the log as its producer has sent it, unless it has the leader's timestamp."""
 MALFORMED: Final = frozenset({Error.INVALID_RECORD, Error.CORRUPT_MESSAGE, Error.INVALID_TXN_STATE})
@@ -83,6 +86,14 @@ COMPACTION_LAG = Property("LOG-6", "young_records_stay", "compaction waits for m
 LAST_VALUES = Property("LOG-6", "last_values_survive", "compaction keeps the last value of each key", "service")
 
 
+class AbortedRange(NamedTuple):
+    """The offsets that an aborted transaction spans."""
+
+    producer_id: int
+    first_offset: int
+    marker_offset: int
+
+
 class Producers(NamedTuple):
     """What a log says of producers."""
 
@@ -90,25 +101,24 @@ class Producers(NamedTuple):
     """The last batches of each producer in its last epoch. A marker that begins an epoch is the first of them."""
     open: Mapping[int, int] = {}
     """The first offset of each producer's open transaction."""
-    aborted: tuple[tuple[int, int, int], ...] = ()
-    """The producer, the first offset and the offset of the marker of each aborted transaction."""
+    aborted: tuple[AbortedRange, ...] = ()
 
     def after(self, batch: EncodedBatch) -> Producers:
         """What the log says after another batch."""
         header = batch.header
-        latest, begun, aborted = self
+        latest, open_since, aborted = self
         if (producer := header.producer_id) < 0:
             return self
         earlier = tuple(other for other in latest.get(producer, ()) if other.producer_epoch == header.producer_epoch)
         if not (header.is_control and earlier):
             latest = {**latest, producer: (*earlier[1 - REMEMBERED :], header)}
-        if header.is_control and producer in begun:
+        if header.is_control and producer in open_since:
             if not commits(batch):
-                aborted += ((producer, begun[producer], header.base_offset),)
-            begun = {other: first for other, first in begun.items() if other != producer}
-        elif header.is_transactional and not header.is_control and producer not in begun:
-            begun = {**begun, producer: header.base_offset}
-        return Producers(latest, begun, aborted)
+                aborted += (AbortedRange(producer, open_since[producer], header.base_offset),)
+            open_since = {other: first for other, first in open_since.items() if other != producer}
+        elif header.is_transactional and not header.is_control and producer not in open_since:
+            open_since = {**open_since, producer: header.base_offset}
+        return Producers(latest, open_since, aborted)
 
     def verdict_on(self, header: BatchHeader, first_sequence: int) -> Error:
         """Whether a batch is the next one of its producer, a retry, or neither."""
@@ -207,7 +217,7 @@ class RecordRules:
     def produce_in_transaction(
         self, call: Call[protocol.TransactionalProduceRequest], response: protocol.ProduceResponse
     ) -> None:
-        """As any other batch with acks=all."""
+        """A transactional batch is checked like any other one with acks=all."""
         self.check_disk(call.broker, call.request.partition, response.partitions[0].error)
         if (log := self.log_at(call.broker, call.request.partition)) is not None:
             self.check_result(log, call.request.batch, response.partitions[0], is_replicated=True)
@@ -377,23 +387,27 @@ class RecordRules:
     def check_aborted(self, producers: Producers, headers: Sequence[BatchHeader], result: Fetched) -> None:
         """Each aborted batch must have its entry, and each entry be of an aborted transaction that has not ended."""
         reported = result.aborted_transactions
-        due = [aborted for aborted in producers.aborted if aborted[2] >= headers[0].base_offset]
+        due = [aborted for aborted in producers.aborted if aborted.marker_offset >= headers[0].base_offset]
         named = {
             aborted: first_offset
             for aborted in due
             for producer, first_offset in reported
-            if producer == aborted[0] and aborted[1] <= first_offset < aborted[2]
+            if producer == aborted.producer_id and aborted.first_offset <= first_offset < aborted.marker_offset
         }
         hidden = (
             named.get(aborted, header.next_offset) <= header.base_offset
             for header in headers
             for aborted in due
             if header.record_count
-            and header.producer_id == aborted[0]
-            and aborted[1] <= header.base_offset < aborted[2]
+            and header.producer_id == aborted.producer_id
+            and aborted.first_offset <= header.base_offset < aborted.marker_offset
         )
         if ABORTED.fails_if(len(named) != len(reported) or not all(hidden)):
-            expected = [aborted[:2] for aborted in due if aborted[1] < headers[-1].next_offset]
+            expected = [
+                (aborted.producer_id, aborted.first_offset)
+                for aborted in due
+                if aborted.first_offset < headers[-1].next_offset
+            ]
             span = f"offsets {headers[0].base_offset} to {headers[-1].next_offset - 1}"
             problem = f"a fetch of {span} names the aborted (producer id, first offset) {list(reported)}"
             problem += f"; its log has {expected}"
@@ -423,7 +437,7 @@ class RecordRules:
     # -- DeleteRecords
 
     def begin_deletion(self, call: Call[protocol.DeleteRecordsRequest]) -> None:
-        """Note what is right. A partition that is named twice is not checked."""
+        """Note the expected results. A partition that is named twice is not checked."""
         named = [part.partition for part in call.request.partitions]
         logs = (self.logs.at(call.broker, partition) if named.count(partition) == 1 else None for partition in named)
         call.due = [
@@ -435,11 +449,12 @@ class RecordRules:
         """The log starts where it was asked to, or where it has started before. No follower waits for that news."""
         for part, due in zip(call.request.partitions, call.due, strict=True):
             if due is not None and (log := self.log_at(call.broker, part.partition)) is not None:
+                expected, expected_start = due
                 fetches = self.logs.cluster.partitions[part.partition].fetches.values()
-                if LOG_START.fails_if(log.replica.log.start_offset != due[1]):
-                    problem = f"the log starts at {log.replica.log.start_offset}, not at {due[1]}"
+                if LOG_START.fails_if(log.replica.log.start_offset != expected_start):
+                    problem = f"the log starts at {log.replica.log.start_offset}, not at {expected_start}"
                     self.report(LOG_START, problem)
-                elif not due[0].error and PROMPT.fails_if(
+                elif not expected.error and PROMPT.fails_if(
                     any(isinstance(fetch, ParkedFetch) and fetch.leader == call.broker for fetch in fetches)
                 ):
                     self.report(PROMPT, "a leader holds a fetch back after a deletion")
@@ -453,6 +468,7 @@ class RecordRules:
             if due is None or (log := self.log_at(call.broker, part.partition)) is None:
                 continue
             replica = log.replica
+            expected, _ = due
             is_fresh = len(response.partitions) == 1
             starts = [
                 follower.log_start_offset
@@ -460,14 +476,14 @@ class RecordRules:
                 if number not in {*fenced, call.broker}
             ]
             lowest = min((replica.log.start_offset, *starts))
-            if due[0].error:
-                is_right = result.error is due[0].error
+            if expected.error:
+                is_right = result.error is expected.error
             elif result.error is Error.NOT_LEADER_OR_FOLLOWER:
                 is_right = not (is_fresh and replica.leads)
             elif result.error:
-                is_right = result.error is Error.REQUEST_TIMED_OUT and (bool(fenced) or lowest < due[0].offset)
+                is_right = result.error is Error.REQUEST_TIMED_OUT and (bool(fenced) or lowest < expected.offset)
             else:
-                is_right = result.offset >= due[0].offset and (
+                is_right = result.offset >= expected.offset and (
                     not is_fresh or (replica.leads and result.offset == lowest)
                 )
             if DELETED.fails_if(not is_right):
@@ -557,7 +573,7 @@ def deletion_in(replica: Replica, offset: int) -> tuple[FoundOffset, int]:
         Error.POLICY_VIOLATION: topic.is_compacted and topic.retention_ms is None,
         Error.OFFSET_OUT_OF_RANGE: wanted not in range(replica.high_watermark + 1),
     }
-    error = next((error for error, is_so in faults.items() if is_so), Error.NONE)
+    error = next((error for error, applies in faults.items() if applies), Error.NONE)
     return FoundOffset(error, wanted), start if error else max(start, wanted)
 
 

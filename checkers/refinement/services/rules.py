@@ -43,14 +43,10 @@ class ServiceRules:
         self.handling: tuple[Service, Call[Any]] | None = None
         """The request that is being handled, if it is for a coordinator or has a rule for its end."""
         records = self.records = RecordRules(logs, report)
-        groups, transactions = self.groups, self.transactions = (
-            GroupRules(logs, report),
-            TransactionRules(logs, report),
-        )
-        topics, shares = self.topics, self.shares = (
-            TopicRules(logs, report),
-            ShareRules(logs, records.producers, report),
-        )
+        groups = self.groups = GroupRules(logs, report)
+        transactions = self.transactions = TransactionRules(logs, report)
+        topics = self.topics = TopicRules(logs, report)
+        shares = self.shares = ShareRules(logs, records.producers, report)
         self.group_progress = GroupProgress(groups.groups, report)
         of_groups = Service(
             groups.respond, groups.begin, groups.finish, OFFSETS_TOPIC, lambda request: request.group_id

@@ -255,7 +255,8 @@ class TopicRules:
         count = len(self.done)
         for records in cluster.log[self.offset :]:
             self.replay(records)
-        self.offset, metadata = len(cluster.log), cluster.metadata
+        self.offset = len(cluster.log)
+        metadata = cluster.metadata
         if len(self.done) > count:
             actual = {
                 partition: (state.topic, state.replicas, state.adding, state.removing, state.min_isr)
