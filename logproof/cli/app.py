@@ -86,7 +86,7 @@ def add(parser: ArgumentParser) -> None:
 
 
 def task_of(arguments: Namespace) -> tuple[Task, Script | None, SavedRun | None]:
-    """What is asked, the scenario of a file, and its simulated run. Raises UserError."""
+    """The task and, with --scenario, the faults and the simulated run of that file. Raises UserError."""
     from logproof.systems.applications.simulated.saved_run import load_run  # noqa: PLC0415 - --help starts without
 
     if arguments.scenario is not None:
@@ -235,8 +235,16 @@ def run(arguments: Namespace) -> int:
                 show(text)
 
         on_interrupt(lambda: result.interrupted(latest()))
-        limits = arguments.jobs, arguments.deep, script, arguments.max_seconds, arguments.keep_going, arguments.keep
-        search = run_search(application, task, SearchOptions(*limits, progress))
+        options = SearchOptions(
+            jobs=arguments.jobs,
+            is_thorough=arguments.deep,
+            script=script,
+            budget=arguments.max_seconds,
+            keeps_going=arguments.keep_going,
+            keep=arguments.keep,
+            progress=progress,
+        )
+        search = run_search(application, task, options)
     result.see(search)
     try:
         emit(result.report(search), arguments)

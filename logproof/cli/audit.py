@@ -69,13 +69,15 @@ def run(arguments: Namespace) -> int:
     others = [path for path in arguments.directories if path not in repositories]
     directories = [path for path in others if path.is_dir() or not (path.exists() or str(path) == "-")]
     has_files = len(directories) < len(arguments.directories)
-    of_disks = directories or arguments.compacted or arguments.transaction_max_timeout_ms != TIMEOUT_MS
-    of_settings = arguments.client or arguments.command_config or arguments.topic or arguments.fail_on
-    if bool(arguments.bootstrap) != has_files and not of_disks:
+    is_about_disks = directories or arguments.compacted or arguments.transaction_max_timeout_ms != TIMEOUT_MS
+    has_settings_options = arguments.client or arguments.command_config or arguments.topic or arguments.fail_on
+    has_one_source = bool(arguments.bootstrap) != has_files  # a running cluster or files, but not both
+    if has_one_source and not is_about_disks:
         return audit_cluster(arguments, repositories)
-    if directories and not (
-        of_settings or arguments.prefix or arguments.annotations or arguments.bootstrap or has_files
-    ):
+    is_about_settings = (
+        has_settings_options or arguments.prefix or arguments.annotations or arguments.bootstrap or has_files
+    )
+    if directories and not is_about_settings:
         return audit_directories(arguments)
     raise UserError(
         "name the log directories of the brokers, as in: logproof audit /copies/broker-1 /copies/broker-2; or else a "

@@ -41,10 +41,11 @@ def add_for_verify(parser: ArgumentParser) -> None:
 
 
 def is_named(arguments: Namespace) -> bool:
-    """Whether a broker is. Raises UserError for options that need one."""
+    """Whether the arguments name a broker. If not, raises UserError for options that need one."""
     if arguments.start is not None or arguments.bootstrap is not None:
         return True
     for name in NEED_A_BROKER.split():
-        if (value := getattr(arguments, name, None)) is not None and value is not False:
+        value = getattr(arguments, name, None)
+        if value is not None and value is not False:
             raise UserError(f"--{name.replace('_', '-')} needs --start COMMAND or --bootstrap HOST:PORT")
     return False

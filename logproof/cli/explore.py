@@ -73,17 +73,18 @@ def run(arguments: Namespace) -> int:
     if arguments.graph is not None:
         from logproof.checkers.explore import export  # noqa: PLC0415 - networkx takes its time
 
-        export.writer_of(arguments.graph)
+        export.writer_of(arguments.graph)  # refuses an unknown format before the search
     instance = unchecked_instance_of(arguments)  # a search checks the code, and caches the result
     show, stop = progress_line() if shows_text(arguments) else (None, lambda: None)
-    started: list[Callable[[Verdict], Exploration]] = [partial(nothing_explored, instance)]
+    # The last of these gives the result so far. The search appends its own when it starts.
+    snapshots: list[Callable[[Verdict], Exploration]] = [partial(nothing_explored, instance)]
 
     def summary_at_interrupt() -> str:
         stop()
-        return render(report_of(arguments, instance, started[-1](INTERRUPTED)), arguments)
+        return render(report_of(arguments, instance, snapshots[-1](INTERRUPTED)), arguments)
 
     on_interrupt(summary_at_interrupt)
-    options = replace(search_options(arguments, instance), progress=show, on_start=started.append)
+    options = replace(search_options(arguments, instance), progress=show, on_start=snapshots.append)
     try:
         result = run_search(arguments, instance, options)
     finally:

@@ -12,7 +12,7 @@ from typing import Final
 
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.simulator.scenarios.questions import DEFAULTS, Settings
-from logproof.checkers.simulator.scenarios.questions import PROTOCOLS as PEOPLE_CALL
+from logproof.checkers.simulator.scenarios.questions import PROTOCOLS as PROTOCOL_NAMES
 from logproof.model.group.assignors.catalogue import CATALOGUE
 from logproof.model.group.settings import Protocol
 
@@ -38,7 +38,7 @@ NAMES: Final = (PROTOCOL, STRATEGY, *NUMBERS)
 
 
 def settings_of(texts: Sequence[str]) -> list[Settings]:
-    """The settings for each protocol that is asked for. Raises UserError."""
+    """The settings for each requested protocol. Raises UserError."""
     given = dict(map(parse, texts))
     if STRATEGY in given and given.get(PROTOCOL) == "consumer":
         raise UserError(f"--set {STRATEGY}={given[STRATEGY]}: with group.protocol=consumer, the broker assigns")
@@ -51,7 +51,7 @@ def settings_of(texts: Sequence[str]) -> list[Settings]:
 
 
 def parse(text: str) -> tuple[str, str]:
-    """A name and a value that is allowed."""
+    """Split NAME=VALUE. Raises UserError for an unknown name or an invalid value."""
     name, equals, value = text.partition("=")
     if not equals or name not in NAMES:
         raise UserError(f"--set {text}: must be NAME=VALUE, with one of these names: {', '.join(NAMES)}")
@@ -77,7 +77,7 @@ def complete(protocol: Protocol, given: Mapping[str, str]) -> Settings:
     if settings.session_timeout_ms <= settings.heartbeat_interval_ms:
         raise UserError(
             f"--set session.timeout.ms={settings.session_timeout_ms}: must be longer than heartbeat.interval.ms, "
-            f"which is {settings.heartbeat_interval_ms} in {PEOPLE_CALL[protocol]} groups"
+            f"which is {settings.heartbeat_interval_ms} in {PROTOCOL_NAMES[protocol]} groups"
         )
     return settings
 

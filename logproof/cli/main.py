@@ -42,13 +42,13 @@ class ShowCompletion(Action):
 
         whole = make_parser(*COMMANDS)
         for name, command in parsers_below(whole):
-            lists = {
+            values = {
                 option: lists[""] for option, lists in values_of(name).items() if option != "--set" and "" in lists
             }
             for action in command._actions:
-                is_file = action.type is Path or str(action.metavar).endswith(("FILE", "SPEC", "DIRECTORY"))
-                vars(action).update({"complete": shtab.FILE} if is_file else {})
-                listed = lists.get("".join(action.option_strings) or str(action.metavar))
+                if action.type is Path or str(action.metavar).endswith(("FILE", "SPEC", "DIRECTORY")):
+                    vars(action)["complete"] = shtab.FILE
+                listed = values.get("".join(action.option_strings) or str(action.metavar))
                 action.choices = action.choices or (listed and listed.split())
         print(shtab.complete(whole, shell))
         parser.exit()
@@ -109,10 +109,11 @@ def main(arguments: Sequence[str]) -> int:
             parsed = parse(arguments)
             return int(import_module(f"logproof.cli.{parsed.command}").run(parsed))
     except BrokenPipeError:
+        # Python flushes standard output when it exits, which would fail again.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
-        return 141
+        return 141  # 128 + SIGPIPE, as shells report it
     except KeyboardInterrupt:
-        return 130
+        return 130  # 128 + SIGINT
     except Exception as error:  # noqa: BLE001 - whatever it is, it is no verdict
         print(f"logproof: {printable_lines(describe_error(error))}", file=sys.stderr)
         return 2

@@ -51,7 +51,8 @@ def load_program() -> Callable[[Sequence[str]], int]:
 
     def run(arguments: Sequence[str]) -> int:
         has_broker = any(word.startswith(("--start", "--bootstrap")) for word in arguments)
-        if arguments and arguments[0] in (*END_THEIR_SYSTEMS, *(("verify", "replay") if has_broker else ())):
+        command = arguments[0] if arguments else None
+        if command in END_THEIR_SYSTEMS or (has_broker and command in ("verify", "replay")):
             return run_command(arguments)
         return run_interruptibly(lambda: run_command(arguments))
 

@@ -63,20 +63,22 @@ def as_json(name: str) -> dict[str, Any]:
         if recipe.bug is None:
             systems.append("kafka")
         commands = [f"record {system}" for system in systems]
-        texts = (recipe.question, recipe.explanation)
+        question = recipe.question
+        answer = recipe.explanation
         more = {key: getattr(recipe, key) for key in ("outcome", "exception", "control", "operations")}
         more |= {"shows": sorted(recipe.shows), "settings": dict(recipe.settings)}
     elif name in QUESTIONS:
         commands = ["simulate rebalance"]
-        texts = QUESTIONS[name]
+        question, answer = QUESTIONS[name]
         more = {"settings": possible_settings()}
     else:
         fault = next(text for known, text in FAULT_RECIPES.items() if known == name)
         commands = ["simulate cluster --seeds 20"]
         more = {"settings": {}}
-        texts = f"Do the guarantees hold if {fault}?", "Yes. The specs check every step of random runs."
+        question = f"Do the guarantees hold if {fault}?"
+        answer = "Yes. The specs check every step of random runs."
     lines = [f"logproof {command} --recipe {name}" for command in commands]
-    return {"name": name, "question": texts[0], "answer": texts[1], "commands": lines, **more}
+    return {"name": name, "question": question, "answer": answer, "commands": lines, **more}
 
 
 def describe(recipe: Mapping[str, Any]) -> Iterator[str]:

@@ -1,6 +1,6 @@
 """`logproof record`: records a history of a system. The workload and the faults are drawn from a seed.
 
-With a recipe, they are those that answer its question, and the explanation is told at the end.
+With a recipe, they are those that answer its question, and the explanation is printed at the end.
 """
 
 from __future__ import annotations
@@ -205,6 +205,7 @@ def _workload_of(arguments: Namespace, requested: Mapping[str, object], system: 
     requested = {"pause_milliseconds_max": PAUSE_MS_MAX, **requested}
     drawn = draw_workload(arguments.seed, 1, requested, system.faults)
     _, most = LIMITS["operations"]
+    # The mean pause is half the longest one, hence 2000 ms. A quarter more is planned, so that no client runs out.
     per_second = 1.25 * drawn.clients * 2000 / max(drawn.pause_milliseconds_max, 1)
     if not drawn.pause_milliseconds_max or arguments.duration * per_second > most:
         raise UserError(f"--duration: needs over {most:,} operations; shorten it, or raise pause_milliseconds_max")

@@ -28,12 +28,12 @@ Show = Callable[[Instance, Violated], int]
 def replay_run(node: Node, arguments: Namespace, show: Show) -> int:
     """Returns 1 if the run still goes wrong in the same way, and otherwise 2."""
     saved = read_run(node)
-    is_other = saved.cluster_version not in (1, CLUSTER_VERSION)
-    if not (is_other or arguments.evidence):
+    is_other_version = saved.cluster_version not in (1, CLUSTER_VERSION)
+    if not (is_other_version or arguments.evidence):
         return repeat(saved, arguments)
     if arguments.save is not None:
         raise UserError(f"--save {arguments.save}: only a run that is repeated on the cluster can be saved again")
-    if is_other:
+    if is_other_version:
         versions = f"version {saved.cluster_version} of the cluster, and this is version {CLUSTER_VERSION}"
         print(f"{node.file}: the events are for {versions}; only the evidence is checked", file=sys.stderr)
     elif "trace" not in saved.fields and (failure := saved.replay()):
@@ -43,7 +43,7 @@ def replay_run(node: Node, arguments: Namespace, show: Show) -> int:
 
 
 def repeat(saved: SavedRun, arguments: Namespace) -> int:
-    """Perform the events again, and tell their story."""
+    """Perform the events again, and print their story."""
     if (failure := saved.replay()) is None:
         return report_unknown(saved, arguments, f"no longer applies: the run does not violate {saved.broken}")
     story = build_story(failure)

@@ -68,6 +68,7 @@ def run(arguments: Namespace) -> int:
 
     if arguments.host in ("0.0.0.0", "::", "") and arguments.advertise is None:  # noqa: S104 - it is refused
         raise UserError(f"--host {arguments.host}: clients can't connect to that; name this machine with --advertise")
+    # It has a port (one colon, unlike an IPv6 address), is blank, or has a space or a slash.
     if re.fullmatch(r"[^:]*:[^:]*|\s*|.*[\s/].*", arguments.advertise or "-"):
         raise UserError(f"--advertise {arguments.advertise}: must be a name or an address, without a port")
     if arguments.tls and arguments.out and arguments.tls.resolve() == arguments.out.resolve():

@@ -41,7 +41,10 @@ def instance_of(arguments: Namespace) -> Instance:
 
 
 def unchecked_instance_of(arguments: Namespace) -> Instance:
-    """Raises UserError. One of the bugs may be a variant of the spec, and all others are its ablations."""
+    """The instance that the arguments select, without a check of its code. Raises UserError.
+
+    One of the bugs may be a variant of the spec, and all others are its ablations.
+    """
     spec = load_spec(arguments.subject)
     variant = arguments.variant
     bugs = list(dict.fromkeys(arguments.bug))
@@ -49,9 +52,12 @@ def unchecked_instance_of(arguments: Namespace) -> Instance:
     named = [version.name for version in spec.variants]
     for bug in bugs:
         refuse_unknown("--bug", bug, dict.fromkeys((*named, *ablations)))
-    for bug in sorted(filter(named.__contains__, bugs), key=ablations.__contains__):
+    requested_variants = [bug for bug in bugs if bug in named]
+    # A variant that is also an ablation comes last, since it can be added to another variant.
+    for bug in sorted(requested_variants, key=lambda name: name in ablations):
         if variant == FIXED:
-            variant = bugs.pop(bugs.index(bug))
+            variant = bug
+            bugs.remove(bug)
         elif bug not in ablations:
             raise UserError(f"--bug {bug}: is a whole version of {spec.name}, and so is {variant}; choose one")
     return instantiate(spec, dict(map(parse_bound, arguments.set)), variant, (*arguments.ablate, *bugs))

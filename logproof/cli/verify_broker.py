@@ -74,7 +74,9 @@ def target_words(arguments: Namespace) -> list[str]:
     names = "start", "bootstrap", "nodes", "patience", "command_config"
     given = {f"--{name.replace('_', '-')}": getattr(arguments, name) for name in names}
     words = [word for option, value in given.items() if value is not None for word in (option, str(value))]
-    return words + ["--in-memory"] * arguments.in_memory
+    if arguments.in_memory:
+        words.append("--in-memory")
+    return words
 
 
 def save(failure: Failure, arguments: Namespace) -> str:
@@ -121,11 +123,18 @@ def check_broker(arguments: Namespace, ids: Collection[str]) -> Checked:
 
 
 def verify_broker(arguments: Namespace, ids: Collection[str]) -> int:
-    """Returns 1 if something is violated or out of date, and 2 if a verdict lacks without being skipped, or all do."""
+    """Check a broker, and publish the results.
+
+    Returns 1 if something is violated or out of date, and 2 if a verdict is missing or all guarantees were skipped.
+    """
     if arguments.executor is not None or arguments.jobs is not None:
         raise UserError("--jobs and --executor don't apply to a broker: one process plays all scripts")
     checked = check_broker(arguments, ids)
-    pairs = [pair for pair in zip(checked.verdicts, checked.results, strict=True) if pair[0].guarantee in GUARANTEES]
+    pairs = [
+        (verdict, result)
+        for verdict, result in zip(checked.verdicts, checked.results, strict=True)
+        if verdict.guarantee in GUARANTEES
+    ]
     covered = [reported.coverage_of(*pair) for pair in pairs]
     is_all_skipped = all(verdict.is_skipped for verdict, _ in pairs)
     result = Report(
@@ -172,13 +181,19 @@ def replay_script(node: Node, arguments: Namespace) -> int:
         if getattr(arguments, name):
             raise UserError(f"--{name} is not for a script of a broker")
     with running(arguments, saved.nodes) as runner:
-        if reason := obstacle(runner, saved.script):
-            raise UserError(f"{node.file}: can't be played: {reason[1]}")
+        if refusal := obstacle(runner, saved.script):
+            _, reason = refusal
+            raise UserError(f"{node.file}: can't be played: {reason}")
         runs = runner.play([saved.script] * REPEATS)
+    # Show a run with a violation, or else one that is stuck or skipped.
     played = min(runs, key=lambda run: (run.violation is None, not (run.stuck or run.skipped)))
     failed = sum(run.violation is not None for run in runs)
     problem = played.stuck or played.skipped
-    verdict: VerdictName = "violated" if played.violation else "unknown" if problem else "holds"
+    verdict: VerdictName = "holds"
+    if played.violation:
+        verdict = "violated"
+    elif problem:
+        verdict = "unknown"
     found_text = f"{played.violation}, in {failed} of {REPEATS} runs" if played.violation else problem
     head = {"verdict": verdict, "property": played.violation and played.violation.property, "found": found_text}
     conclusion = found_text or f"every response is right, in {REPEATS} runs"

@@ -51,7 +51,8 @@ def run(arguments: Namespace) -> None:
 def row_of(scheme: Scheme, failures: Failures) -> tuple[str | float, ...]:
     result = forecast(scheme, failures)
     needed = "majority" if scheme.is_quorum else f"ISR of {scheme.needed}"
-    needed += ", unclean elections" * scheme.unclean_elections
+    if scheme.unclean_elections:
+        needed += ", unclean elections"
     return (
         scheme.replicas,
         needed,

@@ -57,12 +57,13 @@ def read_keys(path: Path, column: str | None, serializer: str) -> Keys:
                 without += 1
                 continue
             if key not in counts:
-                serialize(key, serializer)
+                serialize(key, serializer)  # refuses an invalid key while its line is known
             counts[key] += 1
             if len(counts) > KEYS_MAX:
                 raise ValueError(f"there are more than {KEYS_MAX:,} different keys; give a sample of the records")
     except BadLine as error:
-        raise UserError(f"{path}, line {error.args[0]}: {error.args[1]}") from None
+        number, problem = error.args
+        raise UserError(f"{path}, line {number}: {problem}") from None
     except ValueError as error:
         raise UserError(f"{path}, line {number}: {error}") from None
     if not counts:

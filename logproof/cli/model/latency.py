@@ -16,8 +16,9 @@ from logproof.cli.model.units import format_seconds, format_size
 from logproof.model.theory.latency import Latency, Load, Parts, latency_of
 from logproof.model.theory.performance import Hardware
 
-US, US_PER_MS = 1e6, 1000
-"""The model and the simulation count in µs."""
+US = 1e6
+"""The µs of a second. The model and the simulation count in µs."""
+US_PER_MS = 1000
 LINGERS_MS = (0, 1, 2, 5, 10, 20, 50, 100)
 REFUSED = (0.001, 0.01, 0.05)
 COLUMNS = (

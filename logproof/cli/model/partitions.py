@@ -18,7 +18,9 @@ from logproof.model.theory.key_spread import PARTITIONERS, Spread, by_consistent
 KEYS = 10_000
 HOT_KEYS = 5
 ROWS_MAX = 24
-UNLIKELY, KEYS_FOR_A_TEST = 0.001, 5
+UNLIKELY = 0.001
+"""Below this p-value, keys count as unevenly spread."""
+KEYS_FOR_A_TEST = 5
 """Pearson's test needs this many keys for each partition."""
 GROWTH = (
     Column("scheme"),
@@ -74,7 +76,7 @@ def made_up(arguments: Namespace) -> Keys:
 
 
 def peak_to_mean(loads: Sequence[int]) -> float:
-    """The largest load in means."""
+    """The largest load divided by the mean load."""
     return max(loads) * len(loads) / sum(loads)
 
 
@@ -83,7 +85,8 @@ def table_of_partitions(spread: Spread, keys: Keys) -> Table:
     loads = spread.loads(list(keys.counts.values()))
     total = keys.counts.total()
     rows = [
-        (number, *counts, counts[1] / total) for number, counts in enumerate(zip(spread.loads(), loads, strict=True))
+        (number, key_count, records, records / total)
+        for number, (key_count, records) in enumerate(zip(spread.loads(), loads, strict=True))
     ]
     title = f"{quantity(total, 'record')} with {quantity(len(keys.counts), 'key')} ({keys.form}), by {spread.scheme}"
     columns = Column("partition"), Column("keys", ","), Column("records", ","), Column("share", ".1%")
@@ -118,7 +121,7 @@ def notes_on(spread: Spread, keys: Keys) -> Iterator[str]:
     loads = spread.loads(list(keys.counts.values()))
     key, count = keys.counts.most_common(1)[0]
     text = f"The fullest partition has {peak_to_mean(loads):.2f} times the mean of the records."
-    if 1 < count > sum(loads) / len(loads):
+    if count > 1 and count > sum(loads) / len(loads):
         text += f" The key {printable(key[:80])} alone has more than the mean, so no partitioner can make them even."
     if spread.nodes > 1 and len(keys.counts) >= KEYS_FOR_A_TEST * spread.nodes:
         p_value = chi_square_p_value(spread.loads())

@@ -129,4 +129,5 @@ def values(subcommand: str) -> Values:
 
 
 def run(arguments: Namespace) -> int:
-    return int(import_module(f"{__name__}.{SUBCOMMANDS[arguments.subcommand][0]}").run(arguments))
+    module, _, _ = SUBCOMMANDS[arguments.subcommand]
+    return int(import_module(f"{__name__}.{module}").run(arguments))

@@ -84,9 +84,12 @@ def run(arguments: Namespace) -> int:
 
 
 def lines_for(*cells: object) -> list[str]:
-    """The header of the table, or without it the lines of a row."""
-    rows = [Row(HEADINGS), *([Row(tuple(map(str, cells)))] if cells else [])]
-    return lines_of(rows, WIDTHS, [str] * len(HEADINGS))[2 if cells else 0 :]
+    """The lines of a row. Without cells, those of the table's header."""
+    styles = [str] * len(HEADINGS)
+    if not cells:
+        return lines_of([Row(HEADINGS)], WIDTHS, styles)
+    _headings, _rule, *lines = lines_of([Row(HEADINGS), Row(tuple(map(str, cells)))], WIDTHS, styles)
+    return lines
 
 
 def find(bug: str, seeds: Sequence[int], events: int, budget: int) -> Found | None:
@@ -107,7 +110,7 @@ def compare_checkers(arguments: Namespace, seeds: Sequence[int]) -> int:
     """Print what the spec and what clients find of each bug of the replication. Returns 1 if both miss one."""
     rows = list(share_out(partial(check_bug, seeds=seeds), bug_names("replication"), arguments))
     report = Report(
-        verdict="violated" if any(row[1:] == (NOTHING, NOTHING) for row in rows) else "holds",
+        verdict="violated" if any(spec == clients == NOTHING for _, spec, clients in rows) else "holds",
         lines=lambda: table(rows, len(seeds)),
         json=lambda: [dict(zip(("mutant", "spec", "clients"), row, strict=True)) for row in rows],
     )

@@ -1,4 +1,4 @@
-"""`logproof simulate rebalance`: what something that happens to a consumer group costs it.
+"""`logproof simulate rebalance`: what a disturbance costs a consumer group.
 
 It draws who reads which partition, once for each protocol, and compares what this costs. The recipe `protocols`
 compares the protocols in all recipes, for groups of 3 to 50 consumers.
@@ -129,4 +129,5 @@ def compare_protocols(arguments: Namespace) -> int:
 def row_of(case: tuple[str, int], costs: Sequence[Cost]) -> tuple[str, ...]:
     """A recipe, a number of consumers, and what this costs with each protocol."""
     columns = zip(*map(cells_of, costs), strict=True)
-    return case[0], str(case[1]), *(" / ".join(cell.removesuffix(" s") for cell in column) for column in columns)
+    recipe, members = case
+    return recipe, str(members), *(" / ".join(cell.removesuffix(" s") for cell in column) for column in columns)

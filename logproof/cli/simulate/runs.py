@@ -45,8 +45,9 @@ class Progress:
         self.arguments = arguments
         self.started = now()
         self.total = Result()
-        self.counts, self.first_seeds = Counter[tuple[str, str, str]](), dict[tuple[str, str, str], int]()
-        """The failing runs by guarantee, property and kind of check, and the first seed of each."""
+        self.counts = Counter[tuple[str, str, str]]()
+        """The failing runs by guarantee, property and kind of check."""
+        self.first_seeds = dict[tuple[str, str, str], int]()
 
     @property
     def seed(self) -> int:
@@ -116,7 +117,7 @@ def run(arguments: Namespace) -> int:
 
 
 def options_of(arguments: Namespace) -> RunOptions:
-    """What is asked of each run. Raises UserError for a wrong size."""
+    """The options of each run. Raises UserError for a wrong size."""
     sizes = dict[str, int]()
     for text in arguments.set:
         name, _, value = text.partition("=")
@@ -133,7 +134,8 @@ def options_of(arguments: Namespace) -> RunOptions:
         is_requested = size.transactions or size.share_groups or (profile == "groups" and size.groups)
         if profile in sizes and not sizes[profile]:
             raise UserError(f"--set {profile}=0: the bug {arguments.bug} needs them")
-        profile = "cluster" if is_requested and profile in ("replication", "groups") else profile
+        if is_requested and profile in ("replication", "groups"):
+            profile = "cluster"
         size = size._replace(groups=size.groups or 1) if PROFILES[arguments.bug] == "groups" else size
     if arguments.subject == "groups" and size.groups == 0:
         raise UserError("--set groups=0: leaves no group to check; `logproof simulate cluster` can run without")
@@ -153,7 +155,9 @@ def print_buckets(progress: Progress) -> int:
     def lines() -> Iterator[str]:
         yield f"violated in {counts.total():,} of {quantity(runs, 'run')} in {now() - progress.started:.0f} s"
         for key, count in counts.most_common():
-            yield "{}: {} ({}), found by {}; the first one has seed {}".format(quantity(count, "run"), *key, seeds[key])
+            guarantee, broken, check = key
+            cause = f"{guarantee} ({broken}), found by {check}"
+            yield f"{quantity(count, 'run')}: {cause}; the first one has seed {seeds[key]}"
         yield "to see a run: the same command with its --seed, without --seeds and --keep-going"
 
     buckets = [
@@ -187,7 +191,7 @@ def look_for(wanted: str, seed: int, options: RunOptions) -> Result:
 
 @cache
 def spare_what_stays() -> None:
-    """After the first run of a process, spare the garbage collector what is there: mostly modules and machine code."""
+    """Exempt all that survives the first run of a process from garbage collection: mostly modules and machine code."""
     gc.freeze()
 
 
