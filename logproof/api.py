@@ -168,7 +168,8 @@ def check_history(  # noqa: PLR0913 - as the options of the command
             groups=by_file(group),
             sent=[*map(Path, sent)],
         )
-        return check_recordings(Recordings([Path(str(file)) for file in files], reading), request)[1]
+        _, result = check_recordings(Recordings([Path(str(file)) for file in files], reading), request)
+        return result
     if sent or (group, topic, partition) != (None, None, None):
         raise UserError("group, topic, partition and sent are about files, and the history is given as events")
     if not isinstance(files, History):
@@ -176,7 +177,8 @@ def check_history(  # noqa: PLR0913 - as the options of the command
             files = read_json_lines((msgspec.json.encode(event) + b"\n" for event in files), "history")
         if not len(files):
             raise UserError("history: has no events; a history has at least one")
-    return check_recordings(files, request)[1]
+    _, result = check_recordings(files, request)
+    return result
 
 
 def by_file(values: Value | Mapping[str | Path, Value] | None) -> dict[str, Value]:

@@ -16,6 +16,8 @@ if TYPE_CHECKING:
     from logproof.specs.language import BagOf, Record
 
 Message = TypeVar("Message", bound="Record")
+REQUIRED_ARGUMENTS: Final = 5
+"""The arguments of `Spec` from `name` to `actions`, which have kept their positions."""
 SPEC_ARGUMENTS: Final = (
     "bounds", "invariants", "step_properties", "reachable", "liveness", "refines", "ablations", "variants", "needs",
     "columns",
@@ -58,9 +60,9 @@ def take_old_arguments(module: Any) -> None:
 
     @wraps(initialize)
     def initialize_with_old_arguments(self: object, *arguments: Any, **named: Any) -> None:
-        later = arguments[5:]
+        later = arguments[REQUIRED_ARGUMENTS:]
         if is_old_order(later, named):
-            arguments = arguments[:5]
+            arguments = arguments[:REQUIRED_ARGUMENTS]
             named = dict(**dict(zip(SPEC_ARGUMENTS, later, strict=False)), **named)
         if "needs" in named:
             named["vacuous_if_zero"] = named.pop("needs")
@@ -139,7 +141,8 @@ def declare_bag_operators() -> None:
 
     def follow(name: str, checker: Any, call: ast.Call) -> Any:
         named = {keyword.arg: keyword.value for keyword in call.keywords}
-        if named and named.keys() == set(("bag", "index")[len(call.args) : 1 + (name == "take")]):
+        parameters = ("bag", "index") if name == "take" else ("bag",)
+        if named and named.keys() == set(parameters[len(call.args) :]):
             call.args = [*call.args, *(named[keyword] for keyword in sorted(map(str, named)))]
             call.keywords = []
         return PRIMITIVES[getattr(import_module("logproof.specs.language"), name)](checker, call)

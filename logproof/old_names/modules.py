@@ -20,6 +20,8 @@ from typing import Any, Final
 from logproof.old_names.amendments import AMENDMENTS, BAG_OPERATORS, declare_bag_operators
 from logproof.old_names.tables import MEMBERS, MODULES, MOVED, NAMES, PACKAGES, pairs
 
+_MISSING: Final = object()
+
 
 class OldModule(ModuleType):
     """A module of an earlier release. It has no contents of its own."""
@@ -39,10 +41,11 @@ class OldModule(ModuleType):
             return sorted(names | {old for old, new in renamed.items() if new in names})
         if not name.startswith("__"):
             for module in modules:
-                value = vars(module).get(
-                    renamed.get(name, name), vars(module).get(name, self) if name in PROPERTIES else self
-                )
-                if value is not self and not (isinstance(value, ModuleType) and value.__name__.startswith("logproof.")):
+                # Some specs still have a property under the name that others have given up.
+                fallback = vars(module).get(name, _MISSING) if name in PROPERTIES else _MISSING
+                value = vars(module).get(renamed.get(name, name), fallback)
+                is_own_module = isinstance(value, ModuleType) and value.__name__.startswith("logproof.")
+                if value is not _MISSING and not is_own_module:
                     return value
         raise AttributeError(f"module {self.__name__!r} has no attribute {name!r}; see {modules[0].__name__}")
 
@@ -56,7 +59,7 @@ def places_of(name: str) -> list[str]:
 
 def moved_to(name: str) -> str | None:
     """Today's name of a module of `logproof` that has moved."""
-    if not name.startswith("logproof."):  # every import of a program is asked about
+    if not name.startswith("logproof."):  # this is called for every import of a program
         return None
     for old, new in MOVED.items():
         if f"{name}.".startswith(f"logproof.{old}."):

@@ -19,7 +19,9 @@ from logproof.reproductions.story import Story, Trial, installed_package
 
 TRANSACTIONS = ((0, 1), (2, 3), (4, 5))
 """Even values go to partition 0, odd ones to partition 1."""
-LARGE, BYTES_MAX = 3, 1_000
+BYTES_MAX = 1_000
+"""The max.message.bytes of the topic."""
+LARGE = 3
 """The value whose record is too large for the topic."""
 READ_SECONDS = 60.0
 
@@ -37,15 +39,16 @@ async def write_and_read(trial: Trial) -> None:
     """Run the transactions, with a new producer after one has failed, and read what is committed."""
     aiokafka = import_module("aiokafka")
     topic = trial.directory.name
-    left = list(TRANSACTIONS)
-    while left:
+    pending = list(TRANSACTIONS)
+    while pending:
         async with aiokafka.AIOKafkaProducer(bootstrap_servers=trial.servers, transactional_id=topic) as producer:
-            while left and await transact(trial, producer, left.pop(0)):
+            while pending and await transact(trial, producer, pending.pop(0)):
                 pass
     settings = {"auto_offset_reset": "earliest", "isolation_level": "read_committed"}
     async with aiokafka.AIOKafkaConsumer(topic, bootstrap_servers=trial.servers, **settings) as consumer:
         with trial.history.call("drain", topic, client="consumer") as call:
-            call.ok(values := await read_all(trial, consumer))
+            values = await read_all(trial, consumer)
+            call.ok(values)
     trial.report(f"a consumer with read_committed reads {sorted(values)}")
 
 

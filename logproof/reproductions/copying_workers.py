@@ -61,5 +61,6 @@ def copy_with_faust(case: str, directory: Path, servers: list[str]) -> None:
 
 
 if __name__ == "__main__":
-    copy = copy_with_bytewax if sys.argv[1] == "bytewax" else copy_with_faust
-    copy(sys.argv[2], Path(sys.argv[3]), sys.argv[4:])
+    framework, round_case, folder, *addresses = sys.argv[1:]
+    copy = copy_with_bytewax if framework == "bytewax" else copy_with_faust
+    copy(round_case, Path(folder), addresses)

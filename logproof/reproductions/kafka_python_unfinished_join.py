@@ -74,7 +74,8 @@ def read(trial: Trial, consumer: Any, wanted: Collection[int], timeout_ms: int |
     end = now() + WATCH_SECONDS
     while missing and now() < end:
         if timeout_ms is None:
-            records = [record for record in (next(consumer, None),) if record is not None]
+            record = next(consumer, None)
+            records = [] if record is None else [record]
         else:
             records = [record for batch in consumer.poll(timeout_ms).values() for record in batch]
         for record in records:

@@ -23,7 +23,9 @@ from logproof.systems.applications.process import last_lines
 from logproof.systems.faults.process import Process
 
 VALUES = (1, 2, 3, 4, 5, 6)
-LARGE, BYTES_MAX = 3, 1_000
+BYTES_MAX = 1_000
+"""The max.message.bytes of the output."""
+LARGE = 3
 """The value whose record is too large for the output."""
 WAIT_SECONDS = 120.0
 COMMIT_SECONDS = 6.0
@@ -86,7 +88,8 @@ def play(framework: str, trial: Trial) -> None:
     """Play one round. In the control, no record is too large. With the remedy, the process ends at a failed write."""
     with ExitStack() as stack:
         pipeline = Pipeline(framework, trial, stack)
-        if not pipeline.copies(b"first", process := pipeline.start()):
+        process = pipeline.start()
+        if not pipeline.copies(b"first", process):
             raise NoVerdict(f"the process has ended: {last_lines(trial.directory / 'output.txt')}")
         with ExitStack() as calls:
             for value in VALUES:
@@ -103,7 +106,8 @@ def play(framework: str, trial: Trial) -> None:
         if not pipeline.copies(b"last", pipeline.start()):
             raise NoVerdict(f"the second process has ended: {last_lines(trial.directory / 'output.txt')}")
         with trial.history.call("drain", "pipeline", client="consumer") as call:
-            call.ok(copied := [int(value) for value in pipeline.copied if value.strip().isdigit()])
+            copied = [int(value) for value in pipeline.copied if value.strip().isdigit()]
+            call.ok(copied)
         trial.report(f"after the limit is raised and the process restarted, the output has {copied}")
 
 

@@ -90,13 +90,17 @@ def as_tuple(names: str | Sequence[str]) -> tuple[str, ...]:
 
 def lines_of_records(records: Iterable[object]) -> list[tuple[str, bytes]]:
     """Each payload with its place. Raises UserError if there are none."""
-    data = (
-        record if isinstance(record, bytes) else (record if isinstance(record, str) else json.dumps(record)).encode()
-        for record in records
-    )
-    if not (lines := [(f"records[{number}]", line) for number, line in enumerate(data)]):
+    lines = [(f"records[{number}]", _payload_of(record)) for number, record in enumerate(records)]
+    if not lines:
         raise UserError("assert_app_holds: records is empty; give six to ten payloads")
     return lines
+
+
+def _payload_of(record: object) -> bytes:
+    if isinstance(record, bytes):
+        return record
+    text = record if isinstance(record, str) else json.dumps(record)
+    return text.encode()
 
 
 def is_on_event_loop() -> bool:

@@ -24,7 +24,7 @@ SECONDS_MAX: Final = 3600.0
 
 
 class BrokerThread:
-    """A test may block, or have an event loop, while this one runs."""
+    """Runs the brokers in a thread of their own, so that a test may block, or have its own event loop."""
 
     def __init__(self, port: int = 0) -> None:
         self._port = port

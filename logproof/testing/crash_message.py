@@ -36,7 +36,7 @@ def draw_crash(program: RecordedProgram, crash: Crash, broken: int | None = None
     if broken is not None and program.acknowledged[broken][0] == 0:
         # Files that were only begun after the acknowledgement would look like the cause.
         relevant = {path for path, _ in (*program.before, *crash.left)}
-        written = tuple(file for file in written if file[0] in relevant)
+        written = tuple((path, content) for path, content in written if path in relevant)
     yield from format_image(crash.left, written)
     if broken is not None:
         yield describe_broken(program, broken)

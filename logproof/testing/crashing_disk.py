@@ -196,9 +196,10 @@ class CrashingDisk:
     def _check(self, check: RecoveryCheck, crashes: Sequence[tuple[RecordedProgram, Crash]]) -> None:
         """Check what some crashes, one after the other, have left in the folder."""
         __tracebackhide__ = True
-        last = crashes[-1][1]
+        first_program, _ = crashes[0]
+        _, last = crashes[-1]
         try:
-            run_check(check, crashes[0][0], last.acknowledged)
+            run_check(check, first_program, last.acknowledged)
         except Exception as error:
             self._kept.mkdir(exist_ok=True)
             write_folder(self._kept, last.left)

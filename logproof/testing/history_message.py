@@ -119,7 +119,8 @@ def describe_anomalies(history: History, result: CheckResult, names: Sequence[st
     rest = {name: evidence for name, evidence in anomalies.items() if name not in reported}
     if result.account is not None and not {*OF_ACCOUNTS, "lost_write"}.isdisjoint(rest):
         yield from map(printable, describe_account(result.account, everything=False))
-    yield from map(printable, suggestions(result)) if anomalies else ()
+    if anomalies:
+        yield from map(printable, suggestions(result))
     for name, evidence in rest.items():
         yield f"{name} ({len(evidence):,}): {EXPLANATIONS[name]}"
         yield from (f"  {format_evidence(piece)}" for piece in evidence[:SHOWN])

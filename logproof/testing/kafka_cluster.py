@@ -92,15 +92,17 @@ class KafkaCluster:
 
     def write(self, topic: str, values: Iterable[Value], key: Value = None, partition: int | None = None) -> int:
         """Append records with one key, as one batch. Returns the first offset. The partition follows from the key."""
-        if isinstance(values, str | bytes) or not (entries := [(as_bytes(key), as_bytes(value)) for value in values]):
+        is_single_value = isinstance(values, str | bytes)
+        entries = [] if is_single_value else [(as_bytes(key), as_bytes(value)) for value in values]
+        if not entries:
             raise UserError(f"kafka_cluster.write({topic!r}, {values!r}): give a list of one or more values")
 
         async def write() -> int:
             ids = self._control.partitions(topic)
-            known = as_bytes(key)
+            key_bytes = as_bytes(key)
             index = partition
             if index is None:
-                index = 0 if known is None else partition_of(known, len(ids))
+                index = 0 if key_bytes is None else partition_of(key_bytes, len(ids))
             batch = self._control.batch_of(entries)
             sends = self._recording.send(self._recording.key_of(topic, ids[0], index), batch)
             offset = await self._control.write(topic, index, batch)
@@ -230,6 +232,7 @@ class KafkaCluster:
 
     async def _intercept(self, call: Call, serve: Serve) -> Fields | None:
         planned = self._planned.get(call.api)
+        # Only a fetch with records gets a fault. While it waits for them, another one may take that fault.
         if not planned or (call.api == "Fetch" and not (has_records(await serve()) and planned)):
             return await self._recording.intercept(call, serve)
         call.refusal = planned.pop(0)

@@ -96,7 +96,7 @@ class InterleaveHooks:
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_setup(self, item: pytest.Item) -> None:
-        """The other plugins wrap the functions later, so that they run on a loop of theirs."""
+        """Keep the original functions, before other plugins wrap them to run on an event loop of theirs."""
         if isinstance(item, pytest.Function) and item.get_closest_marker("interleave"):
             definitions = chain.from_iterable(item._fixtureinfo.name2fixturedefs.values())
             functions: dict[object, Callable[..., Any]] = {item: item.obj}
@@ -121,7 +121,7 @@ class InterleaveHooks:
 
     @pytest.hookimpl(wrapper=True, trylast=True)
     def pytest_pyfunc_call(self, pyfuncitem: pytest.Function) -> Generator[None, object, object]:
-        """All plugins leave a plain function to pytest."""
+        """Replace the test with a plain function that runs all seeds. No async plugin takes over such a function."""
         __tracebackhide__ = True
         if UNWRAPPED not in pyfuncitem.stash:
             return (yield)

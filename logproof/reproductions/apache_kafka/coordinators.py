@@ -32,12 +32,14 @@ TRIES = 300
 def partition_of(name: str) -> int:
     """The partition of the internal topic for a group or another name."""
     value = string_hash(name)
-    return min(value, (1 << 32) - value) % PARTITIONS
+    magnitude = min(value, (1 << 32) - value)  # of the hash as Java's signed int
+    return magnitude % PARTITIONS
 
 
 def name_in(partition: int, stem: str) -> str:
     """The first name that starts with `stem` and belongs to a partition."""
-    return next(name for number in count() if partition_of(name := f"{stem}-{number}") == partition)
+    names = (f"{stem}-{number}" for number in count())
+    return next(name for name in names if partition_of(name) == partition)
 
 
 def retry(request: Callable[[], T]) -> T:
@@ -65,7 +67,8 @@ def bring_home(cluster: KafkaCluster, topic: str) -> None:
     """Make the home broker the leader of both partitions, and wait until it has loaded them."""
     home = cluster.brokers[HOME]
     for partition in (SLOW, FAST):
-        if requests.describe_topic(home.port, topic)[1][partition].leader != HOME:
+        _, partitions = requests.describe_topic(home.port, topic)
+        if partitions[partition].leader != HOME:
             begin = home.log.end()
             move(cluster, topic, partition, HOME)
             wait_until_loaded(home, topic, partition, begin)

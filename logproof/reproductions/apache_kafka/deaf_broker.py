@@ -82,7 +82,7 @@ def measure_delay(stage: Stage, topic: str) -> float:
     broker_0 = stage.brokers[0]
     stage.cluster.delete_topic(topic, broker_0)
     begin = now()
-    leader = 2 - find_leader(stage, broker_0)
+    leader = 2 - find_leader(stage, broker_0)  # the other one of the brokers 0 and 2
     elect(stage, leader)
     wait_for_leader(stage, leader, broker_0)
     return now() - begin
@@ -95,7 +95,8 @@ def elect(stage: Stage, leader: int) -> None:
 
 def find_leader(stage: Stage, broker: Broker) -> int:
     """The leader, as far as a broker knows."""
-    return requests.describe_topic(broker.port, stage.topic)[1][0].leader
+    _, partitions = requests.describe_topic(broker.port, stage.topic)
+    return partitions[0].leader
 
 
 def wait_for_leader(stage: Stage, leader: int, broker: Broker) -> None:

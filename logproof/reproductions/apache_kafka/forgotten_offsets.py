@@ -19,7 +19,8 @@ from logproof.systems.kafka_client import requests
 
 OFFSETS = "__consumer_offsets"
 FILLER = "filler"
-COMMITS, COMMITS_AT_ONCE = 1_000_000, 2_000
+COMMITS_AT_ONCE = 2_000
+COMMITS = 1_000_000
 """This many commits of another group make a partition take seconds to load."""
 
 

@@ -55,7 +55,8 @@ def play(stage: Stage) -> None:
     """Play one round. In the control, the partition moves only once. The remedy is share.auto.offset.reset=earliest."""
     stage.create_topic((1, 2, 0))
     topic = share_state.topic_id(stage.cluster.endpoint, stage.topic)
-    group = next(name for n in count() if partition_of(f"{(name := f'group-{n}')}:{topic}:0") == FAST)
+    names = (f"group-{number}" for number in count())
+    group = next(name for name in names if partition_of(f"{name}:{topic}:0") == FAST)
     home = stage.brokers[HOME]
     away = stage.brokers[AWAY]
     if stage.has_remedy:

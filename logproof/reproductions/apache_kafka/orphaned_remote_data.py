@@ -48,13 +48,13 @@ def play(stage: Stage) -> None:
         else:
             stage.crash_and_delete_topic(broker_0)
         stage.cluster.wait_until_up()
-        begun = now()
+        start = now()
         stage.cluster.delete_topic(other, broker_1)
         if not wait_until(lambda: not segments(other), COPY_SECONDS):
             raise NoVerdict("the segments of another topic, whose leader was up, were not deleted either")
-        taken = now() - begun
-        stage.report(f"all brokers are up; another topic is deleted, and loses its remote segments after {taken:.1f} s")
-        wait_until(lambda: not segments(stage.topic), max(PATIENCE * taken, PATIENCE_SECONDS_MIN))
+        delay = now() - start
+        stage.report(f"all brokers are up; another topic is deleted, and loses its remote segments after {delay:.1f} s")
+        wait_until(lambda: not segments(stage.topic), max(PATIENCE * delay, PATIENCE_SECONDS_MIN))
 
     stage.write("operator", register, 0, delete)
     left = stage.read("operator", register, lambda: segments(stage.topic))

@@ -39,22 +39,23 @@ def play(stage: Stage) -> None:
     stage.enqueue(RECORDS)
     stage.report("broker 0 leads; the share group has accepted records 0 to 9, and 10 to 19 have come")
 
-    begin = broker_1.log.end(), broker_0.log.end()
+    begin_1 = broker_1.log.end()
+    begin_0 = broker_0.log.end()
     Event().wait(PARKED_SECONDS)
     broker_0.pause()
     Event().wait(PARKED_SECONDS)
     stage.cluster.move_leadership((stage.topic, 0), (1, 0, 2), broker_1)
-    broker_1.log.wait_for(rf"Leader {partition} .*starts at leader epoch", begin[0])
+    broker_1.log.wait_for(rf"Leader {partition} .*starts at leader epoch", begin_1)
     if stage.is_control:
         broker_0.resume()
-        broker_0.log.wait_for(rf"Follower {partition} .*starts at leader epoch", begin[1])
+        broker_0.log.wait_for(rf"Follower {partition} .*starts at leader epoch", begin_0)
     if not stage.share_member(group, broker_0).accept(RECORDS, WAIT_SECONDS):
         raise NoVerdict("the records were not accepted while broker 1 led")
     stage.report("broker 0 pauses; broker 1 is elected, and confirms that records 10 to 19 are accepted")
 
     stage.cluster.move_leadership((stage.topic, 0), (0, 1, 2), broker_1)
     broker_0.resume()
-    broker_0.log.wait_for(rf"Leader {partition} .*starts at leader epoch", begin[1])
+    broker_0.log.wait_for(rf"Leader {partition} .*starts at leader epoch", begin_0)
     stage.report("broker 0 is elected again, and goes on")
     stage.enqueue(LATER)
     received = stage.share_member(group).drain(LATER)

@@ -19,9 +19,9 @@ LATER = 2
 
 def play(stage: Stage) -> None:
     """One round. In the control, the broker is back before the commit. With the remedy, another replica takes over."""
-    zero, *others = stage.brokers
+    broker_0, *others = stage.brokers
     stage.create_topic((0, 1, 2) if stage.has_remedy else (0,), {"min.insync.replicas": "1"})
-    producer = stage.client(replace(CLIENT, transactional=True), zero)
+    producer = stage.client(replace(CLIENT, transactional=True), broker_0)
 
     def wait_for_leader(*, is_zero: bool) -> None:
         for through in others:
@@ -39,7 +39,7 @@ def play(stage: Stage) -> None:
         stage.report("broker 0 is back")
 
     def shut_down() -> None:
-        zero.stop(STOP_SECONDS)
+        broker_0.stop(STOP_SECONDS)
         wait_for_leader(is_zero=False)
         stage.report("a transaction has written a record to broker 0, which then shuts down")
         if stage.is_control:

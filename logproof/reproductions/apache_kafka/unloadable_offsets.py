@@ -118,9 +118,9 @@ def play_absence(stage: Stage, protocol: GroupProtocol, meanwhile: Change) -> No
     producer.send(stage.key, AFTER)
     bystander.reopen()
     bystander.assign(stage.key)
-    came = bystander.poll_until(stage.key, AFTER.stop, RESPONSE_SECONDS)
-    stage.report(f"another group's consumer restarts, and gets {'all' if came else 'none'} of the new records")
-    if came != is_loaded:
+    has_read_all = bystander.poll_until(stage.key, AFTER.stop, RESPONSE_SECONDS)
+    stage.report(f"another group's consumer restarts, and gets {'all' if has_read_all else 'none'} of the new records")
+    if has_read_all != is_loaded:
         raise NoVerdict("the consumer was slow, or the broker has loaded the offsets after all")
 
 

@@ -74,7 +74,7 @@ class Members:
         return "; ".join(parts)
 
     def wait_until(self, condition: Callable[[], object]) -> None:
-        """Raises NoVerdict if a step of the story does not happen."""
+        """Wait for the next step of the story. Raises NoVerdict if it does not happen."""
         if not wait_until(condition, WAIT_SECONDS):
             raise NoVerdict(f"the members do not get to the next step: {self.describe()}")
 

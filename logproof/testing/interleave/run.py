@@ -62,7 +62,7 @@ class Run:
         self._loop.set_exception_handler(self._note_unhandled)
 
     def play(self) -> None:
-        """Raises NoVerdict, and what ends a test without a failure, such as a skip."""
+        """Run the test once. Raises NoVerdict, and what ends a test without a failure, such as a skip."""
         sockets = open_sockets()
         with enter(self.world), without_garbage_collection():
             try:
@@ -88,8 +88,11 @@ class Run:
         """The kind of the error and its line, which shrinking must keep."""
         assert self.error is not None
         frames = [(frame, line) for frame, line in traceback.walk_tb(self.error.__traceback__) if is_users_frame(frame)]
-        place = f" at {describe_line(frames[-1][0].f_code.co_filename, frames[-1][1])}" if frames else ""
-        return f"{type(self.error).__name__}{place}"
+        kind = type(self.error).__name__
+        if not frames:
+            return kind
+        frame, line = frames[-1]
+        return f"{kind} at {describe_line(frame.f_code.co_filename, line)}"
 
     async def _test(self) -> None:
         __tracebackhide__ = True
@@ -194,7 +197,7 @@ def is_failed_assertion(error: BaseException | None) -> bool:
 
 @contextmanager
 def without_garbage_collection() -> Iterator[None]:
-    """When finalizers run would depend on all that the process has done before."""
+    """Disable the collector, since the timing of finalizers would depend on all that the process has done before."""
     was_enabled = gc.isenabled()
     gc.disable()
     try:

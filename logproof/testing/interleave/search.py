@@ -37,7 +37,8 @@ from logproof.testing.kept_files import shorten_path
 FUZZER: Final = "interleave"
 SEEDS: Final = 100
 DELAY_SECONDS: Final = 0.02
-SHRINKING_STEPS, SHRINKING_RUNS_MIN = 20_000, 10
+SHRINKING_RUNS_MIN = 10
+SHRINKING_STEPS = 20_000
 """A long run gets fewer attempts, so that shrinking takes a few seconds."""
 STEPS_SHOWN: Final = 40
 PASSES: Final = Property("test", "passes", "the test passes", "clients")

@@ -13,7 +13,8 @@ from logproof.reproductions.apache_kafka.reproduction import KafkaReproduction
 from logproof.reproductions.apache_kafka.stage import Stage
 from logproof.reproductions.rounds import NoVerdict
 
-FIRST, IN_FLIGHT = range(1), range(1, 6)
+FIRST = range(1)
+IN_FLIGHT = range(1, 6)
 """The idempotent producer has at most five batches in flight."""
 SUSPENDED_SECONDS = 31.0
 """Longer than request.timeout.ms, which is 30 s."""

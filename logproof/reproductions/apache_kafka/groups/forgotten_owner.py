@@ -67,10 +67,10 @@ def share_partitions(stage: Stage, members: GroupMembers) -> None:
 def record_owners(recorder: Recorder, topic: str, lines: Iterable[str]) -> None:
     """Record who took and gave up which partition, as a mutex for each partition."""
     for line in lines:
-        words = line.split()
-        function = "acquire" if words[1] == "takes" else "release"
+        member, verb, *_, partition = line.split()
+        function = "acquire" if verb == "takes" else "release"
         for kind in ("invoke", "ok"):
-            recorder.record(Event(kind, words[0], function, fields={"key": format_key(topic, int(words[-1]))}))
+            recorder.record(Event(kind, member, function, fields={"key": format_key(topic, int(partition))}))
 
 
 REPRODUCTION = KafkaReproduction(play)

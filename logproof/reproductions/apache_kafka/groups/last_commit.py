@@ -30,13 +30,13 @@ def prepare_group(stage: Stage, *avoided: Broker) -> RecordedClient:
 
     Broker 0 is the coordinator of all groups, and broker 1 will be after the next election.
     """
-    zero = stage.brokers[0]
+    broker_0 = stage.brokers[0]
     group = f"group-of-{stage.topic}"
     stage.create_topic((0, 1, 2))
-    coordinators.retry(lambda: requests.find_coordinator(zero.port, group))
-    stage.cluster.move_leadership((OFFSETS, 0), (0, 1, 2), zero)
-    coordinators.retry(lambda: requests.commit_offsets(zero.port, "another-group", stage.topic, [0]))
-    requests.reassign(zero.port, OFFSETS, 0, (1, 0, 2))
+    coordinators.retry(lambda: requests.find_coordinator(broker_0.port, group))
+    stage.cluster.move_leadership((OFFSETS, 0), (0, 1, 2), broker_0)
+    coordinators.retry(lambda: requests.commit_offsets(broker_0.port, "another-group", stage.topic, [0]))
+    requests.reassign(broker_0.port, OFFSETS, 0, (1, 0, 2))
 
     producer = stage.client()
     settings = replace(CLIENT, group=group, offset_reset="latest", isolation="read_uncommitted")

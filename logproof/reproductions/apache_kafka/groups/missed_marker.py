@@ -111,12 +111,11 @@ def play(stage: Stage) -> None:
     producer.send(stage.key, AFTER)
     reader = stage.client(replace(CLIENT, group=group))
     reader.assign(stage.key)
-    came = reader.poll_until(stage.key, AFTER.stop, RESPONSE_SECONDS)
-    if not came and not open_at(stage, 0):
+    has_read_all = reader.poll_until(stage.key, AFTER.stop, RESPONSE_SECONDS)
+    if not has_read_all and not open_at(stage, 0):
         raise NoVerdict("the consumer was slow, since broker 0 knows of no open transaction")
-    stage.report(
-        f"broker 0 is elected; a consumer of the group starts, and gets {'all' if came else 'none'} of the records"
-    )
+    amount = "all" if has_read_all else "none"
+    stage.report(f"broker 0 is elected; a consumer of the group starts, and gets {amount} of the records")
 
 
 def remove_marker(stage: Stage) -> None:
