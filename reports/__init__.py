@@ -1,1 +1,1 @@
-"""How results are presented: drawings of counterexamples and histories, the gallery, and the command line."""
+"""How results are presented: drawings of counterexamples and histories, the gallery, and HTML pages."""

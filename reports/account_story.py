@@ -45,9 +45,9 @@ class AccountTable:
 
 def table_of(account: Account, *, everything: bool) -> AccountTable:
     """The table of an account. If it is long, the rows with the most missed and unread messages are kept."""
-    worst = sorted(account.balances, key=lambda row: (-row.missed, -row.not_read_yet))[
-        : None if everything else ROWS_MAX
-    ]
+    worst = sorted(account.balances, key=lambda row: (-row.missed, -row.not_read_yet))
+    if not everything:
+        worst = worst[:ROWS_MAX]
     shown = sorted(worst, key=lambda row: (row.topic, row.group or ""))
     columns = COLUMNS | {name: text for name, text in RARE_COLUMNS.items() if any(getattr(row, name) for row in shown)}
     rows = ((row.topic, row.group or "(nobody)", *(f"{getattr(row, name):,}" for name in columns)) for row in shown)
@@ -57,9 +57,14 @@ def table_of(account: Account, *, everything: bool) -> AccountTable:
 def worst_group(account: Account) -> str:
     """Which group has missed the most, in a sentence without its full stop."""
     row, *others = sorted((row for row in account.balances if row.missed), key=lambda row: -row.missed)
-    name = str(row.group).strip("()") if str(row.group).startswith("(") else f"group {row.group}"
+    name = _describe_group(str(row.group))
     more = f" ({quantity(len(others), 'other row')} of the table too)" if others else ""
     return f"{name} missed {row.missed:,} of {quantity(row.acknowledged, 'acknowledged message')} of {row.topic}{more}"
+
+
+def _describe_group(group: str) -> str:
+    """A group in a sentence. A text in parentheses is a description already, and no name."""
+    return group.strip("()") if group.startswith("(") else f"group {group}"
 
 
 def suggestions(result: CheckResult) -> Iterator[str]:
@@ -90,11 +95,7 @@ def _describe_repeats(account: Account, shown: int | None) -> Iterator[str]:
     option = "To fail on that, use --fail-on order,"
     for evidence in account.rewinds[:shown]:
         where = f"index {evidence['reader']}" if isinstance(evidence["reader"], int) else evidence["reader"]
-        name = (
-            str(evidence["group"]).strip("()")
-            if str(evidence["group"]).startswith("(")
-            else f"group {evidence['group']}"
-        )
+        name = _describe_group(str(evidence["group"]))
         yield (
             f"The {name} had committed {evidence['committed']} of {format_name(evidence['key'])}, and went on at "
             f"{evidence['offset']} ({where}){_and_more(len(account.rewinds), shown)}. {option}offset_rewind."

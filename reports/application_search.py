@@ -18,7 +18,7 @@ EVENTS_SHOWN: Final = 16
 
 
 def first_few(names: Sequence[str]) -> str:
-    """The first few."""
+    """The first few names, each shortened, and how many more there are."""
     more = f" and {len(names) - SHOWN_MAX} more" if len(names) > SHOWN_MAX else ""
     return ", ".join(name[:60] for name in names[:SHOWN_MAX]) + more
 
@@ -92,13 +92,14 @@ def shown_events(outcome: TrialResult) -> Iterator[str]:
 
 
 def lines_of(search: Search) -> Iterator[str]:
-    """For a terminal, or for the message of a test."""
+    """The report as text: for a terminal, or for the message of a test."""
     yield f"{search.verdict}: {printable(headline(search))}"
     findings = list(search.findings)
     for number, finding in enumerate(findings):
         outcome = finding.outcome
         cause = cause_of(search.task, finding.outcome)
-        yield from [f"also: {printable(describe(search.task, outcome))}"] if number else []
+        if number > 0:
+            yield f"also: {printable(describe(search.task, outcome))}"
         yield from (f"  fault: {fault}" for fault in outcome.happened or ["none"])
         if earlier := outcome.script.rounds[:-1]:
             content = "messages and faults" if any(earlier) else "messages"
@@ -108,8 +109,11 @@ def lines_of(search: Search) -> Iterator[str]:
             yield f"  what was seen: {printable(outcome.symptom.seen)}"
         yield f"  the cause: {cause.name}"
         yield f"  the usual fix: {cause.fix}"
-        yield from [f"  its logs and topics: {printable(outcome.directory)}"] if outcome.directory else []
-        yield from ["", *shown_events(outcome), ""] if not number else [""]
+        if outcome.directory:
+            yield f"  its logs and topics: {printable(outcome.directory)}"
+        if number == 0:
+            yield from ("", *shown_events(outcome))
+        yield ""
     yield from (f"  Note: {printable(note)}." for note in list(search.notes))
     yield from (f"  {line}" for line in search.scope.lines())
     if findings and findings[0].outcome.printed:

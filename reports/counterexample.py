@@ -23,7 +23,16 @@ from logproof.specs.language import Eventually, Record, Refinement
 from logproof.specs.language.instance import FIXED, Instance
 from logproof.specs.language.schema import struct_of
 
+ASSERTION, RANGE = FAULTS
+SHARED_COLUMN = 2
+"""The column after the step and the action. It has the fields that belong to no replica."""
 WIDTH = 120
+# ANSI codes
+BOLD = "1"
+BOLD_RED = "1;31"
+DIM = "2"
+CYAN = "36"
+
 LOOP_MARGIN = "│ "
 STEP_WIDTH = len("step" + SEPARATOR)
 
@@ -49,8 +58,8 @@ def draw(instance: Instance, violated: Violated, look: Look | None = None) -> st
     lines = [line for text in header(instance, violated) for line in _wrap_indented(text, look.width)]
     lines += ["", *_table(instance, violated.trace, look), ""]
     last = [line for text in ending(instance, violated) for line in _wrap_indented(text, look.width)]
-    red = _style("1;31", look)
-    return "\n".join([_style("1", look)(lines[0]), *lines[1:], *(red(line) for line in last)]) + "\n"
+    red = _style(BOLD_RED, look)
+    return "\n".join([_style(BOLD, look)(lines[0]), *lines[1:], *(red(line) for line in last)]) + "\n"
 
 
 def _wrap_indented(text: str, width: int) -> list[str]:
@@ -71,17 +80,19 @@ def header(instance: Instance, violated: Violated) -> list[str]:
     """The spec, its variant, bounds and ablations, what is violated, and the description of this property."""
     variant = [] if instance.variant.name == FIXED else [f"injected bug {instance.variant.name}"]
     bounds = [" ".join(f"{name}={value}" for name, value in instance.bounds.items())] if instance.bounds else []
-    return [
+    lines = [
         ", ".join([instance.spec.name, *variant, *bounds]),
         *describe_ablations(instance),
         _what_and_when(violated),
-        *(f"  {sentence}" for sentence in [promise_of(instance, violated.broken)] if sentence),
     ]
+    if sentence := promise_of(instance, violated.broken):
+        lines.append(f"  {sentence}")
+    return lines
 
 
 def _what_and_when(violated: Violated) -> str:
     steps = quantity(violated.trace.depth, "step")
-    problem = {DEADLOCK: "deadlock", FAULTS[0]: "an assertion fails", FAULTS[1]: "a field leaves its range"}
+    problem = {DEADLOCK: "deadlock", ASSERTION: "an assertion fails", RANGE: "a field leaves its range"}
     return f"{problem.get(violated.broken, f'{violated.broken} is violated')} after {steps}"
 
 
@@ -89,7 +100,7 @@ def promise_of(instance: Instance, broken: str) -> str:
     """The first sentence of a property's description, or a generated one if it has none."""
     promise = properties(instance.spec).get(broken)
     if promise is None:
-        return {DEADLOCK: "Some action is always enabled."}.get(broken, "")
+        return "Some action is always enabled." if broken == DEADLOCK else ""
     if promise.kind == "refinement":
         return f"Every step is a step of {cast('Refinement', promise.source).upper.name}, or a stutter."
     return promise.first_sentence
@@ -100,7 +111,7 @@ def ending(instance: Instance, violated: Violated) -> list[str]:
     promise = properties(instance.spec).get(violated.broken)
     trace = violated.trace
     if violated.broken in FAULTS:
-        problem = "fails an assertion" if violated.broken == FAULTS[0] else "leaves a range"
+        problem = "fails an assertion" if violated.broken == ASSERTION else "leaves a range"
         who = f"a property of the state after step {trace.depth}" if trace.fault is None else f"step {trace.depth}"
         words = trace.fault or violated.detail
         return [f"{who} {problem}" + (f": {words}" if words else "")]
@@ -175,17 +186,17 @@ def _table(instance: Instance, trace: Trace, look: Look) -> list[str]:
         before = entry.state
     head = tuple(map(printable, head))
     rows = [tuple(map(printable, row)) for row in rows]
-    if columns.titles and not any(row[2] for row in rows):
+    if columns.titles and not any(row[SHARED_COLUMN] for row in rows):
         head = _without_shared(head)
         rows = [_without_shared(row) for row in rows]
     marked = [Row(head, " " * margin, ""), *(_mark_loop(row, index, trace.loop) for index, row in enumerate(rows))]
-    styles = [_style("2", look), _style("36", look), *(_style("", look) for _ in head[2:])]
+    styles = [_style(DIM, look), _style(CYAN, look), *(_style("", look) for _ in head[2:])]
     lines = lines_of(marked, widths_of(marked, look.width), styles)
     return lines if trace.loop is None else [*lines, _loop_end(trace)]
 
 
 def _without_shared(row: tuple[str, ...]) -> tuple[str, ...]:
-    return (*row[:2], *row[3:])
+    return (*row[:SHARED_COLUMN], *row[SHARED_COLUMN + 1 :])
 
 
 def _cells(cells: CellRenderer, before: Record | None, after: Record, look: Look) -> list[str]:

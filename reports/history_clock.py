@@ -37,5 +37,5 @@ def clock_of(history: History) -> Clock:
     if len(known) == 0:
         return Clock(history, NIL, 0)
     start = int(np.min(known))
-    span = (int(np.max(known)) - int(np.min(known))) / SECOND
+    span = (int(np.max(known)) - start) / SECOND
     return Clock(history, start, 1 if span >= 10 else 3)

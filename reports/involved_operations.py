@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from itertools import islice
 
 import numpy as np
 
@@ -72,7 +73,7 @@ def neighbours(history: History, operations: Sequence[int]) -> set[int]:
         nearest = overlapping[np.argsort(np.abs(overlapping - operation), kind="stable")]
         keys = set(_keys(history, operation).tolist())
         same = (int(other) for other in nearest if not keys.isdisjoint(_keys(history, int(other)).tolist()))
-        nearby.update(other for other, _ in zip(same, range(NEIGHBOURS_MAX), strict=False))
+        nearby.update(islice(same, NEIGHBOURS_MAX))
     return nearby - set(operations)
 
 

@@ -80,11 +80,14 @@ class CheckProgress:
     def add(self, result: Result) -> None:
         """Count a result."""
         self._done += 1
-        self._kept += result.is_kept
+        if result.is_kept:
+            self._kept += 1
         self._last = result.check.name
         if result.outcome.problem is not None:
-            self._failed += result.outcome.exit_code == 1
-            self._unknown += result.outcome.exit_code == 2
+            if result.outcome.exit_code == 1:
+                self._failed += 1
+            elif result.outcome.exit_code == 2:
+                self._unknown += 1
             is_consequence = result.outcome.breaks in self._violated or (self._violated and result.outcome.caught)
             if not is_consequence:
                 self.print_line(f"{result.check.name}: {result.outcome.problem}".partition("\n")[0])
@@ -144,12 +147,17 @@ def status_line() -> Iterator[Callable[[str], None]]:
 @contextmanager
 def text_progress() -> Iterator[tuple[Callable[[str], None], Callable[[], str]]]:
     """A function that is called with how far a command is, and one that returns this. A short command shows nothing."""
-    latest = ["starting"]
+    latest = "starting"
+
+    def update(text: str) -> None:
+        nonlocal latest
+        latest = text
+
     with status_line() as show:
         is_terminal = sys.stderr.isatty()
         report = show if is_terminal else partial(print, file=sys.stderr, flush=True)
-        with repeated(lambda: report(latest[0]), 0.2 if is_terminal else SECONDS_BETWEEN_LINES):
-            yield partial(latest.__setitem__, 0), lambda: latest[0]
+        with repeated(lambda: report(latest), 0.2 if is_terminal else SECONDS_BETWEEN_LINES):
+            yield update, lambda: latest
 
 
 @contextmanager

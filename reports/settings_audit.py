@@ -61,7 +61,7 @@ def notes_on(assessment: Assessment, client: Client | None) -> Iterator[str]:
         return
     if assessment.cluster_size == 2:
         yield "with 2 brokers, safe settings stop writes when one fails: add a third, and a replica on it"
-    if assessment.racks == 0 < assessment.brokers:
+    if assessment.racks == 0 and assessment.brokers > 0:
         yield "writes stop when one rack fails: spread the replicas over more racks"
     if setup.min_insync_replicas > setup.replicas:
         yield f"min.insync.replicas counts as {setup.replicas}; old versions of Kafka refuse every write with acks=all"
@@ -101,7 +101,7 @@ def row_of(assessment: Assessment, topics: Sequence[str], result: SettingsAudit)
 
 
 def describe_producer(producer: Producer) -> str:
-    """What matters of it."""
+    """The settings of a producer that decide what can happen to its messages."""
     retries = "" if producer.does_retry else ", no retries"
     return f"acks={producer.acks}, {'' if producer.is_idempotent else 'not '}idempotent{retries}"
 
@@ -128,16 +128,16 @@ def summary(result: SettingsAudit) -> tuple[str, str]:
     tolerated = ", ".join(
         f"{len(names):,} can {VERBS[harm]}" for harm, names in harmed.items() if names and not result.fails_on(harm)
     )
-    rest = len(result.topics_where("lost") - harmed["lost"])
+    lacking_elr = len(result.topics_where("lost") - harmed["lost"])
     verbs = [VERBS[harm] for harm in HARMS if result.fails_on(harm)]
     harms = " or ".join(", ".join(verbs).rsplit(", ", 1))
-    others = f"{rest:,} more" if counts else f"{rest:,}"
-    but = f"; {others} can lose some only for lack of eligible leader replicas" if rest else ""
-    subject = "no setting" if rest or (cluster.has_elr is None and "lost" not in result.fail_on) else "none"
+    others = f"{lacking_elr:,} more" if counts else f"{lacking_elr:,}"
+    caveat = f"; {others} can lose some only for lack of eligible leader replicas" if lacking_elr else ""
+    subject = "no setting" if lacking_elr or (cluster.has_elr is None and "lost" not in result.fail_on) else "none"
     summaries = {
         "violated": (f"of {total}, {counts} acknowledged messages" if counts else f"the settings of {total} are right")
-        + but,
-        "holds": f"{subject} of {total} can {harms} acknowledged messages{but}",
+        + caveat,
+        "holds": f"{subject} of {total} can {harms} acknowledged messages{caveat}",
         "unknown": "no risk was found, but not everything could be read" if cluster.topics else "no topic was found",
     }
     racks = set(filter(None, cluster.racks.values()))
@@ -200,6 +200,9 @@ def details_of(assessment: Assessment, topics: Sequence[str], client: Client | N
 
 def as_json(result: SettingsAudit) -> dict[str, Any]:
     cluster = result.cluster
+    unread = list(cluster.unread)
+    if cluster.features is None and cluster.features_problem:
+        unread.append(cluster.features_problem)
     return {
         "verdict": result.verdict,
         **result.scope.as_json(),
@@ -215,8 +218,7 @@ def as_json(result: SettingsAudit) -> dict[str, Any]:
         ],
         "unknown": [
             *({"topics": list(names), "reason": why} for why, names in result.unknown.items()),
-            *({"topics": [], "reason": why} for why in cluster.unread),
-            *({"topics": [], "reason": why} for why in [cluster.features_problem] if cluster.features is None and why),
+            *({"topics": [], "reason": why} for why in unread),
         ],
         "findings": [
             {"name": name, "title": BY_NAME[name].title, "feature": feature, "seen_in": list(BY_NAME[name].versions)}

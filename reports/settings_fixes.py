@@ -14,6 +14,8 @@ from logproof.checkers.results.printable import printable
 
 OWNERS: Final = ("producer", "topic", "cluster")
 MORE_BROKERS: Final = "a cluster of at least 3 brokers"
+RETRIES_MAX: Final = "2147483647"
+"""The largest int of Java, which is the default of its producer."""
 
 
 def advice_for(assessment: Assessment, client: Client | None) -> dict[str, list[str]]:
@@ -28,11 +30,11 @@ def advice_for(assessment: Assessment, client: Client | None) -> dict[str, list[
             advice["topic"] = [MORE_BROKERS]
         if name == IDEMPOTENCE and client is not None and client.resends:
             name = RETRIES
-            value = "2147483647"
+            value = RETRIES_MAX
         name = client.own_name(name) if client and remedy.owner == "producer" else name
         advice.setdefault(remedy.owner, []).append(f"{name}={value}")
     if client is not None and client.has_no_retries and assessment.setup.producer.does_retry:
-        advice.setdefault("producer", []).append(f"{client.own_name(RETRIES)}=2147483647")
+        advice.setdefault("producer", []).append(f"{client.own_name(RETRIES)}={RETRIES_MAX}")
     if client is not None and IDEMPOTENCE not in LIBRARIES[client.library].names.values():
         advice["producer"] = ["a library that can be idempotent", *advice.get("producer", [])]
     if client is not None and client.in_flight > IN_FLIGHT_MAX:
@@ -51,19 +53,25 @@ def fixes_of(result: SettingsAudit) -> list[str]:
 
 
 def _fixes_by_owner(sections: Sequence[Section], owners: Sequence[str]) -> list[str]:
-    whose: dict[tuple[str, str], dict[str, None]] = {}
+    names_by_fix: dict[tuple[str, str], dict[str, None]] = {}
     for section in sections:
         for assessment, topics in section.topics.items():
             for owner, settings in advice_for(assessment, section.client).items():
                 names = [section.client.name] if section.client and owner == "producer" else topics
-                whose.setdefault((owner, ", ".join(settings)), {}).update(dict.fromkeys(names))
+                names_by_fix.setdefault((owner, ", ".join(settings)), {}).update(dict.fromkeys(names))
+    by_owner = sorted(names_by_fix, key=lambda fix: OWNERS.index(fix[0]))
     return [
-        f"No setting replaces eligible leader replicas (KIP-966, Kafka 4): kafka-features.sh upgrade --feature {text}"
-        if owner == "cluster"
-        else f"Set for {'the topic ' if owner == 'topic' else ''}{', '.join(names)}: {text}"
-        for (owner, text), names in sorted(whose.items(), key=lambda fix: OWNERS.index(fix[0][0]))
-        if owner in owners
+        _describe_fix(owner, ", ".join(names_by_fix[owner, text]), text) for owner, text in by_owner if owner in owners
     ]
+
+
+def _describe_fix(owner: str, names: str, settings: str) -> str:
+    if owner == "cluster":
+        command = f"kafka-features.sh upgrade --feature {settings}"
+        return f"No setting replaces eligible leader replicas (KIP-966, Kafka 4): {command}"
+    if owner == "topic":
+        return f"Set for the topic {names}: {settings}"
+    return f"Set for {names}: {settings}"
 
 
 class Change(NamedTuple):

@@ -75,15 +75,17 @@ class _Heights:
 
     def widen(self, widths: Sequence[int], needs: Sequence[int], spare: int) -> list[int] | None:
         """Widen the column that saves the most lines per character. None if no column saves any."""
-        now = self.cost(widths)
-        best: tuple[float, list[int]] | None = None
+        cost = self.cost(widths)
+        best: list[int] | None = None
+        most_saved = 0.0
         for column, width in enumerate(widths):
             for more in range(1, min(spare, needs[column] - width) + 1):
                 wider = [*widths[:column], width + more, *widths[column + 1 :]]
-                saved = (now - self.cost(wider)) / more
-                if saved > 0 and (best is None or saved > best[0]):
-                    best = saved, wider
-        return best and best[1]
+                saved = (cost - self.cost(wider)) / more
+                if saved > most_saved:
+                    best = wider
+                    most_saved = saved
+        return best
 
 
 def _longest_word(cells: Sequence[str]) -> int:

@@ -112,7 +112,9 @@ def draw_timeline(timeline: Timeline, look: Look | None = None) -> str:
     drawing = _Drawing(bars, indexes, max(look.width - margin, LABEL_ROOM + LABEL_MIN), colour=look.colour)
     lines: list[str] = []
     for band in drawing.bands():
-        lines += [*([""] if lines else []), "index".ljust(margin) + band.ruler()]
+        if lines:
+            lines.append("")
+        lines.append("index".ljust(margin) + band.ruler())
         lines += [names[lane].ljust(margin) + band.lane(lane) for lane in lanes]
     lines += _notes(timeline, bars, look)
     return "\n".join(line.rstrip() for line in lines) + "\n"

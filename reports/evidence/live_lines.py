@@ -44,6 +44,12 @@ class LiveLines:
         if not decided:
             return
         for coverage in self._cover(self._results):
-            if coverage.guarantee.id in decided and (line := line_of(coverage, self._results)) not in self.shown:
-                print(*(() if self.shown else (*legend(), "")), line, sep="\n", flush=True)
-                self.shown.append(line)
+            if coverage.guarantee.id in decided:
+                self._print_once(line_of(coverage, self._results))
+
+    def _print_once(self, line: str) -> None:
+        if line in self.shown:
+            return
+        heading = [] if self.shown else [*legend(), ""]
+        print(*heading, line, sep="\n", flush=True)
+        self.shown.append(line)

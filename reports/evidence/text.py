@@ -28,7 +28,9 @@ def report(
     area = ""
     for coverage in covered:
         if coverage.guarantee.id not in detailed:
-            yield from {line_of(coverage, results)}.difference(shown)
+            line = line_of(coverage, results)
+            if line not in shown:
+                yield line
             continue
         if coverage.guarantee.area != area:
             area = coverage.guarantee.area

@@ -12,7 +12,7 @@ from logproof.checkers.history.anomalies.analysis import Analysis, analyse
 from logproof.checkers.history.anomalies.metrics import consume_counts, unseen_over_time, worst_realtime_lag
 from logproof.checkers.history.check_history import LOG, CheckResult
 from logproof.checkers.history.findings.failure_rule import Assessment
-from logproof.checkers.history.findings.losses import Losses, losses_of
+from logproof.checkers.history.findings.losses import Losses, LostMessage, losses_of
 from logproof.checkers.history.history import History
 from logproof.checkers.history.labels import label
 from logproof.checkers.history.linearizability.all_cores import Cores
@@ -62,9 +62,9 @@ def as_json(
         result["others"] = {other.model: linearizability(history, found, other) for other in found.others}
     if found.level is not None:
         result["consistency"] = consistency(history, found, shown)
-    return result | (
-        {"figures": figures(found.analysis or analyse(history, found.settings))} if arguments.verbose else {}
-    )
+    if arguments.verbose:
+        result["figures"] = figures(found.analysis or analyse(history, found.settings))
+    return result
 
 
 def consistency(history: History, result: CheckResult, shown: int | None) -> dict[str, Any]:
@@ -127,17 +127,17 @@ def losses_as_json(history: History | None, losses: Losses | None) -> dict[str, 
             {"key": group.key, "count": group.count, "fault": group.fault and group.fault.text}
             for group in losses.groups
         ],
-        "example": None
-        if lost is None or history is None
-        else {
-            "key": lost.key,
-            "value": lost.value,
-            "offset": lost.offset,
-            "successor": lost.successor,
-            "events": [
-                {"event": int(history.index[step.event]), "what": step.sentence} for step in follow(history, lost)
-            ],
-        },
+        "example": None if lost is None or history is None else _lost_message_as_json(history, lost),
+    }
+
+
+def _lost_message_as_json(history: History, lost: LostMessage) -> dict[str, Any]:
+    return {
+        "key": lost.key,
+        "value": lost.value,
+        "offset": lost.offset,
+        "successor": lost.successor,
+        "events": [{"event": int(history.index[step.event]), "what": step.sentence} for step in follow(history, lost)],
     }
 
 

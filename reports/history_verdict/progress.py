@@ -20,25 +20,24 @@ NAME_MAX = 50
 def read_progress() -> Iterator[Progress]:
     """A function that is called with how far a file is read. A short read prints nothing."""
     is_terminal = sys.stderr.isatty()
-    started = shown = now()
+    started = shown_at = now()
 
     def show(name: str, share: float | None) -> None:
-        nonlocal shown
-        is_done = share == 1 and is_terminal and shown > started
-        if is_done or now() - shown >= (SECONDS_ON_TERMINAL if is_terminal else SECONDS_ELSEWHERE):
-            shown = now()
+        nonlocal shown_at
+        is_done = share == 1 and is_terminal and shown_at > started
+        if is_done or now() - shown_at >= (SECONDS_ON_TERMINAL if is_terminal else SECONDS_ELSEWHERE):
+            shown_at = now()
             text = f"reading {printable(name[-NAME_MAX:])}"
             if share is not None:
                 text += f": {share:.0%}"
-            line = (
-                f"{CLEAR_LINE}{'checking' if is_done else text}"
-                if is_terminal
-                else f"{shown - started:6.0f} s  {text}\n"
-            )
+            if is_terminal:
+                line = CLEAR_LINE + ("checking" if is_done else text)
+            else:
+                line = f"{shown_at - started:6.0f} s  {text}\n"
             print(line, end="", file=sys.stderr, flush=True)
 
     try:
         yield show
     finally:
-        if is_terminal and shown > started:
+        if is_terminal and shown_at > started:
             print(CLEAR_LINE, end="", file=sys.stderr, flush=True)

@@ -65,7 +65,8 @@ def report(history: History | None, result: CheckResult, assessment: Assessment,
             cores={model: cores for model, cores in result.cores.items() if model != LOG},
         )
     yield from map(printable, findings(result, assessment, None if everything else SHOWN))
-    yield from () if history is None else explain_cores(history, result, everything=everything)
+    if history is not None:
+        yield from explain_cores(history, result, everything=everything)
     yield from ("", *assessment.scope(result).lines(everything=everything))
 
 
@@ -103,7 +104,8 @@ def describe_account(account: Account, *, everything: bool) -> Iterator[str]:
             yield "  " + "  ".join(
                 cell.ljust(width) if column < 2 else cell.rjust(width) for column, (cell, width) in enumerate(cells)
             )
-        yield from [f"  and {quantity(table.more, 'more row')} (--verbose shows them)"] if table.more else []
+        if table.more:
+            yield f"  and {quantity(table.more, 'more row')} (--verbose shows them)"
         yield ""
     yield from explain_table(account, everything=everything)
 

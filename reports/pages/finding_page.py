@@ -70,7 +70,8 @@ def recording_of(finding: BugReport) -> Recorded | None:
     if finding.scripts:
         steps = [step.split() for step in finding.scripts["bug"].split(";")]
         rows = (
-            (str(number), step[0], " ".join(step[1:]), number == len(steps)) for number, step in enumerate(steps, 1)
+            (str(number), client, " ".join(words), number == len(steps))
+            for number, (client, *words) in enumerate(steps, 1)
         )
         return Recorded(
             "The script that shows it, step by step.", tuple(rows), 0, (f"This violates {finding.violates}.",)

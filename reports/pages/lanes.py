@@ -65,7 +65,9 @@ def lanes_of(timeline: Timeline, core: str = "these contradict each other") -> L
     def box(bar: Bar) -> Box:
         left = columns[bar.start]
         right = width if bar.end is None else columns[bar.end] + 1
-        kinds = [*(["core"] if bar.is_core else []), *([] if bar.has_response else ["maybe"])]
+        kinds = ["core"] if bar.is_core else []
+        if not bar.has_response:
+            kinds.append("maybe")
         text = bar.label if bar.has_response else f"{bar.label} →"
         details = "\n".join(_details(timeline, clock, bar.invoke))
         return Box(_percent(left, width), _percent(right - left, width), bar.start, text, details, " ".join(kinds))

@@ -139,7 +139,9 @@ def charts_of(history: History, lost: Ints) -> RunCharts | None:
 def _round_up(value: float, factors: Sequence[float] = (1, 2, 5, 10)) -> float:
     """The next number that is one of some factors times a power of ten."""
     power = 10.0 ** floor(log10(value))
-    return float(f"{next(factor for factor in factors if factor * power >= value * 0.999999) * power:.6g}")
+    least = value * 0.999999  # so that a rounding error does not lead to the next factor
+    factor = next(factor for factor in factors if factor * power >= least)
+    return float(f"{factor * power:.6g}")
 
 
 def _functions(history: History, invokes: Ints) -> list[tuple[str, Ints]]:
