@@ -70,7 +70,10 @@ class Topic:
             reports: list[Any] = []
             payload = None if fields.get("tombstone") else str(value)
             producer.produce(
-                self.name, payload, fields.get("record_key"), on_delivery=lambda *r, to=reports: to.extend(r)
+                self.name,
+                payload,
+                fields.get("record_key"),
+                on_delivery=lambda *report, reports=reports: reports.extend(report),
             )
             if "partitions" not in fields:
                 self.recorder.record(Event("invoke", "producer", "send", [["send", self.key, value]], fields=fields))
@@ -155,21 +158,21 @@ def record_delivery(open_topic: Open) -> None:
             consumer = topic.consumer()
             process = f"consumer-{life}"
             for count, record in enumerate(topic.records(consumer), 1):
-                steps = [
-                    partial(topic.note, process, "processed", [record], group=name, delivery=stated),
-                    partial(commit, topic, consumer, process, record),
-                ]
-                steps.pop(commits_first)()
+                work = partial(topic.note, process, "processed", [record], group=name, delivery=stated)
+                commit_offset = partial(commit, topic, consumer, process, record)
+                first_step, second_step = (commit_offset, work) if commits_first else (work, commit_offset)
+                first_step()
                 if count == 3 and life < 2:
                     topic.note(process, "crash")
                     break
-                steps.pop()()
+                second_step()
             consumer.close()
 
 
 def commit(topic: Topic, consumer: Any, process: str, record: Sequence[Any]) -> None:
     """Commit the position behind a record."""
-    position = record[1] + 1
+    _, offset, _ = record
+    position = offset + 1
     fields = {"group": topic.name}
     topic.recorder.record(Event("invoke", process, "commit", {topic.key: position}, fields=fields))
     consumer.commit(offsets=[library().TopicPartition(topic.name, 0, position)], asynchronous=False)

@@ -1,11 +1,13 @@
 """Names for functions that one function made, such as a predicate for each id: verdicts must tell them apart.
 
-def at_most(limit):
-def below(s):
-return s.level <= limit
-return below
+The invariants of this spec are called below_5 and below_6:
 
-Spec(..., invariants=(at_most(5), at_most(6)))  # below_5 and below_6
+    def at_most(limit):
+        def below(s):
+            return s.level <= limit
+        return below
+
+    Spec(..., invariants=(at_most(5), at_most(6)))
 """
 
 from __future__ import annotations

@@ -31,13 +31,14 @@ def counts_from_end(index: Any) -> bool:
     """Whether an index counts from the end. Only `__getitem__` and `__setitem__` themselves may call this."""
     if not isinstance(index, int) or index >= 0:
         return False
-    frame = sys._getframe(2)
+    frame = sys._getframe(2)  # the code with the subscript
     return isinstance(index, FromEnd) or is_written_at(frame.f_code.co_filename, frame.f_code, frame.f_lasti)
 
 
 @lru_cache(maxsize=4096)
 def is_written_at(file: str, code: CodeType, offset: int) -> bool:
     """Whether the instruction at an offset is that of a subscript with a negative number."""
+    # The offset counts bytes, and each instruction has two.
     _, end_line, _, end_column = next(islice(code.co_positions(), offset // 2, None))
     linecache.checkcache(file)
     return (end_line, end_column) in ends_of_subscripts("".join(linecache.getlines(file)))

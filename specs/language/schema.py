@@ -475,7 +475,7 @@ def counted_parts(field: object, where: str) -> Counted | None:
 
 
 def resolve_counted(field: Counted, bounds: Mapping[str, int], where: str) -> Struct:
-    """The shape of such a field with given bounds."""
+    """The shape of a field that has a count and slots, with given bounds."""
     kind, holds = field.words
     element = resolve(field.element, bounds, where)
     size = number(field.size, bounds, where)
@@ -563,7 +563,7 @@ def check_kinds(shapes: Iterable[tuple[str, Shape]]) -> None:
 
 
 def scalars_in(shape: Shape) -> Iterator[Scalar]:
-    """The scalars of a shape. That of an array's elements comes once."""
+    """The scalars of a shape. An array counts as a single element."""
     if isinstance(shape, Scalar):
         yield shape
     else:
