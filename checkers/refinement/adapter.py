@@ -101,9 +101,9 @@ class ProgramInStep:
     def _call(self, name: str, function: Callable[..., Any], /, **arguments: object) -> Any:
         """Call a method, and await its result if needed. A plain method may return anything, such as an iterator."""
         __tracebackhide__ = True
-        who = f"{name_of(self._adapter)}{'.' if name else ''}{name}()"
+        call_text = f"{name_of(self._adapter)}{'.' if name else ''}{name}()"
         if isgeneratorfunction(function) or isasyncgenfunction(function):
-            raise UserError(f"{who} is a generator, whose body never runs; write it without yield")
+            raise UserError(f"{call_text} is a generator, whose body never runs; write it without yield")
         result = function(**arguments)
         if isawaitable(result) and not isfuture(result):
             self._awaited.add(name)
@@ -172,12 +172,12 @@ class ProgramInStep:
 
     def _program(self, last: str) -> str:
         """The program as a test that can be pasted."""
-        before = defaultdict(str, dict.fromkeys(self._awaited, "await "))
+        await_prefix = defaultdict(str, dict.fromkeys(self._awaited, "await "))
         head = f"{'async ' if self._awaited else ''}def test_found_by_logproof():"
-        lines = ["", head, f"    system = {before['']}{name_of(self._adapter)}()"]
+        lines = ["", head, f"    system = {await_prefix['']}{name_of(self._adapter)}()"]
         for step in self.steps:
             arguments = ", ".join(f"{name}={value!r}" for name, value in self._arguments(step).items())
-            lines.append(f"    {before[step.action]}system.{step.action}({arguments})")
+            lines.append(f"    {await_prefix[step.action]}system.{step.action}({arguments})")
         return "\n".join([*lines, *([last] if last else []), ""])
 
 
@@ -205,7 +205,7 @@ def as_python(shape: Shape, value: Any) -> object:
 
 
 def project(expected: object, actual: object) -> object:
-    """The expected value, without what the found one may leave out."""
+    """The expected value, without the fields and trailing Nones that the actual value leaves out."""
     if isinstance(expected, dict) and isinstance(actual, dict):
         if unknown := actual.keys() - expected.keys():
             raise UserError(f"state() has {sorted(unknown, key=str)} in a record that has {', '.join(expected)}")

@@ -52,12 +52,12 @@ OFFERS: Mapping[str, Callable[..., tuple[Event, ...]]] = {
 
 def batches_until(cluster: Cluster, broker: int, partition_epoch: int) -> int:
     """How many more batches of the metadata log a broker must read to know a partition epoch."""
-    left = partition_epoch - cluster.partitions[0].replicas[broker].state.partition_epoch
+    epochs_behind = partition_epoch - cluster.partitions[0].replicas[broker].state.partition_epoch
     count = 0
     for records in cluster.log[cluster.brokers[broker].metadata_offset :]:
-        if left > 0:
-            left = left - sum(isinstance(record, PartitionChange) for record in records)
-            count = count + 1
+        if epochs_behind > 0:
+            epochs_behind -= sum(isinstance(record, PartitionChange) for record in records)
+            count += 1
     return count
 
 

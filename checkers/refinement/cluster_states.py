@@ -75,6 +75,21 @@ ROOM_MAX: Final = 4096
 FAULTS: Final = 1 << 14
 """How many faults of each kind a run may have."""
 
+# Where the fields of a replica are, counted from `heads[b]`.
+HIGH_WATERMARK_AT: Final = 1
+BROKER_EPOCH_AT: Final = 2
+FOLLOWERS_AT: Final = 5
+
+FETCH_COLUMNS: Final = len(NO_FETCH)
+"""The fields of a fetch before its entries."""
+FETCH_END_OFFSET_AT: Final = 5
+ECHOED_FIELDS: Final = slice(1, 4)
+"""The fields of a fetch that its response keeps: `leader_epoch`, `broker_epoch` and `offset`."""
+ISR_REQUEST_COLUMNS: Final = 5
+METADATA_COLUMNS: Final = 3
+"""The fields of a record of the metadata log: the leader, its epoch and the ISR."""
+BLANK_METADATA: Final = (NONE, NONE, 0)
+
 
 def bounds_of(settings: Settings, replicas: int, min_insync_replicas: int, room: int = ROOM_MAX) -> dict[str, int]:
     """The bounds of the spec, with room for this many batches and changes of the partition."""
@@ -114,11 +129,11 @@ def settled_offset(partition: Partition) -> int | None:
     replicas = partition.replicas
     offset = min((replicas[number].high_watermark for number in newest.isr | newest.elr), default=0)
     is_quiet = not any(isinstance(fetch, AnyFetchResponse) for fetch in partition.fetches.values())
-    fit = all(
+    logs_fit = all(
         replica.log.intact_offset <= offset and len(replica.log.read(offset, RECORDS)) < RECORDS // 4
         for replica in replicas.values()
     )
-    return offset if is_quiet and fit else None
+    return offset if is_quiet and logs_fit else None
 
 
 class Ranks(dict[int, int]):
@@ -220,7 +235,8 @@ class PartitionStates(PartitionObserver, Journal):
         self.requests = {broker: place["requests", replica, "stage"] for broker, replica in self.index.items()}
         self.metadata = place["metadata", 0, "leader"]
         self.controller = place["controller", "partition_epoch"]
-        self.next_record, self.fetch_entries = place["next_record_id",], 2 * oracle.instance.bounds["fetch_size"]
+        self.next_record = place["next_record_id",]
+        self.fetch_entries = 2 * oracle.instance.bounds["fetch_size"]
 
     def make_room(self) -> None:
         """Go on at larger bounds, if there are any."""
@@ -246,7 +262,7 @@ class PartitionStates(PartitionObserver, Journal):
             whole.entries += self.entries(later)
             self.high_watermarks[number] = whole.passed(self.replicas[number].high_watermark)
             if isinstance(fetch := self.partition.fetches[number], ParkedFetch):
-                self.flights[number] = state.PARKED, *self.note_request(fetch.request)[1:4], NONE, 0, 0
+                self.flights[number] = state.PARKED, *self.note_request(fetch.request)[ECHOED_FIELDS], NONE, 0, 0
             elif isinstance(fetch, FetchRequest):
                 self.flights[number] = self.note_request(fetch)
         self.blank_metadata_part()
@@ -259,9 +275,7 @@ class PartitionStates(PartitionObserver, Journal):
         states = partition.state, *(replica.state for replica in replicas)
         known = [(state.partition_epoch, state.leader_epoch) for state in states]
         known += (
-            (requests[0].partition_epoch, requests[0].leader_epoch)
-            for requests in partition.requests.values()
-            if requests
+            (request.partition_epoch, request.leader_epoch) for request, _ in filter(None, partition.requests.values())
         )
         fetches = (
             fetch if isinstance(fetch, FetchRequest) else fetch.request for fetch in partition.fetches.values() if fetch
@@ -279,8 +293,8 @@ class PartitionStates(PartitionObserver, Journal):
         if changed:
             for broker, index in self.index.items():
                 epoch = self.session(broker, self.committed.broker_epochs[broker])
-                self.add((self.numbers["broker_create_replica"], index, epoch, 1, self.heads[broker] + 2, 1, epoch))
-        if changed:
+                column = self.heads[broker] + BROKER_EPOCH_AT
+                self.add((self.numbers["broker_create_replica"], index, epoch, 1, column, 1, epoch))
             writes = (number for column in changed for number in (column, 1, int(first[column])))
             fenced = self.members(self.committed.fenced)
             self.add((self.numbers["controller_create_partition"], fenced, len(changed), *writes))
@@ -312,7 +326,7 @@ class PartitionStates(PartitionObserver, Journal):
         return max(self.partition_epochs[newest.partition_epoch], self.leader_epochs[newest.leader_epoch]) + 1
 
     def use_min_isr(self, known: int) -> None:
-        """Have the next step checked by the min.insync.replicas that the node knows which takes it."""
+        """Have the next step checked with min.insync.replicas as the acting node knows it."""
         if known != (self.min_isr_changes[-1][1] if self.min_isr_changes else self.min_isr):
             self.min_isr_changes.append((len(self.journal), known))
 
@@ -344,10 +358,11 @@ class PartitionStates(PartitionObserver, Journal):
         ends = self.batch_ends[number]
         known = list[int]()
         for other in self.index:
-            end = (follower := replica.followers.get(other, UNHEARD)).log_end_offset
+            follower = replica.followers.get(other, UNHEARD)
+            end = follower.log_end_offset
             known += NONE if end is None else bisect_right(ends, end), self.session(other, follower.broker_epoch)
         return (
-            self.heads[number], 5 + len(known), bisect_right(ends, replica.log.end_offset),
+            self.heads[number], FOLLOWERS_AT + len(known), bisect_right(ends, replica.log.end_offset),
             self.whole[number].passed(replica.high_watermark), self.session(number, replica.broker_epoch),
             self.partition_epochs[replica.state.partition_epoch], bisect_right(ends, replica.epoch_start_offset),
             *known,
@@ -373,13 +388,14 @@ class PartitionStates(PartitionObserver, Journal):
         """The fetch in flight, which is a request or none."""
         if self.partition.fetches[number] is None:
             self.flights[number] = NO_FETCH
-        return (self.fetches[number], 7, *self.flights[number]), (self.fetches[number] + 7, -self.fetch_entries)
+        column = self.fetches[number]
+        return (column, FETCH_COLUMNS, *self.flights[number]), (column + FETCH_COLUMNS, -self.fetch_entries)
 
     def request_part(self, number: int) -> Part:
         """The last request for another ISR."""
         pending = self.partition.requests[number]
         if pending is None:
-            return self.requests[number], 5, state.NOTHING, 0, 0, 0, 0
+            return self.requests[number], ISR_REQUEST_COLUMNS, state.NOTHING, 0, 0, 0, 0
         request, response = pending
         new_member = min(request.isr - self.partition.states[request.partition_epoch].isr, default=number)
         epochs = (
@@ -387,14 +403,26 @@ class PartitionStates(PartitionObserver, Journal):
             self.leader_epochs[request.leader_epoch],
             self.session(new_member, request.new_member_epoch),
         )
-        return self.requests[number], 5, STAGES.get(response, state.REQUEST), self.members(request.isr), *epochs
+        return (
+            self.requests[number],
+            ISR_REQUEST_COLUMNS,
+            STAGES.get(response, state.REQUEST),
+            self.members(request.isr),
+            *epochs,
+        )
 
     def metadata_part(self, epoch: int) -> Part:
         """A record of the metadata log."""
         partition_state = self.partition.states[epoch]
         leader = NONE if partition_state.leader is None else self.index[partition_state.leader]
-        column = self.metadata + 3 * self.partition_epochs[epoch]
-        return column, 3, leader, self.leader_epochs[partition_state.leader_epoch], self.members(partition_state.isr)
+        column = self.metadata + METADATA_COLUMNS * self.partition_epochs[epoch]
+        return (
+            column,
+            METADATA_COLUMNS,
+            leader,
+            self.leader_epochs[partition_state.leader_epoch],
+            self.members(partition_state.isr),
+        )
 
     def controller_parts(self) -> tuple[Part, Part]:
         """What the controller knows, and the newest record of its log."""
@@ -407,7 +435,11 @@ class PartitionStates(PartitionObserver, Journal):
         """The records of the metadata log that every broker is past now."""
         first = self.oldest
         self.oldest = self.partition_epochs[min(replica.state.partition_epoch for replica in self.replicas.values())]
-        return self.metadata + 3 * first, 3 * (self.oldest - first), *(NONE, NONE, 0) * (self.oldest - first)
+        return (
+            self.metadata + METADATA_COLUMNS * first,
+            METADATA_COLUMNS * (self.oldest - first),
+            *BLANK_METADATA * (self.oldest - first),
+        )
 
     # -- the changes; see PartitionObserver
 
@@ -416,7 +448,8 @@ class PartitionStates(PartitionObserver, Journal):
         ends = self.batch_ends[leader]
         if self.min_isr_changes:
             self.use_min_isr(self.replicas[leader].state.min_isr)
-        epoch = self.leader_epochs[(header := log.batches[-1].header).leader_epoch]
+        header = log.batches[-1].header
+        epoch = self.leader_epochs[header.leader_epoch]
         self.ids[header.leader_epoch, header.base_offset] = number = len(self.ids)
         self.batches.append(log.batches[-1])
         ends.append(log.end_offset)
@@ -437,11 +470,12 @@ class PartitionStates(PartitionObserver, Journal):
         # filled in. Elsewhere a jump is written as it is, and the spec refuses it.
         following = self.high_watermarks[leader] + 1
         first = max(min(following, count), 1) if following != count and self.whole[leader].gap_end else count
-        self.high_watermarks[leader], action = count, self.numbers["leader_advance_high_watermark"]
+        self.high_watermarks[leader] = count
+        action = self.numbers["leader_advance_high_watermark"]
         if self.min_isr_changes:
             self.use_min_isr(self.replicas[leader].state.min_isr)
         for passed in range(first, count + 1):
-            self.add((action, self.index[leader], 1, self.heads[leader] + 1, 1, passed))
+            self.add((action, self.index[leader], 1, self.heads[leader] + HIGH_WATERMARK_AT, 1, passed))
 
     def note_request(self, request: FetchRequest) -> Part:
         """A fetch as the spec has it. At the end of a gap, the follower may not know the epoch of the last batch."""
@@ -449,7 +483,8 @@ class PartitionStates(PartitionObserver, Journal):
         epoch = self.leader_epochs[request.last_epoch]
         self.crossings.pop(request.follower, None)
         if 0 < request.offset <= whole.gap_end:
-            self.crossings[request.follower], epoch = None, whole.entries[-1]
+            self.crossings[request.follower] = None
+            epoch = whole.entries[-1]
         if self.is_resumed:
             self.high_watermarks[request.follower] = whole.passed(self.replicas[request.follower].high_watermark)
         count = bisect_right(whole.ends, request.offset)
@@ -460,20 +495,22 @@ class PartitionStates(PartitionObserver, Journal):
         request = self.partition.fetches[follower]
         assert isinstance(request, FetchRequest)
         fields = self.flights[follower] = self.note_request(request)
-        self.add((self.numbers["follower_fetch"], self.index[follower], 1, self.fetches[follower], 7, *fields))
+        self.add(
+            (self.numbers["follower_fetch"], self.index[follower], 1, self.fetches[follower], FETCH_COLUMNS, *fields)
+        )
 
     def serve_fetch(self, leader: int, follower: int, action: str = "leader_handle_fetch") -> None:
         response = self.partition.fetches[follower]
         ends = self.batch_ends[leader]
         assert isinstance(response, ParkedFetch | AnyFetchResponse)
-        request = self.flights[follower][1:4]
+        request = self.flights[follower][ECHOED_FIELDS]
         gap_end = self.whole[leader].gap_end
         entries = list[int]()
         reached = response.end_offset if isinstance(response, DivergingResponse) else response.request.offset
         arguments: tuple[int, ...] = ()
         if follower in self.crossings or (gap_end and reached <= gap_end):  # in the follower's gap or the leader's
-            action, arguments, news = self.respond_across_gap(leader, follower, response)
-            fields = news[0], *request, *news[1:], 0
+            action, arguments, (stage, epoch, end_offset) = self.respond_across_gap(leader, follower, response)
+            fields = stage, *request, epoch, end_offset, 0
         elif isinstance(response, FetchResponse):
             fields = (
                 state.RESPONSE,
@@ -498,9 +535,11 @@ class PartitionStates(PartitionObserver, Journal):
         column = self.fetches[follower]
         end = NONE if known.log_end_offset is None else bisect_right(ends, known.log_end_offset)
         self.add((
-            self.numbers[action], self.index[leader], self.index[follower], *arguments, 3, column, 7, *fields,
-            self.heads[leader] + 5 + 2 * self.index[follower], 2, end, self.session(follower, known.broker_epoch),
-            column + 7, len(entries), *entries,
+            self.numbers[action], self.index[leader], self.index[follower], *arguments, 3,
+            column, FETCH_COLUMNS, *fields,
+            self.heads[leader] + FOLLOWERS_AT + 2 * self.index[follower], 2,
+            end, self.session(follower, known.broker_epoch),
+            column + FETCH_COLUMNS, len(entries), *entries,
         ))  # fmt: skip
 
     def respond_across_gap(
@@ -541,7 +580,7 @@ class PartitionStates(PartitionObserver, Journal):
         action = "follower_take_response"
         log = whole.log
         ends = whole.ends
-        reported = self.flights[follower][5]
+        reported = self.flights[follower][FETCH_END_OFFSET_AT]
         self.flights[follower] = NO_FETCH
         arguments: tuple[int, ...] = ()
         parts: tuple[Part, ...]
@@ -567,8 +606,10 @@ class PartitionStates(PartitionObserver, Journal):
             passed = reported if crossing is not None else self.high_watermarks[follower]
             whole.unpassed_offset = 0 if passed else min(high_watermark, *ends[:1], log.end_offset)
         step = [
-            self.numbers[action], self.index[follower], *arguments, 3 + len(parts), column, 7, *NO_FETCH, column + 7,
-            -self.fetch_entries, self.heads[follower], 2, end, whole.passed(high_watermark),
+            self.numbers[action], self.index[follower], *arguments, 3 + len(parts),
+            column, FETCH_COLUMNS, *NO_FETCH,
+            column + FETCH_COLUMNS, -self.fetch_entries,
+            self.heads[follower], 2, end, whole.passed(high_watermark),
         ]  # fmt: skip
         for part in parts:
             step += part
@@ -602,8 +643,10 @@ class PartitionStates(PartitionObserver, Journal):
         self.write("fetch_is_lost", follower, (), *self.fetch_parts(follower))
 
     def read_metadata(self, number: int) -> None:
-        parts = self.broker_part(number), self.request_part(number), self.blank_metadata_part()
-        self.high_watermarks[number] = parts[0][3]
+        broker_part = self.broker_part(number)
+        parts = broker_part, self.request_part(number), self.blank_metadata_part()
+        _column, _count, *values = broker_part
+        self.high_watermarks[number] = values[HIGH_WATERMARK_AT]
         epoch = self.partition_epochs[self.replicas[number].state.partition_epoch]
         self.write("broker_read_metadata", number, (epoch,), *parts)
 
@@ -649,7 +692,8 @@ class PartitionStates(PartitionObserver, Journal):
             return
         self.widen(oracle_for(settings, index + 1, self.min_isr, self.room))
         self.brokers.append(number)
-        self.index[number], self.whole[number] = index, WholeLog(replica.log)
+        self.index[number] = index
+        self.whole[number] = WholeLog(replica.log)
         self.batch_ends[number] = self.whole[number].ends
         self.flights[number] = NO_FETCH
         self.high_watermarks[number] = 0
@@ -695,7 +739,8 @@ class PartitionStates(PartitionObserver, Journal):
         partition = self.partition
         epochs = self.partition_epochs.until(partition.state.partition_epoch)
         parts = [
-            (self.metadata, 3 * self.oldest, *(NONE, NONE, 0) * self.oldest), (self.next_record, 1, len(self.ids)),
+            (self.metadata, METADATA_COLUMNS * self.oldest, *BLANK_METADATA * self.oldest),
+            (self.next_record, 1, len(self.ids)),
             *map(self.metadata_part, epochs[self.oldest :]), *self.controller_parts(),
         ]  # fmt: skip
         for number in self.replicas:
@@ -708,9 +753,9 @@ class PartitionStates(PartitionObserver, Journal):
             parts += (first, len(held), *held), self.broker_part(number)
             parts += (
                 self.request_part(number),
-                (self.fetches[number], 7, *(NO_FETCH if fetch is None else self.flights[number])),
+                (self.fetches[number], FETCH_COLUMNS, *(NO_FETCH if fetch is None else self.flights[number])),
             )
-            parts.append((self.fetches[number] + 7, len(fetched), *fetched))
+            parts.append((self.fetches[number] + FETCH_COLUMNS, len(fetched), *fetched))
         for column, count, *values in parts:
             row[column : column + count] = values
         return row

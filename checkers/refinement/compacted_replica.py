@@ -70,11 +70,11 @@ class Replica:
         """Clean the log, and count the removed records."""
         before = self.batches_by_offset()
         self.cleaner.clean(now, cleaned_to_elsewhere)
-        left = {offset for offset, held in self.batches_by_offset().items() if held.record is not None}
-        for offset, held in before.items():
-            if offset not in left and held.record is not None:
+        kept_offsets = {offset for offset, batch in self.batches_by_offset().items() if batch.record is not None}
+        for offset, batch in before.items():
+            if offset not in kept_offsets and batch.record is not None:
                 self.removed += 1
-                self.tombstones_removed += held.header.is_control or held.record.value is None
+                self.tombstones_removed += batch.header.is_control or batch.record.value is None
 
     def restart(self, choices: Choices, now: int) -> None:
         """Flush everything, crash, and open the log again."""

@@ -51,14 +51,14 @@ class Walks:
 
 def run_walks(spec: str, seeds: range, steps: int = STEPS) -> Walks:
     """Run one walk for each seed, up to the first difference from the spec."""
-    taken = removed = tombstones = 0
+    step_count = removed = tombstones = 0
     for count, seed in enumerate(seeds, start=1):
         choices = choices_from_seed(seed)
         subject = SUBJECTS[spec](choices)
-        done = walk(subject, choices, steps)
-        taken += len(done.operations)
+        result = walk(subject, choices, steps)
+        step_count += len(result.operations)
         removed += sum(replica.removed for replica in subject.replicas)
         tombstones += sum(replica.tombstones_removed for replica in subject.replicas)
-        if done.difference is not None:
-            return Walks(count, taken, removed, tombstones, done.difference, seed)
-    return Walks(len(seeds), taken, removed, tombstones)
+        if result.difference is not None:
+            return Walks(count, step_count, removed, tombstones, result.difference, seed)
+    return Walks(len(seeds), step_count, removed, tombstones)

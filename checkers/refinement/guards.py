@@ -36,17 +36,17 @@ def find_guard(instance: Instance, state: Record, action: BoundAction, binding: 
         return trace
 
     copy = instance.struct.stored_copy(state, "state")
-    before = sys.gettrace()
+    previous_tracer = sys.gettrace()
     sys._getframe().f_trace_opcodes = True  # Python 3.12 gives no opcodes otherwise
     sys.settrace(trace)
     try:
         action.function(copy, *binding)
     finally:
-        sys.settrace(before)
+        sys.settrace(previous_tracer)
     text = ""
-    for code, taken, names in reversed(refusals):
+    for code, executed_offsets, names in reversed(refusals):
         if not text or f"{code.co_name}(" in text.partition(")")[0]:  # `not f(...)`: the guard is that of f
-            text = describe_guard(code, taken, names) or text
+            text = describe_guard(code, executed_offsets, names) or text
     return text
 
 
@@ -63,7 +63,7 @@ def describe_guard(code: CodeType, offsets: list[int], names: Mapping[str, Any])
     if guard is None:
         return ""
     alternatives = guard.values if isinstance(guard, ast.BoolOp) and isinstance(guard.op, ast.Or) else [guard]
-    held = next(
+    condition = next(
         (
             alternative
             for position in reversed(positions)
@@ -72,14 +72,15 @@ def describe_guard(code: CodeType, offsets: list[int], names: Mapping[str, Any])
         ),
         guard,
     )
-    if isinstance(held, ast.BoolOp) and isinstance(held.op, ast.And):
-        rest = [part for part in held.values if not SWITCHED_OFF.fullmatch(ast.unparse(part))] or held.values
-        held = rest[0] if len(rest) == 1 else ast.copy_location(ast.BoolOp(ast.And(), rest), held)
+    if isinstance(condition, ast.BoolOp) and isinstance(condition.op, ast.And):
+        rest = [part for part in condition.values if not SWITCHED_OFF.fullmatch(ast.unparse(part))] or condition.values
+        condition = rest[0] if len(rest) == 1 else ast.copy_location(ast.BoolOp(ast.And(), rest), condition)
+    # The path is shown from its last folder `specs` on.
     parts = (
         path.parts[len(path.parts) - 1 - path.parts[::-1].index("specs") :] if "specs" in path.parts else [path.name]
     )
-    text = f"{ast.unparse(held)} ({'/'.join(parts)}:{held.lineno})"
-    values = ", ".join(dict.fromkeys(list_values(held, names)))
+    text = f"{ast.unparse(condition)} ({'/'.join(parts)}:{condition.lineno})"
+    values = ", ".join(dict.fromkeys(list_values(condition, names)))
     return f"{text}, where {values}" if values else text
 
 
@@ -112,6 +113,7 @@ def value_of(node: ast.AST, names: Mapping[str, Any]) -> Any:
 
 def position_of(code: CodeType, offset: int) -> Position:
     """The source of an instruction."""
+    # An instruction has two bytes.
     line, end_line, column, end_column = next(islice(code.co_positions(), offset // 2, None))
     return line or 0, column or 0, end_line or 0, end_column or 0
 

@@ -79,7 +79,7 @@ class Walk:
 
 def walk(subject: Implementation, choices: Choices, steps: int) -> Walk:
     """Choose an operation this many times and perform it, up to the first difference. Disabled actions are skipped."""
-    done = list[str]()
+    operation_names = list[str]()
     before = subject.state()
     for _ in range(steps):
         operations: tuple[str | InternalAction, ...] = (*subject.scheduled, *subject.internal_actions())
@@ -87,12 +87,12 @@ def walk(subject: Implementation, choices: Choices, steps: int) -> Walk:
         requested = (chosen.action, chosen.parameters) if isinstance(chosen, InternalAction) else (chosen, ())
         allowed = enabled_steps(subject.instance, before, *requested)
         if isinstance(chosen, InternalAction):
-            done.append(chosen.name)
+            operation_names.append(chosen.name)
             chosen.perform()
             expected = tuple(allowed.values()) or (before,)
         elif allowed:
             step = choices.pick(tuple(allowed), chosen)
-            done.append(str(step))
+            operation_names.append(str(step))
             subject.take(step)
             expected = (allowed[step],)
         else:
@@ -102,9 +102,9 @@ def walk(subject: Implementation, choices: Choices, steps: int) -> Walk:
             subject.problem(after) if after in expected else describe_difference(subject.instance, after, expected)
         )
         if problem is not None:
-            return Walk(tuple(done), Difference(tuple(done), before, after, problem))
+            return Walk(tuple(operation_names), Difference(tuple(operation_names), before, after, problem))
         before = after
-    return Walk(tuple(done))
+    return Walk(tuple(operation_names))
 
 
 def describe_difference(instance: Instance, after: Record, allowed: Sequence[Record]) -> str:

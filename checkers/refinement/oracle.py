@@ -146,19 +146,19 @@ class Oracle:
 
     def steps(self, journal: Sequence[int]) -> Iterator[JournalStep]:
         """The steps in a journal."""
-        at = 0
-        while at < len(journal):
-            position = at
-            action = self.instance.actions[journal[at]]
-            at += 1 + len(action.parameters)
-            binding = tuple(journal[position + 1 : at])
-            part_count = journal[at]
+        cursor = 0
+        while cursor < len(journal):
+            position = cursor
+            action = self.instance.actions[journal[cursor]]
+            cursor += 1 + len(action.parameters)
+            binding = tuple(journal[position + 1 : cursor])
+            part_count = journal[cursor]
             writes = list[tuple[int, Sequence[int]]]()
-            at += 1
+            cursor += 1
             for _ in range(part_count):
-                column, length = journal[at : at + 2]
-                at += 2 + max(length, 0)
-                writes.append((column, journal[at - length : at] if length > 0 else [0] * -length))
+                column, length = journal[cursor : cursor + 2]
+                cursor += 2 + max(length, 0)
+                writes.append((column, journal[cursor - length : cursor] if length > 0 else [0] * -length))
             yield JournalStep(position, action, binding, tuple(writes))
 
 
@@ -225,7 +225,7 @@ class TraceCheck:
         self.expected = Memory(oracle)
         self.reported = Memory(oracle)
         self.at = np.zeros(1, np.int64)
-        """The position in the news."""
+        """The position within the part of the journal that is being checked. The compiled loop writes it."""
         self.counts = np.zeros(len(oracle.numbers), np.int64)
         """For each action, how many right steps there were so far."""
 
@@ -306,8 +306,8 @@ def numbers_in(value: Record | Items[Any]) -> list[int]:
 
 def write(state: Any, path: Path, value: int) -> None:
     """Give a field its value."""
-    *way, last = path
-    for step in way:
+    *parents, last = path
+    for step in parents:
         state = state[step] if isinstance(step, int) else getattr(state, step)
     if isinstance(last, int):
         state[last] = value

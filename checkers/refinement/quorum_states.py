@@ -3,7 +3,7 @@
 A *part* is one write to the spec's state: its first column, the number of values, and the values. A negative number
 clears that many columns.
 
-This holds names and slices, no decisions: whatever would need one belongs into the spec.
+This module only translates. Whatever needs a decision belongs in the spec.
 """
 
 from __future__ import annotations

@@ -60,6 +60,7 @@ class Journal(ABC):
         columns = self.oracle.columns_in(wider)
         journal = self.journal
         for start in (0, *self.step_ends[:-1]):
+            # The writes follow the action, its arguments and the number of writes.
             position = start + 2 + len(wider.instance.actions[journal[start]].parameters)
             for _ in range(journal[position - 1]):
                 journal[position] = columns[journal[position]]
@@ -104,12 +105,9 @@ class SpecChecker:
             self.trace_check.widen(self.oracle, self.states.initial)
         wrong_step = self.check_until(len(journal))
         self.checked = len(journal)
-        self.check_count = self.check_count + 1
-        if (
-            wrong_step is None
-            and (is_last or self.check_count % self.readings_once_in == 0)
-            and self.has_unreported_change()
-        ):
+        self.check_count += 1
+        is_reading_due = is_last or self.check_count % self.readings_once_in == 0
+        if wrong_step is None and is_reading_due and self.has_unreported_change():
             wrong_step = WrongStep(self.checked - 1, UNREPORTED_CHANGE)
         return wrong_step
 
@@ -123,7 +121,8 @@ class SpecChecker:
 
     def oracle_at(self, position: int) -> Oracle:
         """The oracle that checks the step at a position."""
-        return next(self.states.sections(position, position + 1))[0]
+        oracle, _, _ = next(self.states.sections(position, position + 1))
+        return oracle
 
     def has_unreported_change(self) -> bool:
         """Whether the system has another state than its journal shows."""
@@ -167,7 +166,7 @@ class SpecChecker:
             self.property_of(action).count(steps)
 
     def describe(self, found: WrongStep) -> Violation:
-        """A wrong step, with what plain Python says of it."""
+        """A wrong step, with the guard or the differences that a run of its action in plain Python shows."""
         violation = self.violation_of(found)
         oracle = self.oracle_at(found.position)
         if found.reason == UNREPORTED_CHANGE:
@@ -189,9 +188,9 @@ class SpecChecker:
     def step_at(self, position: int) -> tuple[JournalStep, Array]:
         """The step at a position of the journal, and the spec's state before it, with its history."""
         steps = self.oracle_at(position).steps(self.states.journal)
-        again = SpecChecker(self.system, self.states)
-        again.check_until(position)
-        return next(step for step in steps if step.position == position), again.trace_check.expected.columns
+        replay = SpecChecker(self.system, self.states)
+        replay.check_until(position)
+        return next(step for step in steps if step.position == position), replay.trace_check.expected.columns
 
     def trace(self) -> Trace:
         """All that the system did, as a trace of the spec; its last step may be a wrong one."""
@@ -212,7 +211,7 @@ class SpecChecker:
                 yield "{} is {}, where {} would be right".format(self.show_path(path), *values)
 
     def list_differences(self, row: Array, expected: Array) -> str:
-        """The first few of them."""
+        """The first few fields of a row that are not as they should be, as one line."""
         return "; ".join(islice(self.differences(row, expected), DIFFERENCES_MAX))
 
     def show(self, shape: Scalar, value: int) -> str:

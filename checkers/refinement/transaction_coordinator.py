@@ -49,13 +49,12 @@ def apply_rule(instance: Instance, c: rules.Coordinator, change: Change) -> Erro
     """What the spec returns. A coordinator that only verifies writes nothing."""
     request = change.request
     if request is None:
-        rule = (
-            rules.complete
-            if change.old.is_ending
-            else rules.time_out
-            if change.old.state is State.ONGOING
-            else rules.expire
-        )
+        if change.old.is_ending:
+            rule = rules.complete
+        elif change.old.state is State.ONGOING:
+            rule = rules.time_out
+        else:
+            rule = rules.expire
         return Error.NONE if instance.rebind(rule)(c) else Error.INVALID_TXN_STATE
     if isinstance(request, EndTxnRequest):
         state = rules.PREPARE_COMMIT if request.committed else rules.PREPARE_ABORT
@@ -96,26 +95,28 @@ def objection_to(change: Change, version: int, max_epoch: int) -> str:
     error, record = change.decision
     state = next(instance.initial_states())
     assert isinstance(state, coordinator.State)
-    c = state.coordinator
+    spec_coordinator = state.coordinator
     cause = "by itself" if change.request is None else f"for {type(change.request).__name__}"
     try:
-        c.version = min(
+        spec_coordinator.version = min(
             version,
             change.request.version if isinstance(change.request, EndTxnRequest) else change.old.version or version,
         )
         if record is not None:
-            c.unused_id = max(0, record.producer_id if record.next_id == NO_PRODUCER_ID else record.next_id)
+            spec_coordinator.unused_id = max(
+                0, record.producer_id if record.next_id == NO_PRODUCER_ID else record.next_id
+            )
         for name in FIELDS:
-            setattr(c.current, name, int(getattr(change.old, name)))
-        c.pending = c.current
-        expected = apply_rule(instance, c, change)
+            setattr(spec_coordinator.current, name, int(getattr(change.old, name)))
+        spec_coordinator.pending = spec_coordinator.current
+        expected = apply_rule(instance, spec_coordinator, change)
     except OutOfRange:
         return f"the transaction coordinator has used up the epochs of a producer id {cause}"
     if expected is Error.INVALID_PRODUCER_ID_MAPPING and not change.checks_id_mapping:
         expected = Error.PRODUCER_FENCED
     if error is not expected:
         return f"the transaction coordinator returns {error.name} {cause} where the spec returns {expected.name}"
-    written = [getattr(c.pending, name) for name in FIELDS] if c.is_pending else None
+    written = [getattr(spec_coordinator.pending, name) for name in FIELDS] if spec_coordinator.is_pending else None
     if written != (record and [getattr(record, name) for name in FIELDS]):
         return f"the transaction coordinator writes another record than the spec {cause}"
     return ""

@@ -63,5 +63,6 @@ class WholeLog:
     def become(self, other: WholeLog, known_offset: int, fetched: int) -> None:
         """Have the batches of a leader, by fetching this many. The leader cannot tell what was below an offset."""
         self.has_missed_batches |= self.entries != other.entries[: len(other.entries) - 2 * fetched]
-        self.ends[:], self.entries[:] = other.ends, other.entries
+        self.ends[:] = other.ends
+        self.entries[:] = other.entries
         self.known_offset = min(max(self.known_offset, known_offset), self.log.end_offset)

@@ -30,6 +30,8 @@ from logproof.specs.language import NONE
 
 POSITIONS: Final = 32
 """How many partitions a consumer may read at once."""
+POSITION_COLUMNS: Final = 8
+"""The fields of a position in the spec."""
 CANNOT_SERVE: Final = frozenset(
     (Error.NETWORK_EXCEPTION, Error.NOT_LEADER_OR_FOLLOWER, Error.FENCED_LEADER_EPOCH, Error.OFFSET_OUT_OF_RANGE)
 )
@@ -66,10 +68,13 @@ def visible_records(result: Fetched, offset: int) -> list[ConsumedRecord]:
     markers = dict[int, int]()
     for header, batch_records in batches_in(result.records):
         producer = header.producer_id
-        after = markers.get(header.producer_id, -1)
+        last_marker = markers.get(header.producer_id, -1)
         if header.is_control:
             markers[producer] = header.base_offset
-        elif not any(p == producer and after < first <= header.base_offset for p, first in result.aborted_transactions):
+        elif not any(
+            aborted_producer == producer and last_marker < first <= header.base_offset
+            for aborted_producer, first in result.aborted_transactions
+        ):
             visible += (record for record in batch_records if record.offset >= offset)
     return visible
 
@@ -100,9 +105,11 @@ class ConsumerStates(PositionObserver, Journal):
             return
         is_right = not position.buffer or position.buffer == self.due[partition]
         self.add((
-            self.oracle.numbers[action], number, *arguments, 1, self.columns[number], 8, STAGES[position.state],
-            position.offset, position.offset_epoch, position.leader.epoch, len(position.buffer) if is_right else NONE,
-            *((NONE, NONE) if fetched is None else fetched[1:3]), position.settings.auto_offset_reset != "none",
+            self.oracle.numbers[action], number, *arguments, 1, self.columns[number], POSITION_COLUMNS,
+            STAGES[position.state], position.offset, position.offset_epoch, position.leader.epoch,
+            len(position.buffer) if is_right else NONE,
+            *((NONE, NONE) if fetched is None else (fetched.offset, fetched.leader_epoch)),
+            position.settings.auto_offset_reset != "none",
         ))  # fmt: skip
 
     def assign(self, position: Position, offset: int, epoch: int) -> None:
@@ -118,7 +125,7 @@ class ConsumerStates(PositionObserver, Journal):
         )
 
     def hear_of_leader(self, position: Position, leader: Leader) -> None:
-        """The news may be old."""
+        """The consumer has learned of a leader, which may be older than the one that it knows."""
         self.write("hear_of_leader", position, leader.epoch)
 
     def send_request(self, position: Position, broker: int, query: Query) -> None:
@@ -153,7 +160,7 @@ class ConsumerStates(PositionObserver, Journal):
                 self.read_replicas[partition] = result.preferred_read_replica
             if result.records:
                 due = self.due[partition] = visible_records(result, self.offsets[partition])
-                last = batches_in(result.records)[-1][0]
+                last, _ = batches_in(result.records)[-1]
                 self.write("take_batches", position, len(due), last.next_offset, last.leader_epoch)
         elif isinstance(query, EpochQuery):
             self.write("validate", position, query.current_leader_epoch, result.leader_epoch, result.offset)

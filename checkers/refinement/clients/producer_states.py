@@ -24,6 +24,8 @@ ERRORS: Final = {
     Error.MESSAGE_TOO_LARGE: spec.NOT_WRITTEN,
 }
 """After all other errors, a batch may be in the log."""
+PARTITION_FIELDS: Final = 6
+"""The fields of a partition in the spec that come before its batches."""
 BATCH_FIELDS: Final = 5
 UNUSED: Final = 0, 0, NONE, NONE, 0, 0, *(0,) * (BATCH_FIELDS * spec.IN_FLIGHT)
 """A partition to which nothing was sent."""
@@ -50,7 +52,10 @@ class ProducerStates(ProducerObserver, Journal):
         """The batches of each partition that were unfinished after the last step."""
 
     def part(self, partition: int) -> list[int]:
-        """A partition: its column, the number of values, and these. A batch has the number in its bytes."""
+        """The write for a partition: its first column, the number of values, and the values.
+
+        A batch's sequence number is read from its encoded header, since that is what the broker gets.
+        """
         sequences = self.producer.sequences[partition]
         batches = list[int]()
         unfinished = self.in_flight[partition] = sequences.unfinished[: spec.IN_FLIGHT]
@@ -60,7 +65,7 @@ class ProducerStates(ProducerObserver, Journal):
             batches += sequence, len(batch.records), batch.request is not None, batch.is_doubtful, batch.is_resequenced
         unresolved = NONE if sequences.unresolved_sequence is None else sequences.unresolved_sequence
         return [
-            self.columns[self.numbers[partition]], 6 + BATCH_FIELDS * spec.IN_FLIGHT, sequences.epoch,
+            self.columns[self.numbers[partition]], PARTITION_FIELDS + BATCH_FIELDS * spec.IN_FLIGHT, sequences.epoch,
             sequences.next_sequence, sequences.last_acked_sequence, unresolved, partition in self.producer.restarting,
             len(sequences.unfinished), *batches, *(0,) * (BATCH_FIELDS * spec.IN_FLIGHT - len(batches)),
         ]  # fmt: skip

@@ -3,10 +3,10 @@
 The spec takes the leader's assignments as soon as they are on their way to the log, and the group waits until they are
 committed. Nobody can tell the difference: until then, the group responds to nobody.
 
-This holds names and slices, no decisions: whatever would need one belongs into the spec.
+This module only translates. Whatever needs a decision belongs in the spec.
 """
 
-# ruff: noqa: ARG002 - the observer is told more than the spec needs
+# ruff: noqa: ARG002 - the observer gets more arguments than the spec needs
 
 from __future__ import annotations
 
@@ -39,6 +39,14 @@ STAGES: Final[Mapping[Stage, int]] = {
 }
 NOBODY: Final = Member(None, 0)
 
+# How many columns the records of the spec take.
+HEAD_COLUMNS: Final = 7
+"""The fields from `state` to `last_generation`."""
+CONSUMER_COLUMNS: Final = 5
+RESPONSE_COLUMNS: Final = 3
+INSTANCE_ID_AT: Final = 4
+"""Where a consumer's instance id is, counted from its first column."""
+
 
 def id_of(consumer: GroupMember) -> int:
     """The member id of a consumer, or the one that it will get."""
@@ -70,7 +78,7 @@ class ClassicGroupStates(GroupStates):
         awaiting_sync = set_of(number for number, member in members.items() if member.sync is not None)
         is_completing = group.state is State.COMPLETING_REBALANCE and not group.is_written
         return (
-            self.head, 7, state.STABLE if group.is_written else STATES[group.state], awaiting_join, 0,
+            self.head, HEAD_COLUMNS, state.STABLE if group.is_written else STATES[group.state], awaiting_join, 0,
             0 if group.is_written else awaiting_sync, set_of(members) if is_completing else 0,
             self.all if is_completing else 0, group.last_generation,
         )  # fmt: skip
@@ -104,7 +112,7 @@ class ClassicGroupStates(GroupStates):
         return [
             (
                 self.responses[member],
-                3,
+                RESPONSE_COLUMNS,
                 kind,
                 group.generation,
                 group.members[member].assignment if kind == state.ASSIGNED else 0,
@@ -115,7 +123,7 @@ class ClassicGroupStates(GroupStates):
 
     def handle_join(self, group: Generations, member: int) -> None:
         """A member waits for the next generation."""
-        parts = *self.group_parts(group), (self.responses[member], -3)
+        parts = *self.group_parts(group), (self.responses[member], -RESPONSE_COLUMNS)
         self.coordinate("coordinator_handle_join", (member,), *parts)
 
     def respond_to_join(self, group: Generations, member: int, join_request: RequestId) -> None:
@@ -151,7 +159,8 @@ class ClassicGroupStates(GroupStates):
             owner = next(
                 (number for number, member in group.members.items() if member.assignment >> partition & 1), NONE
             )
-            parts = [(self.unassigned, 1, known >> partition + 1 << partition + 1)]
+            later_partitions = known >> (partition + 1) << (partition + 1)
+            parts = [(self.unassigned, 1, later_partitions)]
             if owner != NONE:
                 assigned[owner] |= 1 << partition
                 parts.append((self.assignments + owner, 1, assigned[owner]))
@@ -188,22 +197,24 @@ class ClassicGroupStates(GroupStates):
         owned: PartitionSet = consumer.owned if consumer.is_closing else consumer.owned & ~consumer.revoking
         instance = 0 if consumer.instance is None else consumer.instance + 1
         return (
-            self.consumers[id_of(consumer)], 5, STAGES[consumer.stage], max(consumer.generation, 0), owned,
-            consumer.rejoin_needed, instance,
+            self.consumers[id_of(consumer)], CONSUMER_COLUMNS, STAGES[consumer.stage], max(consumer.generation, 0),
+            owned, consumer.rejoin_needed, instance,
         )  # fmt: skip
 
     def write_consumer(self, action: str, consumer: GroupMember) -> None:
         """Write down a step that changes a consumer, and after which it waits for no older response."""
         assert isinstance(consumer, ClassicMember)
         member = id_of(consumer)
-        self.consume(action, (member,), self.consumer_part(consumer), (self.responses[member], -3))
+        self.consume(action, (member,), self.consumer_part(consumer), (self.responses[member], -RESPONSE_COLUMNS))
 
     def join(self, consumer: GroupMember) -> None:
         """A consumer begins to join."""
         if consumer.member_id == NO_MEMBER and consumer.instance is not None:
             member = id_of(consumer)
             instance = consumer.instance + 1
-            self.consume("consumer_become_static", (member, instance), (self.consumers[member] + 4, 1, instance))
+            self.consume(
+                "consumer_become_static", (member, instance), (self.consumers[member] + INSTANCE_ID_AT, 1, instance)
+            )
         self.write_consumer("consumer_join", consumer)
 
     def take_generation(self, consumer: GroupMember) -> None:
@@ -221,4 +232,9 @@ class ClassicGroupStates(GroupStates):
     def leave(self, consumer: GroupMember) -> None:
         """A consumer has left, or has died."""
         member = id_of(consumer)
-        self.consume("consumer_leave", (member,), (self.consumers[member], -5), (self.responses[member], -3))
+        self.consume(
+            "consumer_leave",
+            (member,),
+            (self.consumers[member], -CONSUMER_COLUMNS),
+            (self.responses[member], -RESPONSE_COLUMNS),
+        )

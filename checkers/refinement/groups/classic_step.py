@@ -71,13 +71,17 @@ def snapshot_of(group: Generations) -> Snapshot:
     """The group as it is now."""
     members = tuple(
         Member(
-            *(number, member.instance, claims_of(group, member.owned, member.generation), member.assignment),
-            *(member.join is not None, member.sync is not None and not group.is_written),
+            number,
+            member.instance,
+            claims_of(group, member.owned, member.generation),
+            member.assignment,
+            awaits_join=member.join is not None,
+            awaits_sync=member.sync is not None and not group.is_written,
         )
         for number, member in group.members.items()
     )
-    now = state.STABLE if group.is_written else STATES[group.state]
-    return Snapshot(now, group.generation, group.last_generation, group.leader, members)
+    spec_state = state.STABLE if group.is_written else STATES[group.state]
+    return Snapshot(spec_state, group.generation, group.last_generation, group.leader, members)
 
 
 class Translation:
@@ -105,10 +109,8 @@ class Translation:
         s.awaiting_sync = self.ids.set_of(member.number for member in group.members if member.awaits_sync)
         for member in group.members:
             index = self.ids[member.number]
-            s.group.claims[index], s.group.assignment[index] = (
-                self.claims[member.claims],
-                self.assignments[member.assignment],
-            )
+            s.group.claims[index] = self.claims[member.claims]
+            s.group.assignment[index] = self.assignments[member.assignment]
             s.group.instance_ids[index] = self.instances.or_zero(member.instance)
             if member.awaits_join or member.awaits_sync:
                 s.consumers[index].state = state.JOINING if member.awaits_join else state.SYNCING
@@ -138,12 +140,13 @@ class Translation:
     def response(self, s: Any, kind: int, members: Iterable[int]) -> None:
         """Record the coordinator's responses to members."""
         for index in map(self.ids.__getitem__, members):
-            s.responses[index].kind, s.responses[index].generation = kind, s.group.generation
+            s.responses[index].kind = kind
+            s.responses[index].generation = s.group.generation
             s.responses[index].assignment = s.group.assignment[index] if kind == state.ASSIGNED else 0
 
 
 def check_step(before: Snapshot, step: Step, after: Snapshot) -> None:
-    """Raises Refused or TooLarge."""
+    """Check that the spec's step leads from `before` to `after`. Raises Refused or TooLarge."""
     states = Translation(before, step, after)
     expected = states.state_of(before)
     reached = states.state_of(after)
@@ -158,13 +161,13 @@ def check_step(before: Snapshot, step: Step, after: Snapshot) -> None:
         states.response(
             reached, state.ASSIGNED, (member for member in step.responded_to if is_first or member in step.arguments)
         )
-    if step.action == "coordinator_replace_member":  # the observer is not told that the old member is fenced
+    if step.action == "coordinator_replace_member":  # the observer is not notified that the old member is fenced
         states.instance.rebind(state.drop_response)(expected, states.ids[step.arguments[1]])
     SPEC.compare(states.instance, reached, expected)
 
 
 def check_commit(group: Snapshot, member: int, generation: int) -> None:
-    """Check that a commit was accepted. Raises Refused or TooLarge."""
+    """Check that the spec allows a commit that the coordinator has accepted. Raises Refused or TooLarge."""
     states = Translation(group, Step("", (member,)), group)
     s = states.state_of(group)
     s.consumers[states.ids[member]].generation = max(generation, 0)

@@ -1,9 +1,9 @@
 """What a group of KIP-848 does, as a journal of steps and writes in the state of `specs.groups.consumer`.
 
-This holds names and slices, no decisions: whatever would need one belongs into the spec.
+This module only translates. Whatever needs a decision belongs in the spec.
 """
 
-# ruff: noqa: ARG002 - the observer is told more than the spec needs
+# ruff: noqa: ARG002 - the observer gets more arguments than the spec needs
 
 from __future__ import annotations
 
@@ -37,6 +37,11 @@ RESPONSES: Final = {
     Error.GROUP_MAX_SIZE_REACHED: state.REFUSED,
 }
 """What the spec calls the responses to heartbeats. All others are `FENCED`."""
+
+# How many columns the records of the spec take.
+CONSUMER_COLUMNS: Final = 6
+HEARTBEAT_COLUMNS: Final = 3
+RESPONSE_COLUMNS: Final = 3
 
 
 def instance_id_of(instance: int | None) -> int:
@@ -100,9 +105,9 @@ class ConsumerGroupStates(GroupStates):
         subscriptions = [member.topics for member in group.members.values()]
         names = {name for topics in subscriptions for name in (group.settings.topics if topics is None else topics)}
         unassigned = set_of(partition for name in names for partition in group.topics.get(name, ()))
-        begun = sum(record.key.kind is Kind.GROUP_EPOCH for record in group.outbox.records)
-        begun -= sum(step[0] == self.oracle.numbers["coordinator_add_member"] for step in self.new_steps)
-        for epoch in range(group.epoch - begun + 1, group.epoch + 1):
+        new_epochs = sum(record.key.kind is Kind.GROUP_EPOCH for record in group.outbox.records)
+        new_epochs -= sum(step[0] == self.oracle.numbers["coordinator_add_member"] for step in self.new_steps)
+        for epoch in range(group.epoch - new_epochs + 1, group.epoch + 1):
             parts = (self.epoch_column, 1, epoch), (self.target + self.partitions, 1, everything)
             if any(topics is not None for topics in subscriptions):
                 self.coordinate("coordinator_begin_epoch", (), *parts)
@@ -113,10 +118,10 @@ class ConsumerGroupStates(GroupStates):
             self.coordinate("coordinator_omit", (omitted,), (self.target + self.partitions, 1, unassigned), *gone)
         self.ever_assigned |= unassigned
         for member, target in group.target.items():
-            for p in partitions_of(target):
-                unassigned &= ~(1 << p)
-                parts = (self.target + p, 1, member), (self.target + self.partitions, 1, unassigned)
-                self.coordinate("coordinator_assign", (p, member), *parts)
+            for partition in partitions_of(target):
+                unassigned &= ~(1 << partition)
+                parts = (self.target + partition, 1, member), (self.target + self.partitions, 1, unassigned)
+                self.coordinate("coordinator_assign", (partition, member), *parts)
 
     def fence(self, group: ConsumerGroup, member: int) -> None:
         """A member has left, or was expelled."""
@@ -137,7 +142,11 @@ class ConsumerGroupStates(GroupStates):
         """A heartbeat got a response."""
         known = group.members.get(member, NOBODY) if error is Error.NONE else NOBODY
         response = RESPONSES.get(error, state.FENCED), known.epoch, known.assigned
-        parts = self.member_part(group, member), (self.heartbeats[member], -3), (self.responses[member], 3, *response)
+        parts = (
+            self.member_part(group, member),
+            (self.heartbeats[member], -HEARTBEAT_COLUMNS),
+            (self.responses[member], RESPONSE_COLUMNS, *response),
+        )
         self.coordinate("coordinator_handle_heartbeat", (member,), *parts)
 
     # -- consumers
@@ -147,7 +156,7 @@ class ConsumerGroupStates(GroupStates):
         assert isinstance(consumer, ConsumerProtocolMember)
         column = self.consumers[consumer.member_id]
         return (
-            column, 6, 1, consumer.generation, consumer.assignment, consumer.owned, consumer.unnamed,
+            column, CONSUMER_COLUMNS, 1, consumer.generation, consumer.assignment, consumer.owned, consumer.unnamed,
             instance_id_of(consumer.instance),
         )  # fmt: skip
 
@@ -172,22 +181,31 @@ class ConsumerGroupStates(GroupStates):
         """A consumer has sent a heartbeat."""
         if isinstance(request, ConsumerGroupHeartbeatRequest) and request.member_epoch >= JOINS:
             member = consumer.member_id
-            parts = (self.heartbeats[member], 3, 1, request.member_epoch, request.owned), (self.responses[member], -3)
+            parts = (
+                (self.heartbeats[member], HEARTBEAT_COLUMNS, 1, request.member_epoch, request.owned),
+                (self.responses[member], -RESPONSE_COLUMNS),
+            )
             self.consume("consumer_send_heartbeat", (member,), *parts)
 
     def receive(self, consumer: GroupMember, number: int, request: Request, response: Response | None) -> None:
-        """A consumer has heard of its epoch and its partitions. That it has left must change nothing."""
+        """A consumer has heard of its epoch and its partitions. The response to its leaving must change nothing."""
         if isinstance(response, ConsumerGroupHeartbeatResponse) and response.error not in OTHER_COORDINATOR:
             assert isinstance(request, ConsumerGroupHeartbeatRequest)
             assert isinstance(consumer, ConsumerProtocolMember)
             if request.member_epoch < JOINS and (consumer.has_left or consumer.generation >= JOINS):
                 return
-            self.write_consumer("consumer_handle_response", consumer, (self.responses[consumer.member_id], -3))
+            self.write_consumer(
+                "consumer_handle_response", consumer, (self.responses[consumer.member_id], -RESPONSE_COLUMNS)
+            )
 
     def leave(self, consumer: GroupMember) -> None:
         """A consumer has left, or has died."""
         member = consumer.member_id
-        parts = (self.consumers[member], -6), (self.heartbeats[member], -3), (self.responses[member], -3)
+        parts = (
+            (self.consumers[member], -CONSUMER_COLUMNS),
+            (self.heartbeats[member], -HEARTBEAT_COLUMNS),
+            (self.responses[member], -RESPONSE_COLUMNS),
+        )
         self.consume("consumer_leave", (member,), *parts)
 
     def full_row(self, _reported: Array) -> Array | None:

@@ -63,8 +63,14 @@ def snapshot_of(group: ConsumerGroup) -> Snapshot:
     """The group as it is now."""
     members = tuple(
         Member(
-            *(number, member.instance, member.epoch, member.previous_epoch, member.assigned, member.pending_revocation),
-            *(group.target.get(number, 0), tuple(member.since.items())),
+            number,
+            member.instance,
+            member.epoch,
+            member.previous_epoch,
+            member.assigned,
+            member.pending_revocation,
+            target=group.target.get(number, 0),
+            since=tuple(member.since.items()),
         )
         for number, member in group.members.items()
     )
@@ -99,10 +105,8 @@ class Translation:
             spec_member = s.members[self.ids[member.number]]
             spec_member.epoch = max(member.epoch, 0)
             spec_member.previous_epoch = max(member.previous_epoch, 0)
-            spec_member.assigned, spec_member.pending_revocation = (
-                self.set_of(member.assigned),
-                self.set_of(member.pending_revocation),
-            )
+            spec_member.assigned = self.set_of(member.assigned)
+            spec_member.pending_revocation = self.set_of(member.pending_revocation)
             spec_member.instance_id = self.instances.or_zero(member.instance)
             for partition, epoch in member.since:
                 if (member.assigned | member.pending_revocation) >> partition & 1:
@@ -134,7 +138,7 @@ class Translation:
 
 
 def check_step(before: Snapshot, step: Step, after: Snapshot) -> None:
-    """Raises Refused or TooLarge."""
+    """Check that the spec's step leads from `before` to `after`. Raises Refused or TooLarge."""
     states = Translation(before, step, after)
     expected = states.state_of(before)
     reached = states.state_of(after)
@@ -154,12 +158,13 @@ def check_step(before: Snapshot, step: Step, after: Snapshot) -> None:
             response.assigned = member.assigned
     for member in (expected.members[states.ids[member.number]] for member in after.members):
         for partition in range(states.partitions.bound):  # the epoch of a partition that is gone means nothing
-            member.assignment_epochs[partition] *= (member.assigned | member.pending_revocation) >> partition & 1
+            if not (member.assigned | member.pending_revocation) >> partition & 1:
+                member.assignment_epochs[partition] = 0
     SPEC.compare(states.instance, reached, expected)
 
 
 def check_commit(group: Snapshot, member: int, epoch: int, partitions: PartitionSet) -> None:
-    """Check that a commit was accepted. Raises Refused or TooLarge."""
+    """Check that the spec allows a commit that the coordinator has accepted. Raises Refused or TooLarge."""
     if epoch == LEAVES_FOR_A_WHILE and any((other.number, other.epoch) == (member, epoch) for other in group.members):
         return  # to Apache Kafka, this is the epoch of a static member that is away; the spec has none for it
     states = Translation(group, Step("", (member,), owned=partitions), group)

@@ -6,7 +6,7 @@ the same responses. Whoever carries requests to the coordinator tells the checke
 Left out: the first step that a timer causes after another broker has taken over the group; commits in transactions.
 """
 
-# ruff: noqa: ARG002 - the observer is told more than the specs need
+# ruff: noqa: ARG002 - the observer gets more arguments than the specs need
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ class CoordinatorChecker(GroupObserver):
 
     def __init__(self) -> None:
         self.steps = 0
-        """How many were right."""
+        """How many steps the spec has accepted."""
         self.wrong: list[str] = []
         self.was_too_large = False
         """Whether steps were not checked, because the group had more members or partitions than the specs."""
@@ -69,7 +69,7 @@ class CoordinatorChecker(GroupObserver):
         self._last = None if group is None else (group, snapshot_of(group))
 
     def undo(self) -> None:
-        """The group is what it was at some time before."""
+        """The coordinator has rolled the group back, so the last snapshot is outdated."""
         self._last = None
 
     def _check(self, check: Callable[..., None], *arguments: Any) -> None:
@@ -83,11 +83,13 @@ class CoordinatorChecker(GroupObserver):
 
     def _step(self, group: Group, step: classic_step.Step | consumer_step.Step) -> None:
         last = self._last
-        self._last = (group, after := snapshot_of(group))
+        after = snapshot_of(group)
+        self._last = (group, after)
         is_known = last is not None and last[0] is group
-        if is_known or self._request is not None:  # then the request has made the group
+        if is_known or self._request is not None:  # an unknown group was created by this request
             check = consumer_step.check_step if isinstance(group, ConsumerGroup) else classic_step.check_step
-            self._check(check, last[1] if last and is_known else type(after)(), step, after)
+            before = last[1] if last and is_known else type(after)()
+            self._check(check, before, step, after)
 
     def accept_commit(self, request_id: RequestId) -> None:
         """Anybody may commit for a group without members, if no generation is named."""

@@ -17,7 +17,7 @@ from logproof.model.cluster.observer import GroupObserver
 from logproof.model.group.coordinator.coordinator import Group
 
 Part = tuple[int, ...]
-"""A column, the number of values, and the values from there on."""
+"""A column, the number of values, and the values from there on. A negative number clears this many columns."""
 
 
 class GroupStates(GroupObserver, Journal):

@@ -65,9 +65,10 @@ class ShareStates(ShareObserver, Journal):
         return not self.stopped
 
     def name(self, offsets: Iterable[int], name: int) -> None:
-        """Append the steps that name some offsets, one for each stretch."""
-        left = set(offsets)
-        firsts, lasts = (sorted(offset for offset in left if offset + step not in left) for step in (-1, 1))
+        """Append the steps that mark offsets as accepted or released, one for each run of consecutive offsets."""
+        offset_set = set(offsets)
+        firsts = sorted(offset for offset in offset_set if offset - 1 not in offset_set)
+        lasts = sorted(offset for offset in offset_set if offset + 1 not in offset_set)
         for first, last in zip(firsts, lasts, strict=True):
             if self.has_room(last):
                 self.add((self.oracle.numbers["name_offsets"], first, last + 1, name, 0))
@@ -107,8 +108,9 @@ class ShareStates(ShareObserver, Journal):
             self.add((self.oracle.numbers["coordinator_commit"], *arguments, 0))
 
     def begin(self, broker: int, share: SharePartition) -> None:
-        """A leader has another memory of the group."""
-        self.shares[broker], (epoch, _, end) = share, self.view(broker)
+        """A leader starts over with an empty state of the group."""
+        epoch, _, end = self.view(broker)
+        self.shares[broker] = share
         self.write("leader_begin", broker, epoch, end)
 
     def learn(self, broker: int, _share: SharePartition, response: ShareGroupStateResponse) -> None:
@@ -121,7 +123,8 @@ class ShareStates(ShareObserver, Journal):
     ) -> None:
         """The records of the response count only if they are those that the leader has locked."""
         epoch, log_start, end = self.view(broker)
-        locked = sorted(offset for offset, _ in share.locks.items() - self.reported[broker][0].items())
+        earlier_locks, _ = self.reported[broker]
+        locked = sorted(offset for offset, _ in share.locks.items() - earlier_locks.items())
         count = len(offsets) if list(offsets) == locked else NONE
         times = now - EARLIEST_MS, now - EARLIEST_MS + self.settings.record_lock_duration_ms
         self.write(
@@ -130,7 +133,8 @@ class ShareStates(ShareObserver, Journal):
 
     def hold(self, broker: int, _share: SharePartition, request: ShareAcknowledgeRequest, error: Error) -> None:
         """With the acknowledgement, a leader tells its coordinator what retention has removed."""
-        self.removed_before = max(self.removed_before, self.view(broker)[1])
+        _, log_start, _ = self.view(broker)
+        self.removed_before = max(self.removed_before, log_start)
         self.name((*request.accepted, *request.gaps), spec.ACCEPTED)
         self.name(request.released, spec.RELEASED)
         self.write("leader_hold", broker, request.member_id, bool(error))

@@ -67,9 +67,8 @@ class SmallSpec:
     @staticmethod
     def take(instance: Instance, state: Any, action: str, *arguments: int) -> None:
         """Change a state by a step. Raises Refused."""
-        if not next(candidate for candidate in instance.actions if candidate.name == action).function(
-            state, *arguments
-        ):
+        bound_action = next(candidate for candidate in instance.actions if candidate.name == action)
+        if not bound_action.function(state, *arguments):
             raise Refused(f"the spec does not allow {action} here")
 
     def compare(self, instance: Instance, state: Any, expected: Any) -> None:

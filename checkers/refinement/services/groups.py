@@ -151,7 +151,7 @@ def is_in_log(group: Group, values: Values) -> bool:
             (group.epoch, group.target_epoch) == epochs
             and group.target == of_kind(values, Kind.TARGET)
             and members == stored_members
-            and assignments == {number: current[:5] for number, current in of_kind(values, Kind.CURRENT).items()}
+            and assignments == {number: tuple(current) for number, current in of_kind(values, Kind.CURRENT).items()}
         )
     stored = values.get(Key(Kind.CLASSIC_GROUP))
     if group.last_generation < values.get(Key(Kind.GENERATION), 0):
@@ -198,7 +198,8 @@ def may_commit(group: Group, request: protocol.OffsetCommitRequest) -> bool:
             return False
         held = member.assigned | member.pending_revocation
         has_had = all(
-            held >> offset[0] & 1 and member.since.get(offset[0], 0) <= request.generation for offset in request.offsets
+            held >> partition & 1 and member.since.get(partition, 0) <= request.generation
+            for partition, _, _ in request.offsets
         )
         return request.generation == member.epoch or has_had
     is_member = is_in_generation(group, request.member_id, request.instance_id, request.generation)
@@ -308,7 +309,7 @@ class GroupRules:
             keys = [record.key for batch in call.written for record in decode_batch(batch.data).records]
             if FENCED.fails_if(not call.is_right):
                 self.report(FENCED, f"the commit of a fenced member is written: {request}")
-            elif OWN_KEYS.fails_if(keys != [Key(Kind.OFFSET, offset[0]) for offset in request.offsets]):
+            elif OWN_KEYS.fails_if(keys != [Key(Kind.OFFSET, partition) for partition, _, _ in request.offsets]):
                 self.report(OWN_KEYS, "a commit writes other keys than it names")
 
     def check_join(self, broker: int, request: protocol.JoinGroupRequest) -> None:
@@ -388,9 +389,8 @@ class GroupRules:
         OFFSETS_FETCHED.count()
         for state in self.groups.committed_since(log, since):
             is_staged = any(group == request.group_id and key.item in partitions for _, group, key, _ in state.staged)
-            if offsets_in(state.of(request.group_id), partitions) == reported and not (
-                request.require_stable and is_staged
-            ):
+            is_unstable = request.require_stable and is_staged
+            if offsets_in(state.of(request.group_id), partitions) == reported and not is_unstable:
                 return
         self.report(OFFSETS_FETCHED, f"group {request.group_id} has not committed these offsets: {response.offsets}")
 
@@ -398,7 +398,8 @@ class GroupRules:
         self, log: ReplicaLog, request: protocol.TxnOffsetCommitRequest, response: Response, since: int
     ) -> None:
         """The offsets of a transaction are confirmed once a batch of its producer with them is committed."""
-        wanted = {(request.producer[0], request.group_id, offset[0], offset[1]) for offset in request.offsets}
+        producer_id, _ = request.producer
+        wanted = {(producer_id, request.group_id, partition, offset) for partition, offset, _ in request.offsets}
         staged = (state.staged for state in self.groups.committed_since(log, since))
         if not response.error and STAGED.fails_if(
             not any(

@@ -76,7 +76,7 @@ class Logs:
 
 
 class Fold(Generic[T]):
-    """What the batches of a log add up to. A batch has the same ones before it in every log, so it is read once."""
+    """What the batches of a log add up to. A batch has the same predecessors in all logs, so it is read once."""
 
     def __init__(self, empty: T, after: Callable[[T, EncodedBatch], T]) -> None:
         """`after` must leave its argument as it is."""

@@ -348,12 +348,12 @@ class RecordRules:
         """Behind a gap, a replica may know only a later start of an open transaction."""
         replica = log.replica
         end = log.replica.high_watermark
-        held = replica.log.batches
+        batches = replica.log.batches
         first = bisect_right(replica.log.ends, part.fetch_offset)
         producers = self.producers.at(log, end) if is_read_committed else Producers()
         safe_end = min((end, *producers.open.values()))
         if log.whole.gap_end and producers.open:
-            undecided = (batch.header for batch in held if batch.header.record_count)
+            undecided = (batch.header for batch in batches if batch.header.record_count)
             end = next(
                 (
                     header.base_offset
@@ -366,10 +366,12 @@ class RecordRules:
             end = safe_end
         last = first
         data = result.records
-        while data and last < len(held) and data.startswith(held[last].data):
-            data = data[len(held[last].data) :]
-            last = last + 1
-        if NEXT_BATCHES.fails_if(data or (last == first < len(held) and held[first].header.next_offset <= safe_end)):
+        while data and last < len(batches) and data.startswith(batches[last].data):
+            data = data[len(batches[last].data) :]
+            last += 1
+        if NEXT_BATCHES.fails_if(
+            data or (last == first < len(batches) and batches[first].header.next_offset <= safe_end)
+        ):
             self.report(NEXT_BATCHES, f"a fetch at offset {part.fetch_offset} does not return the next batches")
         elif last > first and REPLICATED.fails_if(replica.log.ends[last - 1] > replica.high_watermark):
             self.report(REPLICATED, f"a fetch goes beyond the high watermark {replica.high_watermark}")
@@ -378,11 +380,11 @@ class RecordRules:
         elif last > first + 1 and FETCH_LIMIT.fails_if(len(result.records) > part.partition_max_bytes):
             self.report(FETCH_LIMIT, "a fetch returns more bytes than were asked for")
         elif last - first < FETCH_BATCHES_MAX and FULL_FETCH.fails_if(
-            is_short(result, held[last : last + 1], safe_end, part.partition_max_bytes)
+            is_short(result, batches[last : last + 1], safe_end, part.partition_max_bytes)
         ):
             self.report(FULL_FETCH, "a fetch leaves out a batch for which it has room")
         elif last > first and (is_read_committed or result.aborted_transactions):
-            self.check_aborted(producers, [batch.header for batch in held[first:last]], result)
+            self.check_aborted(producers, [batch.header for batch in batches[first:last]], result)
 
     def check_aborted(self, producers: Producers, headers: Sequence[BatchHeader], result: Fetched) -> None:
         """Each aborted batch must have its entry, and each entry be of an aborted transaction that has not ended."""
@@ -496,8 +498,8 @@ class RecordRules:
         """Only committed batches change. Retention removes old ones. The high watermark of files never goes back."""
         log = self.logs.at(replica.number, replica.partition)
         topic = replica.state.topic
-        left = {batch.header.base_offset: batch for batch in replica.log.batches}
-        changed = [batch for batch in before if left.get(batch.header.base_offset) != batch]
+        kept_by_offset = {batch.header.base_offset: batch for batch in replica.log.batches}
+        changed = [batch for batch in before if kept_by_offset.get(batch.header.base_offset) != batch]
         if log is None or not changed:
             return
         expired = [batch.header for batch in changed if batch.header.next_offset <= replica.log.start_offset]
@@ -515,7 +517,7 @@ class RecordRules:
         ):
             self.report(COMPACTION_LAG, "compaction has changed a batch within min.compaction.lag.ms")
         elif len(changed) > len(expired):
-            self.compact(log, changed[len(expired) :], left)
+            self.compact(log, changed[len(expired) :], kept_by_offset)
 
     def compact(self, log: ReplicaLog, changed: Sequence[EncodedBatch], left: Mapping[int, EncodedBatch]) -> None:
         """Compaction removes what is aborted or replaced by a decided record, and maybe tombstones and markers."""
@@ -615,16 +617,19 @@ def offset_for_time(leader: Replica, timestamp: int) -> tuple[int, int] | None:
         if record.timestamp >= timestamp
     )
     return next(
-        (position for position in stored if log.start_offset <= position[0] < leader.high_watermark),
+        ((offset, epoch) for offset, epoch in stored if log.start_offset <= offset < leader.high_watermark),
         (protocol.NO_OFFSET, NO_EPOCH),
     )
 
 
 def is_end_of_epoch(log: ReplicaLog, epoch: int, result: FoundOffset) -> bool:
-    """Whether a response names the last epoch up to the one that was asked for, and its end. In a gap, any may."""
+    """Whether a response names the last epoch up to the requested one, and its end.
+
+    In a gap, the replica does not know where epochs end, so any such epoch and any offset in the gap are right.
+    """
     whole = log.whole
     count = bisect_right(whole.entries[1::2], epoch)
-    expected = (whole.entries[2 * count - 1], whole.ends[count - 1]) if count else (NO_EPOCH, 0)
-    if whole.is_in_former_gap(expected[1]):
+    expected_epoch, expected_end = (whole.entries[2 * count - 1], whole.ends[count - 1]) if count else (NO_EPOCH, 0)
+    if whole.is_in_former_gap(expected_end):
         return result.leader_epoch <= epoch and whole.is_in_former_gap(result.offset)
-    return (result.leader_epoch, result.offset) == expected
+    return (result.leader_epoch, result.offset) == (expected_epoch, expected_end)

@@ -43,9 +43,9 @@ PRODUCER_IDS = Property("TXN-1", "producer_ids_are_unique", "no producer id is g
 
 
 class Change(NamedTuple):
-    """A topic has this many partitions now, or none, or another configuration.
+    """A topic is created, grown, deleted or configured, or a partition is reassigned.
 
-    Or a partition is on its way to others.
+    `name` is the name of the topic, or the id of the reassigned partition.
     """
 
     name: str | PartitionId
@@ -88,10 +88,10 @@ def has_wrong_elr(state: PartitionState) -> bool:
 
 def has_its_replicas(broker: Broker) -> bool:
     """Whether a broker has just the replicas of its metadata, with their current configurations, also in the files."""
-    stored = (
+    file_configs = (
         (replica.log.files.log.config, replica.state.topic) for replica in broker.replicas.values() if replica.log.files
     )
-    left = (
+    former_replicas = (
         partition.replicas[broker.number]
         for partition in broker.context.partitions_of(broker.number)
         if partition.id not in broker.replicas
@@ -101,9 +101,9 @@ def has_its_replicas(broker: Broker) -> bool:
         == dict(broker.metadata.partitions_at(broker.number))
         and all(
             (config.retention_ms, config.compacts) == (topic.retention_ms, topic.is_compacted)
-            for config, topic in stored
+            for config, topic in file_configs
         )
-        and not any(replica.log.end_offset or replica.leads or replica.follows for replica in left)
+        and not any(replica.log.end_offset or replica.leads or replica.follows for replica in former_replicas)
     )
 
 
@@ -233,17 +233,17 @@ class TopicRules:
         old = self.assignments[partition]
         target = target_of(new)
         isr = self.isrs[partition]
-        home = set(old.replicas) - old.adding
+        original_replicas = set(old.replicas) - old.adding
         everyone = {*old.replicas, *target}
-        is_enough = isr.issuperset(target) if len(target) < len(home) else not isr.isdisjoint(target)
-        is_due = everyone == home == set(target) or (set(target) - home <= isr and is_enough)
-        moving = (everyone, everyone - home, everyone - set(target))
+        is_enough = isr.issuperset(target) if len(target) < len(original_replicas) else not isr.isdisjoint(target)
+        is_due = everyone == original_replicas == set(target) or (set(target) - original_replicas <= isr and is_enough)
+        moving = (everyone, everyone - original_replicas, everyone - set(target))
         expected = (set(target), set[int](), set[int]()) if is_due else moving
         if MOVED.fails_if(
             not self.are_brokers(new.replicas) or (set(new.replicas), new.adding, new.removing) != expected  # type: ignore[comparison-overlap]
         ):
             self.report(MOVED, f"a partition with {old} and ISR {set(isr)} gets {new}")
-        is_back = set(target) == home and bool(old.adding | old.removing)
+        is_back = set(target) == original_replicas and bool(old.adding | old.removing)
         targets = (target, None) if is_back else (target,)
         forms = (Change(partition, replicas=(replicas,)) for replicas in targets)
         self.happen(*forms, is_requested=target != target_of(old))
@@ -278,14 +278,8 @@ class TopicRules:
             for partition in partitions:
                 topic = self.configs[name]
                 assignment = self.assignments[partition]
-                yield (
-                    partition,
-                    (
-                        topic,
-                        *assignment,
-                        min(topic.min_insync_replicas, len(set(assignment.replicas) - assignment.adding)),
-                    ),
-                )
+                min_isr = min(topic.min_insync_replicas, len(set(assignment.replicas) - assignment.adding))
+                yield partition, (topic, *assignment, min_isr)
 
     def check_controller(self, number: int) -> None:
         """An active controller that has written nothing but what is committed has exactly that."""
@@ -351,10 +345,11 @@ class TopicRules:
         """A broker reports what it has read."""
         cluster = self.logs.cluster
         broker = cluster.brokers[call.broker]
-        known = self.described.get(call.broker)
-        if known is not None and known[0] == broker.metadata_offset and known[1] is response:
+        last_offset, last_response = self.described.get(call.broker, (None, None))
+        if last_offset == broker.metadata_offset and last_response is response:
             return
-        self.described[call.broker], metadata = (broker.metadata_offset, response), broker.metadata
+        self.described[call.broker] = broker.metadata_offset, response
+        metadata = broker.metadata
         reported = {
             topic.name: [
                 (partition.partition, partition.leader, partition.replicas, partition.isr)

@@ -46,7 +46,8 @@ def confirms(stored: TransactionMetadata, request: TransactionRequest, response:
     if isinstance(request, protocol.EndTxnRequest):
         return COMMITS.get(stored.state) is request.committed
     if isinstance(request, protocol.InitTransactionsRequest):
-        has_timeout = request.producer[0] >= 0 or (stored.timeout_ms or None) == request.transaction_timeout_ms
+        producer_id, _ = request.producer
+        has_timeout = producer_id >= 0 or (stored.timeout_ms or None) == request.transaction_timeout_ms
         return has_timeout and stored.producer == (response.producer_id, response.producer_epoch)
     is_added = not isinstance(request, protocol.AddPartitionsToTxnRequest) or stored.partitions >> request.partition & 1
     return stored.state is State.ONGOING and stored.producer == request.producer and bool(is_added)
@@ -132,9 +133,8 @@ class TransactionRules:
 
     def check_verified(self, partition: Partition, batch: EncodedBatch) -> None:
         """No marker would ever end a transaction in a partition that was never added."""
-        if (
-            self.logs.cluster.settings.transactions is None
-        ):  # without coordinators, a fuzzer appends such batches itself
+        # Without coordinators, a fuzzer appends such batches itself.
+        if self.logs.cluster.settings.transactions is None:
             return
         producer = batch.header.producer_id, batch.header.producer_epoch
         if VERIFIED.fails_if(not self.added.get(producer, 0) >> partition.id & 1):
@@ -151,10 +151,8 @@ class TransactionRules:
         before = self.transactions.at(log, batch.header.base_offset)
         metadata = self.logs.cluster.metadata
         for old in (before.get(name, DEAD) for name, _ in decode_records(batch.data)):
-            left = (
-                self.unmarked.get((old.producer_id, old.epoch, COMMITS[old.state]), old.partitions)
-                if old.is_ending
-                else 0
-            )
-            if old.is_ending and COMPLETION.fails_if(any(left >> number & 1 for number in metadata.partitions)):
+            if not old.is_ending:
+                continue
+            unmarked = self.unmarked.get((old.producer_id, old.epoch, COMMITS[old.state]), old.partitions)
+            if COMPLETION.fails_if(any(unmarked >> number & 1 for number in metadata.partitions)):
                 self.report(COMPLETION, "a transaction is complete before its markers are")
