@@ -115,7 +115,8 @@ class Deployment:
 
     def add_share_members(self, settings: ShareSettings) -> None:
         """Add the members of share groups."""
-        first = self.operator + 1 + len(self.processors) + bool(self.processors)
+        readers = 1 if self.processors else 0
+        first = self.operator + 1 + len(self.processors) + readers
         self.share_members = [
             ShareConsumer(number, name, settings, self.applications, self.shared)
             for number, name in enumerate(self.system.share_members, first)
@@ -152,7 +153,8 @@ class Deployment:
         settings = next((group for group in self.system.cluster.groups if group.group_id == group_id), None)
         if settings is None:
             raise ValueError(f"group {group_id!r} is not configured")
-        if not set(subscription := self.system.consumers[index].subscription or ()) <= set(settings.topics):
+        subscription = self.system.consumers[index].subscription or ()
+        if not set(subscription) <= set(settings.topics):
             raise ValueError(
                 f"subscription is {subscription}; it must be among the topics of its group, {settings.topics}"
             )
@@ -214,7 +216,7 @@ class Deployment:
         return bool(coordinator and partition and coordinator.epoch < partition.committed_epoch)
 
     def is_assumed_lost(self, client: int, broker: int, request: Request) -> bool:
-        """Whether a response is one of a replaced coordinator that runs do without."""
+        """Whether a response of a replaced coordinator is dropped, because runs assume that it never arrives."""
         kind = type(request)
         if kind in ABOUT_MEMBERSHIP or (kind is OffsetFetchRequest and client > self.operator):
             assert isinstance(request, GroupRequest)

@@ -29,7 +29,7 @@ class OutsideRequest(BrokerEvent, frozen=True):
 
     @property
     def request(self) -> protocol.Request:
-        """Raises KeyError or msgspec.DecodeError if the event is from a file that was edited."""
+        """The decoded request. Raises KeyError or msgspec.DecodeError if the event is from a file that was edited."""
         return json.decode(self.fields, type=REQUEST_TYPES[self.kind])
 
 

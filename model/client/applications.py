@@ -20,7 +20,7 @@ from msgspec import structs
 from logproof.model.client import events
 from logproof.model.client.backoff import DRAWS
 from logproof.model.client.classic_member import ClassicMember
-from logproof.model.client.consumer_protocol_member import ConsumerProtocolMember
+from logproof.model.client.consumer_protocol_member import ALL, ConsumerProtocolMember
 from logproof.model.client.fetcher import ConsumedRecord, ConsumerSettings, Fetcher, Position, ReadRequest
 from logproof.model.client.group_member import GroupMember, Identity, MemberObserver
 from logproof.model.client.network_client import Exchange, NetworkClient
@@ -152,15 +152,16 @@ class Sender(NetworkClient):
         """Send what is ready, and report outcomes to the application."""
         producer = self.producer
         settings = self.producer.settings
-        left = -1
-        while left != len(self.unsent):
-            left = len(self.unsent)
+        # A poll may free buffer memory, so repeat until the producer takes no more records.
+        unsent_before = -1
+        while unsent_before != len(self.unsent):
+            unsent_before = len(self.unsent)
             self.hand_over(now)
             for number, broker, connection, partition, batch in producer.poll(now, self.draw(now)):
                 request = ProduceRequest(settings.acks, settings.request_timeout_ms, ((partition, batch.data),))
                 done = partial(self.take_result, number) if settings.acks else None
                 self.send_request(Exchange(broker, request, done, connection), now)
-            left = left if self.unsent else 0
+            unsent_before = unsent_before if self.unsent else 0
         for delivery in producer.deliveries:
             self.pending -= len(delivery.tickets)
             self.is_in_doubt |= delivery.outcome is SendOutcome.UNKNOWN
@@ -243,10 +244,8 @@ class Consumer(NetworkClient):
                 for partition in self.metadata.newest.get(name, ()):
                     if partition not in positions:
                         self.fetcher.add(partition)
-        if self.member is None:
-            for partition in positions.keys() - {
-                partition for ids in self.metadata.newest.values() for partition in ids
-            }:
+            existing = {partition for ids in self.metadata.newest.values() for partition in ids}
+            for partition in positions.keys() - existing:
                 del positions[partition]
         for partition, leader in leaders:
             if partition in positions:
@@ -279,7 +278,7 @@ class Consumer(NetworkClient):
         )
 
     def send_group_requests(self, member: GroupMember, now: int) -> int:
-        """Send to the broker that the member takes for the coordinator. Returns when it asks who that is."""
+        """Send to the broker that the member takes for the coordinator. Returns the time of its next lookup."""
         settings = member.settings
         for request in member.requests:
             named = structs.replace(request, group_id=settings.group_id)
@@ -300,7 +299,7 @@ class Consumer(NetworkClient):
         return NEVER
 
     def take_coordinator(self, _number: int, response: Response | None, now: int) -> None:
-        """Hear who the coordinator is, and give up what another one was asked. If there is none, soon ask again."""
+        """Take the response to FindCoordinator, and give up the requests to a former coordinator."""
         assert self.member is not None
         self.is_looking = False
         self.look_ms = now + self.member.settings.retry_backoff_ms
@@ -383,7 +382,7 @@ class Consumer(NetworkClient):
         return self.run(now)
 
     def vanish(self, _now: int) -> bool:
-        """End for good, without a word to anybody."""
+        """End for good, without leaving the group."""
         if (member := self.member) is not None:
             member.stop()
             member.is_closing = False
@@ -399,7 +398,7 @@ class Operator(NetworkClient):
     def __init__(self, number: int, shared: Applications) -> None:
         """The operator needs no metadata."""
         super().__init__(number, shared.brokers, shared.effects, NEVER, NEVER)
-        self.is_requesting = True
+        self.is_requesting = True  # so it never sends a request for metadata
 
     def request(self, broker: int, request: Request, now: int) -> bool:
         """Send a request."""
@@ -417,7 +416,7 @@ class Operator(NetworkClient):
         return self.request(self.next_broker(), DeleteTopicsRequest((name,)), now)
 
     def delete_offsets(self, group_id: str, broker: int, now: int) -> bool:
-        return self.request(broker, OffsetDeleteRequest(-1, group_id=group_id), now)
+        return self.request(broker, OffsetDeleteRequest(ALL, group_id=group_id), now)
 
     def alter_topic(self, topic: Topic, now: int) -> bool:
         """Give a topic another configuration."""

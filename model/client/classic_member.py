@@ -259,7 +259,8 @@ class ClassicMember(GroupMember):
     def use_member_id(self, member_id: int) -> None:
         """Take over the member id that the coordinator names."""
         self.member_id = member_id
-        self.spare_ids = self.spare_ids[member_id == self.spare_ids[0] :]
+        if member_id == self.spare_ids[0]:
+            self.spare_ids = self.spare_ids[1:]
 
     def handle_sync(self, response: SyncGroupResponse) -> None:
         """Learn of the assignment."""
@@ -286,7 +287,7 @@ class ClassicMember(GroupMember):
         assignor = self.settings.assignor
         if self.assigned is None or self.assigned[0] != self.generation:
             self.assigned = self.generation, self.topics()
-        topics = self.assigned[1]
+        _, topics = self.assigned
         if assignor == "sticky":
             members = tuple(
                 member._replace(generation=member.user_data.generation, owned=member.user_data.partitions)

@@ -23,6 +23,7 @@ from logproof.model.client.metadata import ClientMetadata
 from logproof.model.events import NEVER
 from logproof.model.group.partitions import PartitionSet
 from logproof.model.log.records.batch import BatchHeader, read_header, records
+from logproof.model.log.records.header import LENGTH_END
 from logproof.model.protocol import (
     EARLIEST,
     LATEST,
@@ -49,8 +50,6 @@ from logproof.model.protocol import (
 
 Query = FetchPartition | EpochQuery | OffsetQuery
 ReadRequest = FetchRequest | OffsetForLeaderEpochRequest | ListOffsetsRequest
-LENGTH_END: Final = 12
-"""Where the length field of a batch ends. It counts the bytes that follow it."""
 OUTDATED_METADATA: Final = frozenset(
     {
         Error.NETWORK_EXCEPTION,
@@ -283,7 +282,7 @@ class Position:
         aborted = list(result.aborted_transactions)
         while data:
             header = read_header(data)
-            size = LENGTH_END + header[1]
+            size = LENGTH_END + header.batch_length
             epoch = header.leader_epoch
             visible = () if header.is_transactional and is_hidden(header, aborted) else records(data[:size])
             self.buffer += [
@@ -315,14 +314,14 @@ class Position:
 
 def is_hidden(header: BatchHeader, aborted: list[tuple[int, int]]) -> bool:
     """Whether a batch of a transaction is a marker, or is aborted. A marker takes its transaction off the list."""
-    begun = [
-        transaction
-        for transaction in aborted
-        if transaction[0] == header.producer_id and transaction[1] <= header.base_offset
+    own_transactions = [
+        (producer_id, first_offset)
+        for producer_id, first_offset in aborted
+        if producer_id == header.producer_id and first_offset <= header.base_offset
     ]
-    if begun and header.is_control:
-        aborted.remove(begun[0])
-    return header.is_control or bool(begun)
+    if own_transactions and header.is_control:
+        aborted.remove(own_transactions[0])
+    return header.is_control or bool(own_transactions)
 
 
 class Fetcher:

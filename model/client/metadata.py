@@ -31,6 +31,7 @@ class ClientMetadata:
         self.topics = {}
         for topic in response.topics:
             ids = tuple(part.partition for part in topic.partitions)
+            # Ids only grow, so a topic that has grown or was created again has the larger tuple.
             self.topics[topic.name] = self.newest[topic.name] = max(ids, self.newest.get(topic.name, ()))
             for part in topic.partitions:
                 if part.leader.epoch > self.leaders.get(part.partition, NO_HINT).epoch:

@@ -69,7 +69,7 @@ class NetworkClient:
             self.abandon(number)
 
     def work(self, now: int) -> int:
-        """Send what is due. Returns when there is more to do."""
+        """Send what is due. Returns the time at which there is more to do."""
         del now
         return NEVER
 
@@ -99,11 +99,11 @@ class NetworkClient:
         last = self.exchanges[number]
         if last.connection is None:
             return [(number, last)]
-        line = last.broker, last.connection
+        connection = last.broker, last.connection
         return [
             (earlier, exchange)
             for earlier, exchange in self.exchanges.items()
-            if earlier <= number and (exchange.broker, exchange.connection) == line
+            if earlier <= number and (exchange.broker, exchange.connection) == connection
         ]
 
     def abandon(self, number: int) -> None:

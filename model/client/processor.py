@@ -48,7 +48,7 @@ class ProcessorObserver:
 
 
 class ProcessorReport(NamedTuple):
-    """Something that an application has done or seen, when those of `Applications.seen` had `place` items."""
+    """Something that an application has done or seen, when `Applications.seen` had `place` items."""
 
     place: int
     now: int

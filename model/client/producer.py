@@ -249,7 +249,7 @@ class Producer:
             sequences.epoch = self.epoch
             sequences.number(batch)
         encoded = batch.encode(
-            self.producer_id if settings.enable_idempotence else -1, is_transactional=settings.is_transactional
+            self.producer_id if settings.enable_idempotence else NO_ID, is_transactional=settings.is_transactional
         )
         self.requests_sent += 1
         number = self.requests_sent
@@ -327,14 +327,17 @@ class Producer:
 
     def expire_batches(self, now: int) -> None:
         """End the batches that are older than delivery.timeout.ms."""
-        created = now - self.settings.delivery_timeout_ms
-        for number, request in [item for item in self.requests.items() if item[1].batch.created_ms <= created]:
+        cutoff_ms = now - self.settings.delivery_timeout_ms
+        expired = [
+            (number, request) for number, request in self.requests.items() if request.batch.created_ms <= cutoff_ms
+        ]
+        for number, request in expired:
             del self.requests[number]
             request.batch.request = None
             request.batch.is_doubtful = True
             self.fail(request.batch, Error.REQUEST_TIMED_OUT)
         for queue in self.accumulator.queues.values():
-            while queue and queue[0].created_ms <= created:
+            while queue and queue[0].created_ms <= cutoff_ms:
                 self.fail(queue.popleft(), Error.REQUEST_TIMED_OUT)
 
     def resolve_sequences(self) -> None:
@@ -353,7 +356,7 @@ class Producer:
                     self.restarting.add(partition)
         if not self.restarting:
             return
-        self.epoch += not self.settings.switches.sequences_restart_in_same_epoch
+        self.epoch += 0 if self.settings.switches.sequences_restart_in_same_epoch else 1
         for partition in sorted(self.restarting):
             self.drop(self.sequences[partition].restart(self.epoch))
         self.restarting.clear()

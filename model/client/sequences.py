@@ -53,6 +53,7 @@ class Sequences:
     def acknowledge(self, batch: ProducerBatch) -> None:
         """Note that a batch is written."""
         last = (batch.base_sequence + len(batch.records) - 1) & INT32_MAX
+        # Sequence numbers wrap around, so a newer one is less than half of their range ahead.
         is_newer = (last - self.last_acked_sequence) & INT32_MAX < INT32_MAX // 2
         if self.last_acked_sequence == NO_SEQUENCE or is_newer:
             self.last_acked_sequence = last

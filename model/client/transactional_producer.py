@@ -72,7 +72,7 @@ class Phase(Enum):
 
 @dataclass(slots=True)
 class Transaction:
-    """What an application wants to have done atomically, and what it has been told."""
+    """What an application wants to have done atomically, and the outcome that it has learned."""
 
     records: tuple[tuple[PartitionId, bytes], ...]
     offsets: OffsetCommitRequest | None = None
@@ -100,7 +100,7 @@ class TransactionalProducer:
         self.producer = (NO_PRODUCER_ID, NO_EPOCH)
         self.records = self.new_records(observer)
         self.transaction = Transaction((), outcome=SendOutcome.FAILED)
-        """The last one."""
+        """The current transaction, or else the last one."""
         self.additions: list[Request] = []
         self.unacknowledged = 0
         self.needs_epoch = self.is_in_doubt = False
@@ -112,18 +112,20 @@ class TransactionalProducer:
 
     def new_records(self, observer: ProducerObserver) -> Producer:
         """The sender of the records of one epoch."""
-        timeouts = self.settings.request_timeout_ms, self.settings.retry_backoff_ms
+        timeout_ms = self.settings.request_timeout_ms
+        backoff_ms = self.settings.retry_backoff_ms
         settings = ProducerSettings(
             linger_ms=0,
             max_in_flight_requests=1,
-            request_timeout_ms=timeouts[0],
-            delivery_timeout_ms=3 * timeouts[0],
-            retry_backoff_ms=timeouts[1],
-            retry_backoff_max_ms=4 * timeouts[1],
+            request_timeout_ms=timeout_ms,
+            delivery_timeout_ms=3 * timeout_ms,
+            retry_backoff_ms=backoff_ms,
+            retry_backoff_max_ms=4 * backoff_ms,
             is_transactional=True,
         )
-        records = Producer(self.producer[0], settings)
-        records.epoch = self.producer[1]
+        producer_id, epoch = self.producer
+        records = Producer(producer_id, settings)
+        records.epoch = epoch
         records.observer = observer
         observer.take_epoch(records)
         return records
@@ -172,7 +174,7 @@ class TransactionalProducer:
     # -- requests
 
     def work(self, now: int) -> int:
-        """Send what is due. Returns when there is more to do."""
+        """Send what is due. Returns the time at which there is more to do."""
         wake_ms = self.send_records(now) if self.phase is Phase.WRITING else NEVER
         request = None if self.awaited is not None else self.next_request()
         if request is None:
@@ -246,7 +248,7 @@ class TransactionalProducer:
                 self.abort()
 
     def take_response(self, is_of_group: bool, _id: int, response: Response | None, now: int) -> None:  # noqa: FBT001
-        """Hear from a coordinator, or who that is."""
+        """Take the response of a coordinator, or the response to FindCoordinator."""
         self.awaited = None
         if response is None or response.error in OTHER_COORDINATOR:
             self.coordinators.pop(is_of_group, None)

@@ -318,7 +318,10 @@ class Broker:
             partition.checks_parked.discard(self.number)
             replica.broker_epoch = self.epoch
             partition.start_anew(self.number)
-            (partition.observer.restart if loss is None else partition.observer.restart_uncleanly)(self.number)
+            if loss is None:
+                partition.observer.restart(self.number)
+            else:
+                partition.observer.restart_uncleanly(self.number)
             self.leave_if_moved(partition, 0)
 
 

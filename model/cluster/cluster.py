@@ -302,20 +302,20 @@ class Cluster:
 
     def alter_partition(self, partition: PartitionId, leader: int, controller: int = CONTROLLER, _now: int = 0) -> bool:
         """Deliver a request to change the ISR to a controller. Without a response, the leader repeats it."""
-        asking = self.partitions.get(partition)
-        request = None if asking is None else asking.pending_request(leader)
-        if asking is None or request is None:
+        requester = self.partitions.get(partition)
+        request = None if requester is None else requester.pending_request(leader)
+        if requester is None or request is None:
             return False
         if self.controllers.retry_ms is not None:
             self.effects.append(Timer(leader, self.controllers.retry_ms, events.SendAlterPartition(partition, leader)))
-        asking.attempts[leader] = attempt = asking.attempts[leader] + 1
+        requester.attempts[leader] = attempt = requester.attempts[leader] + 1
         active = self.controllers.active(controller)
         response = Error.NOT_CONTROLLER if active is None else active.alter_partition(partition, request)
 
         def refuse(error: Error) -> None:
-            is_awaited = asking.pending_request(leader) == request and attempt == asking.attempts[leader]
+            is_awaited = requester.pending_request(leader) == request and attempt == requester.attempts[leader]
             if is_awaited and (error is Error.INVALID_UPDATE_VERSION or self.controllers.is_up_to_date(controller)):
-                asking.refuse(request, error, controller)
+                requester.refuse(request, error, controller)
 
         if response is Error.NOT_CONTROLLER:
             self.find_controller(leader)
@@ -374,6 +374,7 @@ class Cluster:
         self.effects.append(Timer(controller, timeout // 2, events.CheckSessions(controller, epoch)))
         self.observer.hear_broker(controller, epoch, None, now)
         active.heartbeats = active.heartbeats or [now] * self.settings.brokers
+        # This is lazy, so that each decision sees the records of the one before it.
         fences = (
             (number, active.fence(number)) for number, last in enumerate(active.heartbeats) if now - last > timeout
         )

@@ -227,11 +227,8 @@ class Controller:
         moving = Assignment(state.replicas, state.adding, state.removing)
         if not (state.adding or state.removing) or not is_complete(state, moving):
             return None
-        return (
-            assign(
-                partition, state, Assignment(tuple(broker for broker in state.replicas if broker not in state.removing))
-            ),
-        )
+        staying = tuple(broker for broker in state.replicas if broker not in state.removing)
+        return (assign(partition, state, Assignment(staying)),)
 
     def readd(self, partition: PartitionId, replica: int) -> Records | None:
         """Remove a follower from a partition and add it again without data, if enough others are in sync.

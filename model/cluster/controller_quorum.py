@@ -217,7 +217,8 @@ class ControllerQuorum:
     def send_replies(self, member: Member) -> None:
         """Send the responses for which a controller has waited."""
         while member.replies and member.replies[0][0] <= member.offset:
-            member.replies.popleft()[1]()
+            _, reply = member.replies.popleft()
+            reply()
 
     def active(self, number: int) -> Controller | None:
         """A controller, if it is active."""

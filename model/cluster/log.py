@@ -112,7 +112,9 @@ class Log:
         """
         later = bisect_right(self.epochs, epoch)
         end_offset = self.epoch_starts[later] if later < len(self.epochs) else self.end_offset
-        return self.epochs[later - 1] if later else epoch if self.start_offset else NO_EPOCH, end_offset
+        if later:
+            return self.epochs[later - 1], end_offset
+        return (epoch if self.start_offset else NO_EPOCH), end_offset
 
     # -- the end of the log
 
@@ -155,7 +157,7 @@ class Log:
             self.clear(end_offset)
         else:
             self.keep(self.batches[: bisect_right(self.ends, end_offset)])
-            self.set_epochs(epoch for epoch in self.all_epochs() if epoch[1] < self.end_offset)
+            self.set_epochs((epoch, start) for epoch, start in self.all_epochs() if start < self.end_offset)
             self.flushed_offset = min(self.flushed_offset, self.end_offset)
             self.cleaned_offset = min(self.cleaned_offset, self.end_offset)
         self.rewrite_files(truncate)
@@ -252,10 +254,10 @@ class Log:
         offsets.fill(stored[first:], end, CleanedTransactions(producers.index))
         removable_before = min(self.cleaned_offset, cleaned_elsewhere)
         cleaning = CleaningRound(offsets, producers.states.entries, now, delete_retention_ms, removable_before)
-        left = list(Compaction(cleaning, CleanedTransactions(producers.index)).compact(stored))
+        kept_batches = list(Compaction(cleaning, CleanedTransactions(producers.index)).compact(stored))
         later = (entry for entry in producers.index if entry.last_offset >= end)
-        producers.index = [*(batch.aborted for batch in left if batch.aborted is not None), *later]
-        self.keep([*(EncodedBatch(batch.header, batch.data) for batch in left), *self.batches[count:]])
+        producers.index = [*(batch.aborted for batch in kept_batches if batch.aborted is not None), *later]
+        self.keep([*(EncodedBatch(batch.header, batch.data) for batch in kept_batches), *self.batches[count:]])
         self.cleaned_offset = offsets.end
         self.flushed_offset = max(self.flushed_offset, offsets.end)
 
@@ -286,7 +288,7 @@ class Log:
         self.last_epoch = self.epochs[-1] if given else NO_EPOCH
 
     def load(self, files: Files) -> None:
-        """Have what some files have, and write to them from now on."""
+        """Replace the log in memory by the contents of some files, and write to them from now on."""
         log = files.log
         self.files = files
         self.failure = None

@@ -33,7 +33,7 @@ from logproof.model.log.validation import RecordCheck
 from logproof.model.protocol import ACKS_ALL, NO_EPOCH, Error, PartitionId, Topic
 
 ALL: Final = 1 << 60
-"""More than there can be."""
+"""A count or a time that stands for no limit."""
 FETCH_BATCHES_MAX: Final = 20
 """How many batches of one partition fit the response to a simulated consumer, so that it needs many fetches."""
 
@@ -360,9 +360,12 @@ class Partition:
 
     def drop_response(self, number: int) -> None:
         """Discard the controller's response to a replica that has read newer metadata."""
-        request = self.requests[number]
+        exchange = self.requests[number]
+        if exchange is None:
+            return
+        request, response = exchange
         epoch = self.replicas[number].state.partition_epoch
-        if request and request[1] in (Error.NONE, Error.INELIGIBLE_REPLICA) and request[0].partition_epoch != epoch:
+        if response in (Error.NONE, Error.INELIGIBLE_REPLICA) and request.partition_epoch != epoch:
             self.requests[number] = None
 
     # -- the ISR
@@ -403,8 +406,8 @@ class Partition:
 
     def pending_request(self, leader: int) -> AlterPartitionRequest | None:
         """The request of a leader that no controller has responded to yet."""
-        request = self.requests[leader]
-        return request[0] if request is not None and request[1] is None else None
+        request, response = self.requests[leader] or (None, None)
+        return request if response is None else None
 
     def send_alter_partition(self, leader: int, _now: int = 0) -> bool:
         """Send a leader's request to the controller, or send it again."""
@@ -432,8 +435,8 @@ class Partition:
 
     def take_refusal(self, leader: int, _now: int = 0) -> bool:
         """Deliver the controller's refusal."""
-        request = self.requests[leader]
-        if request is None or request[1] is not Error.INELIGIBLE_REPLICA:
+        _, response = self.requests[leader] or (None, None)
+        if response is not Error.INELIGIBLE_REPLICA:
             return False
         self.requests[leader] = None
         self.replicas[leader].give_up_isr_change()

@@ -113,7 +113,10 @@ class RecordService:
         outcome: Callable[[Replica, Result], Result | None],
         times_ms: tuple[int, int],
     ) -> None:
-        """Respond when the results at some places have their outcomes. `times_ms` are now and the timeout."""
+        """Respond once `outcome` has a final result for each entry of `waiting`, or when the time is up.
+
+        `waiting` maps indexes of `results` to the replicas that they wait for. `times_ms` are now and the timeout.
+        """
 
         def respond() -> Response:
             final_results = tuple(
@@ -137,7 +140,8 @@ class RecordService:
         if waiting:
             for replica in waiting.values():
                 replica.watchers[request_id] = look
-            self.park(request_id, Parked(sum(times_ms), tuple(waiting.values()), respond), times_ms[0])
+            now, timeout_ms = times_ms
+            self.park(request_id, Parked(now + timeout_ms, tuple(waiting.values()), respond), now)
         else:
             self.broker.respond(request_id, respond())
 

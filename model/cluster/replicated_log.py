@@ -28,6 +28,7 @@ from logproof.model.protocol import (
 @cache
 def index_of(key: str, partitions: int) -> int:
     """The index of the partition of an internal topic that has a key, such as the id of a group."""
+    # The absolute value of Java's signed hash, where -2^31 becomes 0.
     unsigned = string_hash(key) & 0xFFFFFFFF
     return (min(unsigned, (1 << 32) - unsigned) & 0x7FFFFFFF) % partitions
 

@@ -76,9 +76,9 @@ class ShareService:
         epoch = NO_EPOCH if is_deleted else replica.state.leader_epoch
         if not (replica.leads and self.settings.switches.memory_kept_on_reelection):
             self.shares = {
-                key: share
-                for key, share in self.shares.items()
-                if key[1] != replica.partition or share.leader_epoch == epoch
+                (group_id, partition): share
+                for (group_id, partition), share in self.shares.items()
+                if partition != replica.partition or share.leader_epoch == epoch
             }
         if replica.state.topic.name != SHARE_STATE_TOPIC:
             return
@@ -97,7 +97,8 @@ class ShareService:
     def coordinate(self, request_id: RequestId, request: ShareGroupStateRequest, now: int) -> None:
         """Hand a request to its coordinator."""
         coordinator = self.coordinators.get(index_of(key_of(request), self.settings.topic.partitions))
-        if error := Error.NOT_COORDINATOR if coordinator is None else coordinator.handle(request_id, request, now):
+        error = Error.NOT_COORDINATOR if coordinator is None else coordinator.handle(request_id, request, now)
+        if error:
             self.broker.respond(request_id, ShareGroupStateResponse(error))
 
     def work(self, now: int) -> int:

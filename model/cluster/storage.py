@@ -133,6 +133,6 @@ class DiskStorage:
             log.truncate(end_offset)
 
     def fail(self, fault: int) -> bool:
-        """A real disk fails when it wants to."""
+        """No fault can be injected into a real disk."""
         del fault
         return False

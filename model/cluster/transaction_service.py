@@ -57,7 +57,7 @@ from logproof.model.transactions.metadata import Rules
 from logproof.model.transactions.settings import TransactionSettings
 
 FINAL: Final = frozenset({Error.PRODUCER_FENCED, Error.INVALID_PRODUCER_ID_MAPPING, Error.TRANSACTION_ABORTABLE})
-"""What a coordinator may return to a leader that is no reason to ask again."""
+"""The errors of a verification that a retry would not change."""
 Proceed = Callable[[Error, int], None]
 """Takes the result of a verification, and the time."""
 
@@ -250,7 +250,7 @@ class TransactionService:
         producer: tuple[int, int],
         partition: PartitionId,
     ) -> AddPartitionsToTxnRequest:
-        """What a leader asks the coordinator."""
+        """The request by which a leader has its partition verified (version 1) or added (version 2)."""
         name = request.transactional_id
         version = self.settings.version_of(request)
         return AddPartitionsToTxnRequest(name, producer, partition, verify_only=version == 1, version=version)

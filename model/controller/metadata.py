@@ -169,10 +169,11 @@ class Metadata:
 
     def change_broker(self, record: BrokerChange) -> None:
         """Change what is known of a broker."""
-        this = {record.broker}
-        self.fenced = self.fenced | this if record.is_fenced else self.fenced - this
-        self.shutting_down = self.shutting_down | this if record.is_shutting_down else self.shutting_down - this
-        self.broker_epochs[record.broker] += record.is_new_session
+        broker = {record.broker}
+        self.fenced = self.fenced | broker if record.is_fenced else self.fenced - broker
+        self.shutting_down = self.shutting_down | broker if record.is_shutting_down else self.shutting_down - broker
+        if record.is_new_session:
+            self.broker_epochs[record.broker] += 1
 
 
 def changed_state(state: PartitionState, record: PartitionChange) -> PartitionState:
@@ -182,6 +183,6 @@ def changed_state(state: PartitionState, record: PartitionChange) -> PartitionSt
         isr=state.isr if record.isr is None else record.isr,
         elr=state.elr if record.elr is None else record.elr,
         leader=record.leader if record.has_new_leader_epoch else state.leader,
-        leader_epoch=state.leader_epoch + record.has_new_leader_epoch,
+        leader_epoch=state.leader_epoch + 1 if record.has_new_leader_epoch else state.leader_epoch,
         partition_epoch=state.partition_epoch + 1,
     )

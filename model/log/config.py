@@ -77,7 +77,7 @@ class LogConfig:
     switches: LogSwitches = NO_BUGS
 
     def __post_init__(self) -> None:
-        """Raises ValueError for a setting with which no log can work."""
+        """Refuse a setting with which no log can work."""
         if not 1 <= self.segment_bytes <= RELATIVE_OFFSET_MAX:
             raise ValueError(f"segment_bytes is {self.segment_bytes}; it must be from 1 to {RELATIVE_OFFSET_MAX}")
         if self.segment_index_bytes < INDEX_BYTES_MIN:

@@ -151,7 +151,7 @@ class PartitionLog:
         ]
         if not batches:
             return None
-        first = batches[0][0]
+        first, _, _ = batches[0]
         is_inside = first.base_offset < self.log_end_offset <= first.last_offset
         starts_inside = is_inside and self._log_start_offset == self.log_end_offset
         end = first.base_offset if starts_inside else self.log_end_offset

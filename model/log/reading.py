@@ -42,16 +42,16 @@ def read_batches(log: LocalLog, offset: int, bytes_max: int, end_offset: int) ->
     Returns at most `bytes_max` bytes, but at least one batch. The first one may start before `offset`.
     """
     batches = list[bytes]()
-    left = bytes_max
+    bytes_left = bytes_max
     if offset >= end_offset:
         return batches
     for stored in log.batches_from(offset, min(max(bytes_max, HEADER_BYTES), CHUNK_BYTES)):
         header = stored.header
-        left -= header.size_bytes
-        if header.last_offset >= end_offset or (batches and left < 0):
+        bytes_left -= header.size_bytes
+        if header.last_offset >= end_offset or (batches and bytes_left < 0):
             break
         batches.append(bytes(stored.data))
-        if left <= 0 or header.next_offset >= end_offset:
+        if bytes_left <= 0 or header.next_offset >= end_offset:
             break
     return batches
 

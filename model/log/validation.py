@@ -19,7 +19,7 @@ from collections.abc import Callable, Iterable, Iterator
 from logproof.model.log.config import LogConfig
 from logproof.model.log.records.batch import ITEMS_MAX, BatchHeader, TimestampType, check_batch, checked_records
 from logproof.model.log.records.corruption import TruncatedBatch
-from logproof.model.log.records.header import NO_PRODUCER
+from logproof.model.log.records.header import NO_PRODUCER_ID
 from logproof.model.log.records.record import RECORD_BYTES_MIN
 
 
@@ -78,7 +78,7 @@ def check_producer(header: BatchHeader) -> None:
     id_ = header.producer_id
     epoch = header.producer_epoch
     sequence = header.base_sequence
-    if id_ == NO_PRODUCER[0]:
+    if id_ == NO_PRODUCER_ID:
         if header.is_transactional:
             raise InvalidRecord(f"the batch is transactional, but its producer id is {id_}; transactions need an id")
     elif epoch < 0:

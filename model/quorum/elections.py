@@ -11,6 +11,10 @@ from __future__ import annotations
 from logproof.model.quorum.messages import VoteRequest
 from logproof.model.quorum.node import Node, Role
 
+BACKOFF_BASE_MS = 50
+"""The longest wait after the first lost election. It doubles with each further one."""
+BACKOFF_DOUBLINGS_MAX = 10
+
 
 def is_majority(voters: frozenset[int], members: set[int]) -> bool:
     """Whether more than half of the voters are among the members."""
@@ -57,7 +61,7 @@ def lose_pre_vote(node: Node, now: int) -> None:
 
 
 def request_vote(node: Node) -> VoteRequest:
-    """Request a vote, or for a pre-vote."""
+    """Request a vote or a pre-vote."""
     return VoteRequest(node.epoch, node.log.last_epoch, node.log.end_offset, node.role is Role.PROSPECTIVE)
 
 
@@ -91,7 +95,7 @@ def handle_vote(node: Node, candidate: int, request: VoteRequest, now: int) -> b
 
 def back_off(node: Node, now: int) -> None:
     """Wait for a random time after a lost election, and longer after each further one."""
-    limit = min(node.settings.election_backoff_max_ms, 50 << min(node.elections, 10))
+    limit = min(node.settings.election_backoff_max_ms, BACKOFF_BASE_MS << min(node.elections, BACKOFF_DOUBLINGS_MAX))
     node.elections += 1
     node.timer = min(node.timer, now + 1 + node.random_ms(limit))
 

@@ -88,7 +88,7 @@ class QuorumLog:
         """Remove all entries from an offset on. Their voters no longer count."""
         del self.entries[max(end_offset - self.start_offset, 0) :]
         self.flushed = min(self.flushed, self.end_offset)
-        while self.voter_sets[-1][0] >= end_offset and len(self.voter_sets) > 1:
+        while self.voters_offset >= end_offset and len(self.voter_sets) > 1:
             self.voter_sets.pop()
 
     def delete_before_snapshot(self) -> None:
@@ -98,7 +98,8 @@ class QuorumLog:
         del self.entries[: offset - self.start_offset]
         self.start_offset = offset
         self.start_epoch = epoch
-        self.voter_sets = [(offset - 1, self.snapshot.voters), *(kept for kept in self.voter_sets if kept[0] >= offset)]
+        later_sets = [(start, voters) for start, voters in self.voter_sets if start >= offset]
+        self.voter_sets = [(offset - 1, self.snapshot.voters), *later_sets]
 
     def replace_by(self, snapshot: Snapshot) -> None:
         """Remove all entries, and continue after a snapshot that another node has made."""

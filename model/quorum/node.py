@@ -125,7 +125,7 @@ class Node:
         return self.role is Role.LEADER
 
     def random_ms(self, limit: int) -> int:
-        """A number below a limit, which is another one each time."""
+        """A pseudorandom number below a limit: a hash of the seed, the node and the number of draws so far."""
         self.draws += 1
         word = (self.settings.seed * 1_000_003 + self.number * 7_919 + self.draws) * 0x9E3779B97F4A7C15 % (1 << 64)
         word = (word ^ word >> 32) * 0xD6E8FEB86659FD93 % (1 << 64)

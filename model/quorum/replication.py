@@ -54,7 +54,7 @@ def advance_high_watermark(node: Node) -> bool:
         ends.append(own_end)
     ends.sort(reverse=True)
     reached = min(ends[len(ends) // 2], own_end)
-    lowest = node.epoch_start_offset - switches.high_watermark_at_epoch_start
+    lowest = node.epoch_start_offset - 1 if switches.high_watermark_at_epoch_start else node.epoch_start_offset
     if reached <= max(lowest, node.high_watermark):
         return False
     node.high_watermark = reached

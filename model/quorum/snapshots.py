@@ -13,7 +13,7 @@ from logproof.model.quorum.node import Node
 
 def take_snapshot(node: Node) -> bool:
     """Save the state of the state machine, and delete the entries that led to it. Returns False if it has no news."""
-    offset = node.applied - node.settings.switches.snapshot_id_off_by_one
+    offset = node.applied - 1 if node.settings.switches.snapshot_id_off_by_one else node.applied
     log = node.log
     if offset <= log.snapshot.offset:
         return False

@@ -15,7 +15,7 @@ from logproof.model.quorum.messages import VOTERS, Entry
 from logproof.model.quorum.node import Node
 
 CAUGHT_UP_MS: Final = 3_600_000
-"""A new voter must have fetched since this time."""
+"""A new voter must have fetched within this time."""
 
 
 def can_change(node: Node) -> bool:

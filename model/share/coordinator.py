@@ -79,7 +79,8 @@ class ShareCoordinator:
     def load(self, count: int) -> None:
         """Read this many more batches of the log."""
         batches = () if self.is_loaded else self.log.read(self.position, count, self.load_end)
-        self.position = self.position if batches else self.load_end
+        if not batches:
+            self.position = self.load_end
         for stored in batches:
             self.position = stored.header.next_offset
             for record in batch.records(stored.data):
@@ -107,5 +108,6 @@ class ShareCoordinator:
         """The responses whose records are committed. The caller sends them."""
         ready = []
         while self.waiting and self.waiting[0][0] <= self.log.high_watermark:
-            ready.append(self.waiting.popleft()[1:])
+            _, request_id, response = self.waiting.popleft()
+            ready.append((request_id, response))
         return ready

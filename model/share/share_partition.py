@@ -65,11 +65,8 @@ class SharePartition:
         """Lock the first records that are neither acknowledged nor locked. Returns their offsets."""
         self.locks = {offset: held for offset, held in self.locks.items() if now < held.end_ms}
         offsets = range(self.start_offset, end_offset)
-        acquired = tuple(
-            islice(
-                (offset for offset in offsets if offset not in self.acknowledged and offset not in self.locks), count
-            )
-        )
+        available = (offset for offset in offsets if offset not in self.acknowledged and offset not in self.locks)
+        acquired = tuple(islice(available, count))
         self.locks.update(dict.fromkeys(acquired, lock))
         return acquired
 

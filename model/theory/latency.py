@@ -103,7 +103,7 @@ def batching_time(load: Load) -> float:
 
 
 def share_away(cycle: float, gap: float, rate: float) -> float:
-    """How often a batch finds somebody away who is so for a cycle after each response.
+    """How often a batch finds no fetch waiting for it, if the fetcher is away for `cycle` after each response.
 
     After a batch, the next one needs `gap`, and then a time that is exponentially distributed with `rate`.
     """
@@ -112,7 +112,7 @@ def share_away(cycle: float, gap: float, rate: float) -> float:
 
 
 def wait_for_fetch(cycle: float, gap: float, rate: float) -> float:
-    """The mean wait for such a one: half of what the gap leaves of a cycle, or half a cycle if it is always away."""
+    """The mean wait for a fetcher: half of what the gap leaves of a cycle, or half a cycle if it is always away."""
     away = share_away(cycle, gap, rate)
     return away * (cycle - (1 - away) * gap) / 2
 

@@ -74,8 +74,8 @@ class TransactionMetadata(Struct, frozen=True):
 
     def was_of(self, producer: tuple[int, int]) -> bool:
         """Whether an id and an epoch are those before the epoch was last raised on the producer's behalf."""
-        last = self.previous_id if self.epoch == 0 else self.producer_id, self.last_epoch
-        return self.last_epoch != NO_EPOCH and producer == last
+        last_id = self.previous_id if self.epoch == 0 else self.producer_id
+        return self.last_epoch != NO_EPOCH and producer == (last_id, self.last_epoch)
 
 
 DEAD: Final = TransactionMetadata()
@@ -133,12 +133,13 @@ class Rules:
         """Give a new epoch to a new process, or to a producer that recovers. An open transaction is aborted first."""
         producer = request.producer
         switches = self.settings.switches
-        is_new = producer[0] == NO_PRODUCER_ID
+        producer_id, _ = producer
+        is_new = producer_id == NO_PRODUCER_ID
         may_fence = is_new or old.is_of(producer)
         if old.is_ending:
             return BUSY
         if old.state is State.ONGOING:
-            if not may_fence and not (switches.any_epoch_fences and producer[0] == old.producer_id):
+            if not may_fence and not (switches.any_epoch_fences and producer_id == old.producer_id):
                 return FENCED
             return Decision(Error.CONCURRENT_TRANSACTIONS, self.decide(old, State.PREPARE_ABORT, fences=True))
         if old.state is State.DEAD:

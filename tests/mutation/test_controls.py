@@ -177,7 +177,7 @@ BY_COORDINATOR_REQUESTS = {
 }  # fmt: skip
 IN_COMPONENTS = {
     "a consumer shows aborted records": (
-        "client/fetcher.py", "header.is_control or bool(begun)", "header.is_control", "consumer", "OFF-4",
+        "client/fetcher.py", "header.is_control or bool(own_transactions)", "header.is_control", "consumer", "OFF-4",
     ),
     "a log does not store where it starts": (
         "log/partition_log.py", "self._checkpoints.put_log_start(offset)", "pass", "log-reads",

@@ -56,7 +56,7 @@ def test_the_requests_of_an_outside_client_are_shrunk_and_saved_as_events(tmp_pa
 
 @pytest.mark.slow
 def test_the_steps_of_a_component_are_shrunk_and_saved_as_choices(edit, tmp_path):
-    edit("client/fetcher.py", "header.is_control or bool(begun)", "header.is_control")
+    edit("client/fetcher.py", "header.is_control or bool(own_transactions)", "header.is_control")
     assert "(model/client/fetcher.py:" in fail_and_repeat(tmp_path, "consumer")
 
 

@@ -40,7 +40,7 @@ def run_assignor(
             Member(
                 name,
                 tuple(topics if member.topics is None else subscribed(topics, member.topics))
-                or (member.topics or () if keeps_names else ()),
+                or ((member.topics or ()) if keeps_names else ()),
                 tuple(places[partition] for partition in partitions_of(member.owned) if partition in places),
                 None if member.generation == NO_GENERATION else member.generation,
                 None if member.instance is None else name_of(member.instance),
@@ -49,10 +49,9 @@ def run_assignor(
         ),
         tuple(Topic(name, len(ids), uuid=ids[0]) for name, ids in topics.items()),
     )
-    owned = assignor(group).owned
     return {
         names[name].member: set_of(topics[owned.topic][owned.partition] for owned in partitions)
-        for name, partitions in owned
+        for name, partitions in assignor(group).owned
     }
 
 

@@ -67,7 +67,8 @@ class ClassicGroup(Generations):
             elif request.spare in self.members:  # a later request has overtaken it, and no id is given out twice
                 self.respond_to_join(request_id, Error.UNKNOWN_MEMBER_ID)
             else:
-                self.expected[request.spare] = now + (request.timeouts_ms or self.settings.timeouts_ms)[0]
+                session_timeout_ms, _ = request.timeouts_ms or self.settings.timeouts_ms
+                self.expected[request.spare] = now + session_timeout_ms
                 self.respond_to_join(request_id, Error.MEMBER_ID_REQUIRED, request.spare)
         elif error := self.identity_error(member_id, instance, known=member_id in self.expected):
             self.respond_to_join(request_id, error)
@@ -150,7 +151,7 @@ class ClassicGroup(Generations):
         self.await_others(request_id, request.spare, request, now)
 
     def replace(self, old: int, new: int, join_request: RequestId) -> Member:
-        """Give a static member another member id. Requests of the old one are refused, but not the one that asks."""
+        """Give a static member another member id. Requests of the old one are refused, except for `join_request`."""
         member = self.members.pop(old)
         self.members[new] = member
         if self.leader == old:

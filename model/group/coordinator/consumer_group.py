@@ -65,7 +65,7 @@ class ConsumerGroupObserver:
 
 @dataclass
 class ConsumerGroup:
-    """One group, and what it has to say after the last event."""
+    """One group. Its outbox has the records and responses of the last event."""
 
     settings: Settings
     outbox: Outbox

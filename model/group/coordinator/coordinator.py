@@ -256,7 +256,8 @@ class Coordinator:
         if is_consumer_group:
             settings = replace(settings, protocol=Protocol.CONSUMER, assignor="server-uniform")
         new = self.groups[group_id] = HostedGroup(settings, self.metadata, self.observe(group_id))
-        new.offsets = new.offsets if old is None else old.offsets
+        if old is not None:
+            new.offsets = old.offsets
         return new
 
     # -- loading
@@ -264,15 +265,13 @@ class Coordinator:
     def load(self, count: int, now: int) -> None:
         """Read this many more batches of the log."""
         for batch in self.log.read(self.position, count):
-            self.position, (group_id, records, producer_id, commits) = (
-                batch.header.next_offset,
-                decode_batch(batch.data),
-            )
+            group_id, records, producer_id, commits = decode_batch(batch.data)
+            self.position = batch.header.next_offset
             if producer_id is not None and commits is not None:
                 self.end_transaction(producer_id, self.position, commits=commits)
             elif producer_id is not None:
                 self.staged.stage(producer_id, group_id, records, self.position)
-            if producer_id is None:
+            else:
                 for record in records:
                     self.replay(group_id, record)
         self.commit(now)
@@ -463,7 +462,7 @@ class Coordinator:
         return True
 
     def commit(self, now: int) -> None:
-        """Go on with what has waited until the log is committed: the first of it is the coordinator itself."""
+        """Follow the high watermark: activate a coordinator that has loaded, and release what has waited."""
         self.high_watermark = high_watermark = self.log.high_watermark
         for hosted in self.groups.values():
             hosted.offsets.commit(high_watermark)
@@ -471,11 +470,11 @@ class Coordinator:
         if is_ready and not any(hosted.group.is_unloadable for hosted in self.groups.values()):
             self.activate(now)
         while self.waiting and self.waiting[0][0] <= high_watermark:
-            _, who, what = self.waiting.popleft()
-            if isinstance(who, HostedGroup):
-                assert callable(what)
-                what(now)
-                self.flush(who, now)
+            _, waiter, deferred = self.waiting.popleft()
+            if isinstance(waiter, HostedGroup):
+                assert callable(deferred)
+                deferred(now)
+                self.flush(waiter, now)
             else:
-                assert isinstance(what, Response)
-                self.sent.append((who, what))
+                assert isinstance(deferred, Response)
+                self.sent.append((waiter, deferred))

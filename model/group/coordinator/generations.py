@@ -71,7 +71,7 @@ class Member:
 class ClassicGroupObserver:
     """Observes every change of a group right after it happened. The base class does nothing.
 
-    `requested` has the members whose requests get a response, with these requests.
+    `requests` has the members whose requests get a response, with these requests.
     """
 
     def handle_join(self, group: Generations, member: int) -> None:
@@ -101,7 +101,7 @@ class ClassicGroupObserver:
 
 @dataclass
 class Generations:
-    """One group, and what it has to say after the last event."""
+    """One group. Its outbox has the records and responses of the last event."""
 
     settings: Settings
     outbox: Outbox
@@ -136,13 +136,14 @@ class Generations:
 
     @property
     def rebalance_timeout_ms(self) -> int:
-        """The longest one of any member."""
-        usual = self.settings.timeouts_ms
-        return max(((member.timeouts_ms or usual)[1] for member in self.members.values()), default=usual[1])
+        """The longest rebalance timeout of any member."""
+        timeouts = (member.timeouts_ms or self.settings.timeouts_ms for member in self.members.values())
+        return max((rebalance_ms for _, rebalance_ms in timeouts), default=self.settings.max_poll_interval_ms)
 
     def renew_session(self, member: Member, now: int) -> None:
         """Let the session of a member start over."""
-        member.session_end = now + (member.timeouts_ms or self.settings.timeouts_ms)[0]
+        session_timeout_ms, _ = member.timeouts_ms or self.settings.timeouts_ms
+        member.session_end = now + session_timeout_ms
 
     # -- rebalances
 
@@ -170,9 +171,8 @@ class Generations:
 
     def complete_join(self, now: int) -> None:
         """Begin the next generation with those that have joined, and with static members, which may be restarting."""
-        for number in [
-            number for number, member in self.members.items() if member.join is None and member.instance is None
-        ]:
+        absent = [number for number, member in self.members.items() if member.join is None and member.instance is None]
+        for number in absent:
             del self.members[number]
             self.observer.expel(self, number)
         joined = [number for number, member in self.members.items() if member.join is not None]

@@ -190,21 +190,21 @@ class LogCleaner:
 
         Recovery would take them for a sign of an incomplete swap.
         """
-        left = [file.name for file in log_files(self._disk, self._log.directory) if file.stage == CLEANED]
-        for name in left:
+        leftovers = [file.name for file in log_files(self._disk, self._log.directory) if file.stage == CLEANED]
+        for name in leftovers:
             self._disk.remove(join_path(self._log.directory, name))
-        if left:
+        if leftovers:
             self._disk.flush_directory(self._log.directory)
 
 
 def fill(new: Segment, old: Segment, compaction: Compaction, bytes_max: int) -> None:
     """Write the cleaned batches of one segment into another one. Raises SegmentTooLarge."""
-    for left in compaction.compact(old.batches()):
-        if new.size_bytes + len(left.data) > bytes_max:
+    for batch in compaction.compact(old.batches()):
+        if new.size_bytes + len(batch.data) > bytes_max:
             raise SegmentTooLarge(f"{old.log_path}: with what is left of it, a segment has more than {bytes_max} bytes")
-        new.append(left.header, left.data)
-        if left.aborted is not None:
-            new.transaction_index.append(left.aborted)
+        new.append(batch.header, batch.data)
+        if batch.aborted is not None:
+            new.transaction_index.append(batch.aborted)
 
 
 def group_segments(segments: Sequence[Segment], end: int, config: LogConfig) -> list[list[Segment]]:

@@ -66,9 +66,9 @@ class Compaction:
     def compact(self, batches: Iterable[StoredBatch]) -> Iterator[CleanedBatch]:
         """Yield what remains of the next batches. Raises CorruptBatch."""
         for stored in batches:
-            left = self._control(stored) if stored.header.is_control else self._records(stored)
-            if left is not None:
-                yield left
+            batch = self._control(stored) if stored.header.is_control else self._records(stored)
+            if batch is not None:
+                yield batch
 
     # -------------------------------------------------------------------------------------------------------- records
 

@@ -54,7 +54,7 @@ def content_of(disk: Disk, path: str) -> bytes:
 
 
 def parse_lines(data: bytes, path: str, numbers: int) -> list[list[str]]:
-    """See `read_lines`. `path` is for messages."""
+    """Split the bytes of a checkpoint file into lines of words, as `read_lines` describes. `path` is for messages."""
     if not data:
         return []
     try:
@@ -88,7 +88,8 @@ def parse_offsets(data: bytes, path: str) -> dict[TopicPartition, int]:
             raise CorruptCheckpoint(
                 f"{path}: line {number} has {len(words)} words; it should be a topic, a partition, an offset"
             )
-        offsets[TopicPartition(words[0], int(words[1]))] = int(words[2])
+        topic, partition, offset = words
+        offsets[TopicPartition(topic, int(partition))] = int(offset)
     return offsets
 
 

@@ -105,12 +105,12 @@ class FileDisk:
         size = os.fstat(descriptor).st_size
         if not 0 <= position <= size:
             raise ValueError(f"{path}: writes at {position}, but the file has {size} bytes")
-        left = memoryview(data)
+        unwritten = memoryview(data)
         with self._translate_errors(path):
-            while left:
-                done = self._system.pwrite(descriptor, left, position)
-                left = left[done:]
-                position = position + done
+            while unwritten:
+                written_bytes = self._system.pwrite(descriptor, unwritten, position)
+                unwritten = unwritten[written_bytes:]
+                position = position + written_bytes
 
     def truncate(self, path: str, size: int) -> None:
         """Shorten a file to `size` bytes, which must not be more than it has."""

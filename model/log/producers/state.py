@@ -27,7 +27,7 @@ from dataclasses import dataclass, field, replace
 from logproof.model.log.indexes.transaction_index import AbortedTransaction
 from logproof.model.log.records.batch import BatchHeader, records
 from logproof.model.log.records.control import ControlType, EndTransaction, decode_control
-from logproof.model.log.records.header import NO_PRODUCER
+from logproof.model.log.records.header import NO_PRODUCER_ID, NO_SEQUENCE
 from logproof.model.log.records.varint import INT32_MAX, Bytes
 
 BATCHES_KEPT = 5
@@ -92,7 +92,7 @@ class ProducerEntry:
     @property
     def last_sequence(self) -> int:
         """The last sequence number in the current epoch, or -1."""
-        return self.batches[-1].last_sequence if self.batches else NO_PRODUCER[2]
+        return self.batches[-1].last_sequence if self.batches else NO_SEQUENCE
 
     def in_epoch(self, epoch: int) -> ProducerEntry:
         """The state of this producer in another epoch, which starts without batches."""
@@ -104,7 +104,7 @@ def decode_end_of_transaction(header: BatchHeader, data: Bytes) -> EndTransactio
 
     Raises CorruptBatch.
     """
-    if not header.is_control or header.producer_id == NO_PRODUCER[0] or not header.record_count:
+    if not header.is_control or header.producer_id == NO_PRODUCER_ID or not header.record_count:
         return None
     control = decode_control(records(data)[0])
     return control if isinstance(control, EndTransaction) else None
@@ -150,7 +150,7 @@ class ProducerStates:
         if header.is_control:
             return
         last = entry.in_epoch(header.producer_epoch).last_sequence
-        expected = 0 if last in {NO_PRODUCER[2], INT32_MAX} else last + 1
+        expected = 0 if last in {NO_SEQUENCE, INT32_MAX} else last + 1
         if header.base_sequence != expected:
             raise OutOfOrderSequence(
                 f"{who} sends sequence {header.base_sequence} in epoch {header.producer_epoch}; {expected} is next"
@@ -166,7 +166,7 @@ class ProducerStates:
         A marker that compaction has emptied still fences older epochs of its producer. Apache Kafka ignores such a
         marker, and therefore accepts zombies after it had to restore the state from the log.
         """
-        if header.producer_id == NO_PRODUCER[0]:
+        if header.producer_id == NO_PRODUCER_ID:
             return None
         if header.is_control and end is None:
             if not header.record_count:

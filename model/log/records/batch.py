@@ -23,6 +23,7 @@ from logproof.model.log.records.header import (
     CHECKED,
     COMPRESSION_MASK,
     CONTROL_BIT,
+    CRC_AT,
     DELETE_HORIZON_BIT,
     HEADER_BYTES,
     LENGTH_AT,
@@ -164,8 +165,9 @@ def decode(data: Bytes, at: int = 0, *, uncompressed_bytes_max: int = UNCOMPRESS
 
 def set_offset_and_epoch(data: bytes, base_offset: int, leader_epoch: int) -> bytes:
     """The batch with another base offset and leader epoch. The CRC covers neither, so nothing else changes."""
-    position = base_offset.to_bytes(8, "big", signed=True), leader_epoch.to_bytes(4, "big", signed=True)
-    return b"".join((position[0], data[LENGTH_AT:LENGTH_END], position[1], data[MAGIC_AT:]))
+    offset_bytes = base_offset.to_bytes(8, "big", signed=True)
+    epoch_bytes = leader_epoch.to_bytes(4, "big", signed=True)
+    return b"".join((offset_bytes, data[LENGTH_AT:LENGTH_END], epoch_bytes, data[MAGIC_AT:]))
 
 
 def set_append_time(data: bytes, now: int) -> bytes:
@@ -268,7 +270,7 @@ def _check_crc(data: Bytes, at: int, header: BatchHeader) -> bytes:
     checked = bytes(data[at + ATTRIBUTES_AT : at + header.size_bytes])
     crc = google_crc32c.value(checked)
     if crc != header.crc:
-        raise CorruptBatch("the CRC", f"{header.crc:08x}", f"{crc:08x}, the CRC of the bytes", at + ATTRIBUTES_AT - 4)
+        raise CorruptBatch("the CRC", f"{header.crc:08x}", f"{crc:08x}, the CRC of the bytes", at + CRC_AT)
     return checked
 
 

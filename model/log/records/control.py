@@ -144,8 +144,9 @@ def _decode_voters(value: bytes, position: int, version: int) -> tuple[tuple[Vot
     start = position
     count, position = decode_unsigned(value, position)
     width = VOTER_ID.size + (DIRECTORY_ID_BYTES if version else 0)
-    if not 1 <= count <= (len(value) - position) // (width + 1) + 1:
-        raise CorruptBatch("the number of voters + 1", count, f"1..{(len(value) - position) // (width + 1) + 1}", start)
+    count_max = (len(value) - position) // (width + 1) + 1  # each voter also has a byte for its tagged fields
+    if not 1 <= count <= count_max:
+        raise CorruptBatch("the number of voters + 1", count, f"1..{count_max}", start)
     voters = []
     for _ in range(count - 1):
         if len(value) - position < width:

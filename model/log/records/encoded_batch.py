@@ -20,5 +20,6 @@ class EncodedBatch(Struct, frozen=True, gc=False):
 
     def at(self, base_offset: int, leader_epoch: int) -> EncodedBatch:
         """The batch as a leader appends it."""
-        header = BatchHeader._make((base_offset, self.header[1], leader_epoch, *self.header[3:]))
+        # This replaces the first and the third field, faster than `_replace` would.
+        header = BatchHeader._make((base_offset, self.header.batch_length, leader_epoch, *self.header[3:]))
         return EncodedBatch(header, set_offset_and_epoch(self.data, base_offset, leader_epoch))

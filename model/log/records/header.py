@@ -49,13 +49,17 @@ LENGTH_AT = 8
 LENGTH_END = 12
 LEADER_EPOCH_AT = 12
 MAGIC_AT = 16
+CRC_AT = 17
 ATTRIBUTES_AT = 21
 """The start of the part that the CRC covers."""
 BATCH_LENGTH_MIN = HEADER_BYTES - LENGTH_END
 
 NO_TIMESTAMP = -1
 NO_LEADER_EPOCH = -1
-NO_PRODUCER = (-1, -1, -1)
+NO_PRODUCER_ID = -1
+NO_PRODUCER_EPOCH = -1
+NO_SEQUENCE = -1
+NO_PRODUCER = (NO_PRODUCER_ID, NO_PRODUCER_EPOCH, NO_SEQUENCE)
 
 COMPRESSION_MASK = 0b111
 COMPRESSION_MAX = 4
@@ -141,7 +145,7 @@ class BatchHeader(NamedTuple):
     @property
     def last_sequence(self) -> int:
         """The sequence number of the last record, which wraps from 2^31-1 to 0, or -1 without sequence numbers."""
-        if self.base_sequence == NO_PRODUCER[2]:
+        if self.base_sequence == NO_SEQUENCE:
             return self.base_sequence
         return (self.base_sequence + self.last_offset_delta) & INT32_MAX
 
@@ -151,8 +155,8 @@ def peek_header(data: Bytes, at: int = 0) -> BatchHeader:
 
     Raises CorruptBatch for a field that no valid batch has, and TruncatedBatch if there are fewer than 61 bytes.
     """
-    missing = len(data) - at
-    if missing < HEADER_BYTES:
+    available_bytes = len(data) - at
+    if available_bytes < HEADER_BYTES:
         _check_beginning(data, at)
         raise TruncatedBatch("the end of the bytes", len(data), f"at least {at + HEADER_BYTES}", at)
     _check_magic(data[at + MAGIC_AT], at)

@@ -200,6 +200,7 @@ def _decode_plain_records(data: bytes, position: int, base: RecordBase, decoded:
                 value, value_length = None, 0
             else:
                 value, cursor = data[cursor : cursor + (value_length >> 1)], cursor + (value_length >> 1)
+            # Any bit here means a negative number (the lowest bit in zigzag), a longer varint, or headers.
             unusual = (length | timestamp | offset | value_length) & ~(2 * PLAIN_MAX) | key_length & 0x81 | data[cursor]
             offset = base_offset + (offset >> 1)
             if unusual or cursor + 1 != end or not previous < offset <= last:

@@ -52,7 +52,8 @@ def encode_varlong(number: int) -> bytes:
 def decode_unsigned(data: Bytes, at: int, bits: int = 32) -> tuple[int, int]:
     """Decode the number at byte `at`. Returns it and its end. Raises CorruptBatch if it is incomplete or too large."""
     number = shift = 0
-    for position in range(at, min(at + -(-bits // 7), len(data))):
+    bytes_max = (bits + 6) // 7
+    for position in range(at, min(at + bytes_max, len(data))):
         byte = data[position]
         number |= (byte & 0x7F) << shift
         if byte < 0x80:
@@ -60,7 +61,7 @@ def decode_unsigned(data: Bytes, at: int, bits: int = 32) -> tuple[int, int]:
                 raise CorruptBatch(f"the {_name(bits)}", data[at : position + 1].hex(), f"at most {bits} bits", at)
             return number, position + 1
         shift += 7
-    actual = bytes(data[at : at + -(-bits // 7)]).hex() or "missing"
+    actual = bytes(data[at : at + bytes_max]).hex() or "missing"
     raise CorruptBatch(f"the {_name(bits)}", actual, "a number whose last byte is below 80", at)
 
 

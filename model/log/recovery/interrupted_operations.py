@@ -43,16 +43,16 @@ def finish_interrupted_operations(disk: Disk, directory: str, config: LogConfig,
     `start_offset`.
     """
     files = log_files(disk, directory)
-    written = [
+    temporary_names = [
         name for name in disk.names(directory) if name.endswith((SNAPSHOT + TEMPORARY, OFFSET_INDEX + TEMPORARY))
     ]
     deleted = [file for file in files if file.stage == DELETED]
     cleaned = [file for file in files if file.stage == CLEANED]
     swapped = [file for file in files if file.stage == SWAP]
-    begun = min((file.offset for file in cleaned), default=None)
-    unfinished = [file for file in swapped if begun is not None and file.offset >= begun]
+    first_cleaned = min((file.offset for file in cleaned), default=None)
+    unfinished = [file for file in swapped if first_cleaned is not None and file.offset >= first_cleaned]
     # While there is a .cleaned file, the .swap files of the same replacement are incomplete.
-    _remove(disk, directory, [*written, *(file.name for file in deleted + unfinished)])
+    _remove(disk, directory, [*temporary_names, *(file.name for file in deleted + unfinished)])
     _remove(disk, directory, [file.name for file in cleaned])
     complete = [file for file in swapped if file not in unfinished]
     replaced = _finish(disk, directory, config, complete)
@@ -61,12 +61,12 @@ def finish_interrupted_operations(disk: Disk, directory: str, config: LogConfig,
     orphans = [
         file for file in files if file.name in present and file.kind in SEGMENT_KINDS and file.offset not in logs
     ]
-    begun_to_go = {file.offset for file in deleted}
+    deleted_offsets = {file.offset for file in deleted}
     for orphan in orphans:
-        if orphan.offset not in begun_to_go:
+        if orphan.offset not in deleted_offsets:
             _check_covered(disk, directory, config, start_offset, orphan)
     _remove(disk, directory, [file.name for file in orphans])
-    return sorted([*written, *(file.name for file in deleted + cleaned + swapped + replaced + orphans)])
+    return sorted([*temporary_names, *(file.name for file in deleted + cleaned + swapped + replaced + orphans)])
 
 
 def _finish(disk: Disk, directory: str, config: LogConfig, complete: list[LogFile]) -> list[LogFile]:
@@ -80,7 +80,7 @@ def _finish(disk: Disk, directory: str, config: LogConfig, complete: list[LogFil
         segment.load_size(0)
         scan = SegmentScan(segment, OFFSET_MAX, 0)
         try:
-            deque(scan.batches(), maxlen=0)
+            deque(scan.batches(), maxlen=0)  # reads and checks all batches
         except CorruptBatch as error:
             raise DamagedLog(error, "it was flushed before it got this name") from error
         ends[new.offset] = max(scan.offset, new.offset + 1)

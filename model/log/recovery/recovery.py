@@ -173,9 +173,9 @@ class LogLoader:
             if reason and not self._config.switches.recovery_cuts_any_damage:
                 raise DamagedLog(error, reason) from error
             self._truncate(segment, scan.position, error)
-        named = self._last_entries.get(index)
-        if named is not None and not is_last:
-            check_last_entries(segment, named, scan.offset)
+        last_entries = self._last_entries.get(index)
+        if last_entries is not None and not is_last:
+            check_last_entries(segment, last_entries, scan.offset)
 
     def _torn_header(self, stored: StoredBatch, offset: int) -> CorruptBatch | None:
         """The fault of a batch after the recovery point whose offset or leader epoch was torn, if there is one."""

@@ -134,9 +134,8 @@ def has_batch_after(segment: Segment, position: int, offset: int) -> bool:
         chunk = segment.read(start, CHUNK_BYTES + HEADER_BYTES)
         index = chunk.find(MAGIC, MAGIC_AT)
         while index >= 0:
-            if is_batch(
-                segment, start + index - MAGIC_AT, chunk[index - MAGIC_AT : index - MAGIC_AT + HEADER_BYTES], offset
-            ):
+            header_at = index - MAGIC_AT
+            if is_batch(segment, start + header_at, chunk[header_at : header_at + HEADER_BYTES], offset):
                 return True
             index = chunk.find(MAGIC, index + 1)
     return False

@@ -110,11 +110,12 @@ class GroupLogReader:
             owned = 0
             assignment = 0
             if value["protocol_type"] == CONSUMER:
-                subscription = SUBSCRIPTION.decode(member["subscription"])[1]
+                _, subscription = SUBSCRIPTION.decode(member["subscription"])
                 generation = subscription["generation_id"]
                 owned = self.named(subscription["owned_partitions"])
                 if member["assignment"]:
-                    assignment = self.named(ASSIGNMENT.decode(member["assignment"])[1]["assigned_partitions"])
+                    _, message = ASSIGNMENT.decode(member["assignment"])
+                    assignment = self.named(message["assigned_partitions"])
             members.append(ClassicMemberMetadata(number, instance, generation, owned, assignment))
         leader = None if value["leader"] is None else number_of(self.names.members, value["leader"])
         return ClassicGroupMetadata(value["generation"], leader, tuple(members), value["current_state_timestamp"])
