@@ -84,9 +84,9 @@ class CheckProgress:
             self._kept += 1
         self._last = result.check.name
         if result.outcome.problem is not None:
-            if result.outcome.exit_code == 1:
+            if result.outcome.has_failed:
                 self._failed += 1
-            elif result.outcome.exit_code == 2:
+            elif result.outcome.is_unknown:
                 self._unknown += 1
             is_consequence = result.outcome.breaks in self._violated or (self._violated and result.outcome.caught)
             if not is_consequence:

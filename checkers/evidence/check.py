@@ -90,6 +90,14 @@ class CheckOutcome:
             return PASSED
         return UNKNOWN if self.verdict == "unknown" else FAILED
 
+    @property
+    def has_failed(self) -> bool:
+        return self.exit_code == FAILED
+
+    @property
+    def is_unknown(self) -> bool:
+        return self.exit_code == UNKNOWN
+
     def exit_code_for(self, guarantee: str) -> int:
         """The exit code for one guarantee: 2 if another one is broken first, or an injected bug is not found."""
         is_refuted = self.caught is None and self.breaks in (None, guarantee)

@@ -20,7 +20,7 @@ def cause_of(result: Result) -> str:
     """A text that checks share if they have no verdict for one reason, or that fail on one spec or system."""
     if result.outcome.failing_seed is not None:
         return f"{result.outcome.breaks} {result.outcome.failing_seed.broken}"
-    if result.outcome.exit_code == 2 or not result.check.evidence:
+    if result.outcome.is_unknown or not result.check.evidence:
         return str(result.outcome.problem)
     first = result.check.evidence[0]
     return first.property if first.kind == "P" else first.subject

@@ -62,7 +62,7 @@ def job_summary(covered: Sequence[Coverage], results: Sequence[Result]) -> str:
     if failed:
         lines += ["| check | verdict | problem | to reproduce |", "|---|---|---|---|"]
         lines += [
-            f"| {cell(result.check.name)} | {'unknown' if result.outcome.exit_code == 2 else 'failed'} "
+            f"| {cell(result.check.name)} | {'unknown' if result.outcome.is_unknown else 'failed'} "
             f"| {cell(result.outcome.problem or '')} | {code_cell(result.check.command)} |"
             for result in failed
         ]

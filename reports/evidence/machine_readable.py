@@ -73,8 +73,8 @@ def as_junit(results: Sequence[Result]) -> bytes:
         "testsuite",
         name="logproof verify",
         tests=str(len(results)),
-        failures=str(sum(result.outcome.exit_code == 1 for result in results)),
-        errors=str(sum(result.outcome.exit_code == 2 for result in results)),
+        failures=str(sum(result.outcome.has_failed for result in results)),
+        errors=str(sum(result.outcome.is_unknown for result in results)),
         time=f"{sum(result.seconds for result in results):.3f}",
     )
     for result in results:
@@ -89,7 +89,7 @@ def as_junit(results: Sequence[Result]) -> bytes:
                 SubElement(case, "skipped", message=allowed_in_xml(result.outcome.summary))
             SubElement(case, "system-out").text = allowed_in_xml(result.outcome.summary)
             continue
-        kind = "error" if result.outcome.exit_code == 2 else "failure"
+        kind = "error" if result.outcome.is_unknown else "failure"
         first_line = allowed_in_xml(message).partition("\n")[0]
         problem = SubElement(case, kind, type=result.outcome.verdict, message=first_line)
         problem.text = allowed_in_xml(

@@ -144,7 +144,7 @@ def failures(results: Sequence[Result]) -> list[str]:
 
 def verdict_on(result: Result) -> str:
     """The name of a check that did not have the expected result, and its verdict."""
-    verdict = "has no verdict" if result.outcome.exit_code == 2 else "FAILED"
+    verdict = "has no verdict" if result.outcome.is_unknown else "FAILED"
     for_guarantee = f" for {result.outcome.breaks}" if result.outcome.breaks else ""
     return f"{result.check.name} {verdict}{for_guarantee}"
 

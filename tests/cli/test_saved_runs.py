@@ -173,3 +173,12 @@ def test_a_damaged_file_is_refused(
 def test_two_workers_print_the_same_as_one() -> None:
     command = "simulate", "cluster", "--seeds", 4, "--events", 200
     assert logproof_json(*command, "--jobs", 2) == logproof_json(*command)
+
+
+@pytest.mark.slow
+def test_the_page_of_a_run_has_the_command_that_repeats_it(tmp_path):
+    page = tmp_path / "run.html"
+    _, lines = logproof("simulate", "cluster", "--seeds", 20, "--bug", "append_below_min_isr", "--html", page)
+    (command,) = (line.removeprefix("to run it again: ") for line in lines if line.startswith("to run it again: "))
+    assert "--bug append_below_min_isr" in command
+    assert command in page.read_text(encoding="utf-8")

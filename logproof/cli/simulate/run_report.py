@@ -12,6 +12,7 @@ from logproof.checkers.host.files.atomic_write import write_atomically
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import UserError, Violated
 from logproof.checkers.results.violation import Violation
+from logproof.checkers.simulator.options import EVENTS
 from logproof.checkers.simulator.plan import Plan
 from logproof.checkers.simulator.reproduce import Failure
 from logproof.checkers.simulator.saved.file import Origin, save
@@ -24,6 +25,15 @@ from logproof.reports.run_story import describe_violation, lay_out_story, story_
 
 SHOWN_MAX = 200
 """How many of the last events of a run are printed without --verbose."""
+
+
+def command_for_seed(arguments: Namespace, seed: int) -> str:
+    """The command that repeats one run of a search."""
+    options = [f"--{name} {value}" for name in ("bug", "recipe", "property") if (value := getattr(arguments, name))]
+    if arguments.events != EVENTS:
+        options.append(f"--events {arguments.events}")
+    options += [f"--set {setting}" for setting in arguments.set]
+    return " ".join([f"logproof simulate {arguments.subject} --seed {seed}", *options])
 
 
 def report_violation(plan: Plan, violation: Violation, arguments: Namespace, origin: Origin | None = None) -> Plan:
@@ -40,11 +50,12 @@ def report_violation(plan: Plan, violation: Violation, arguments: Namespace, ori
     story = build_story(small)
     print_text(arguments, "", *story_lines(story, None if arguments.verbose else SHOWN_MAX))
     print_text(arguments, *describe_violation(story.violation, is_brief=True))
+    command = command_for_seed(arguments, origin.seed) if origin else "logproof replay FILE"
     if arguments.save is not None:
         save(small, arguments.save, origin)
-        print(f"saved; to replay it: logproof replay {quote(str(arguments.save))}", file=sys.stderr)
-    command = f"logproof simulate {arguments.subject} --seed {origin.seed}" if origin else "logproof replay FILE"
-    write_drawings(small, story, arguments, f"logproof replay {arguments.save}" if arguments.save else command)
+        command = f"logproof replay {quote(str(arguments.save))}"
+        print(f"saved; to replay it: {command}", file=sys.stderr)
+    write_drawings(small, story, arguments, command)
     return small.plan
 
 

@@ -20,7 +20,7 @@ from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.simulator.bugs import PARTS, PROFILES, bug_names, bugs_of
-from logproof.checkers.simulator.options import EVENTS, RunOptions, Size
+from logproof.checkers.simulator.options import RunOptions, Size
 from logproof.checkers.simulator.plan import Plan
 from logproof.checkers.simulator.profiles import draw_scenario, simulate
 from logproof.checkers.simulator.result import IDLE, Result
@@ -32,7 +32,7 @@ from logproof.cli.interruption import on_interrupt
 from logproof.cli.recipes import refuse_other_recipe
 from logproof.cli.report import Report, emit, print_text, render
 from logproof.cli.simulate import SIZES, SYSTEMS
-from logproof.cli.simulate.run_report import report_violation
+from logproof.cli.simulate.run_report import command_for_seed, report_violation
 from logproof.cli.simulate.shared_seeds import share_out
 
 TRANSACTION_PARTITIONS_MAX: Final = 40
@@ -207,11 +207,7 @@ def describe_runs(progress: Progress, options: RunOptions) -> Iterator[str]:
             f"{name} of seed {progress.seed}: {text}" for name, text in draw_scenario(progress.seed, options).describe()
         )
     if total.violation:
-        named = [f"--{name} {value}" for name in ("bug", "recipe", "property") if (value := getattr(arguments, name))]
-        if arguments.events != EVENTS:
-            named.append(f"--events {arguments.events}")
-        named += [f"--set {setting}" for setting in arguments.set]
-        yield " ".join([f"to run it again: logproof simulate {arguments.subject} --seed {progress.seed}", *named])
+        yield f"to run it again: {command_for_seed(arguments, progress.seed)}"
         return
     yield from total.scope.lines()
     if arguments.subject == "cluster" and total.coverage.steps_never_taken:
