@@ -1,4 +1,4 @@
-"""The clauses of ASSIGN-1 to ASSIGN-5, which the catalogue names for our assignors, and of which `promises` is made.
+"""A check for each clause of ASSIGN-1 to ASSIGN-5. The catalogue says which of them each of our assignors promises.
 
 Source: ASSIGN-1 to ASSIGN-5 of `specs.guarantees`.
 """

@@ -31,7 +31,7 @@ def minimise(failing: T, without: Callable[[T, int, int], T | None]) -> T:
     while True:
         before = len(failing)
         start = before - size
-        while start > -size:
+        while start > -size:  # from the end to the front, where the chunk may be shorter
             fewer = without(failing, max(start, 0), start + size)
             if fewer is not None and len(fewer) < len(failing):
                 failing = fewer

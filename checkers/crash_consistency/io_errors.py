@@ -100,7 +100,7 @@ class _Search:
 
     def __init__(self, bounds: ErrorBounds) -> None:
         self.errors = self.outcomes = 0
-        self.findings = dict[str, None]()
+        self.findings = dict[str, None]()  # a set that keeps its order
         self._bounds = bounds
         self._recovery = Recovery(DIRECTORY, replace(CONFIG, switches=bounds.switches), NOW)
 
@@ -185,7 +185,7 @@ def fill_at(disk: SimulatedDisk, failing_operation: int) -> None:
             disk.capacity = total_bytes(disk.image)
 
     disk.watch = fill
-    fill("")
+    fill("")  # the very next operation may be the failing one
 
 
 def total_bytes(image: Image) -> int:

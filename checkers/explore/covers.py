@@ -118,22 +118,22 @@ def _take_edges(graph: Any, start: int, circuit: Array, stack: Array) -> None:
     `graph` has the next edge of each node, `indptr`, the heads, and how often each edge is still to be taken. `stack`
     has room for the nodes of the walk and the edges to them.
     """
-    following, indptr, heads, left = graph
-    missing = circuit.shape[0]
+    next_edge, indptr, heads, uses_left = graph
+    unwritten_edges = circuit.shape[0]
     height = 0
     stack[0, 0] = start
     while height >= 0:
         node = stack[0, height]
-        while following[node] < indptr[node + 1] and left[following[node]] == 0:
-            following[node] += 1
-        if following[node] < indptr[node + 1]:
-            edge = following[node]
-            left[edge] -= 1
+        while next_edge[node] < indptr[node + 1] and uses_left[next_edge[node]] == 0:
+            next_edge[node] += 1
+        if next_edge[node] < indptr[node + 1]:
+            edge = next_edge[node]
+            uses_left[edge] -= 1
             height += 1
             stack[0, height] = heads[edge]
             stack[1, height] = edge
         else:
             if height > 0:
-                missing -= 1
-                circuit[missing] = stack[1, height]
+                unwritten_edges -= 1
+                circuit[unwritten_edges] = stack[1, height]
             height -= 1

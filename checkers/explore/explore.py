@@ -104,7 +104,9 @@ def search_with(properties: Properties, choice: Choice, options: SearchOptions) 
     if checkpoint is not None and isinstance(verdict, Holds) and not search.counters.states_on_disk:
         checkpoint.validate()
     result = so_far(verdict)
-    return search, replace(result, notes=(*result.notes, *(sharded.notes if sharded else ())))
+    if sharded:
+        result = replace(result, notes=(*result.notes, *sharded.notes))
+    return search, result
 
 
 def checkpoint_of(search: Search, path: Path) -> Checkpoint:

@@ -198,7 +198,10 @@ class CheckResult:
             for result in self.linearizabilities
             if "unknown" in (result.verdict, *(partition.verdict for partition in result.partitions))
         )
-        return Scope(self.examined, (*self.not_examined, *undecided, *(self.account.unread if self.account else ())))
+        not_examined = [*self.not_examined, *undecided]
+        if self.account:
+            not_examined.extend(self.account.unread)
+        return Scope(self.examined, tuple(not_examined))
 
 
 def check_history(history: History, options: CheckOptions, others: OtherFiles | None = None) -> CheckResult:

@@ -117,15 +117,16 @@ class Recordings:
         options = self._options
         order = list(TOOL_READERS)
         for number, file in sorted(self.tool_files(), key=lambda entry: (order.index(entry[1].format), entry[1].name)):
-            topic, partition, group = (
+            # The name under which each option lists this file, or else "", which stands for all files.
+            topic_key, partition_key, group_key = (
                 next((name for name in (*self._names(number), "") if name in values), "")
                 for values in (options.topics, options.partitions, options.groups)
             )
             file_options = replace(
                 common,
-                topic=options.topics.get(topic),
-                partition=options.partitions.get(partition),
-                group=options.groups.get(group),
+                topic=options.topics.get(topic_key),
+                partition=options.partitions.get(partition_key),
+                group=options.groups.get(group_key),
                 is_sent=self._is_sent[number],
             )
             tool_file = ToolFile(builder, number, file.format, file_options)

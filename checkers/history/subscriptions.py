@@ -42,6 +42,7 @@ def is_subscribed(history: History, event: NDArray[Any], key: NDArray[Any], *, p
     a partial history it may have subscribed before.
     """
     choices = choices_of_partitions(history)
+    # The index NONE (-1) selects the appended value.
     choice = np.append(choices, NONE)[last_before(history.process[event], event, history.process[choices], choices)]
     rows = np.flatnonzero(history.kind == Kind.SUBSCRIBE)
     if len(rows) == 0 or len(event) == 0:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time  # noqa: TID251 - this is the module that owns it
+from threading import Event
 
 
 def epoch_ms() -> int:
@@ -18,3 +19,8 @@ def now() -> float:
 def thread_seconds() -> float:
     """The CPU time of this thread. Unlike `now`, it does not count the time that other programs take."""
     return time.thread_time()
+
+
+def sleep(seconds: float) -> None:
+    """Block this thread for some real time. Unlike `time.sleep`, it returns at once for a negative time."""
+    Event().wait(seconds)

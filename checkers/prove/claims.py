@@ -22,6 +22,7 @@ from logproof.checkers.results.verdict import VerdictName, worst
 from logproof.specs.language import SpecError
 
 RLIMIT = 20_000_000
+"""The resource limit of Z3 for one query. Unlike a timeout, it does not depend on the machine."""
 
 
 @dataclass(frozen=True, slots=True)

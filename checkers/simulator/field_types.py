@@ -55,6 +55,7 @@ def fits(value: object, hint: Any) -> bool:
         return True
     if getattr(hint, "_is_protocol", False):
         return all(hasattr(value, name) for name in vars(hint) if not name.startswith("_"))
+    # An int passes as a float. Empty ranges, which all equal range(0), are refused.
     return isinstance(value, int | float if hint is float else hint) and value != range(0)
 
 

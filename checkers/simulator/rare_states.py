@@ -116,6 +116,8 @@ BY_LATE_ERROR: Final[Mapping[tuple[type, Error], RareState]] = {
     **{(kind, Error.NOT_COORDINATOR): RareState.TRANSACTIONS_COORDINATOR_DEPOSED for kind in OF_TRANSACTIONS},
 }
 """The states that the error of a response shows if its request has waited."""
+RECENT_BATCHES: Final = 5
+"""How many batches at the end of its log are searched for a transaction that a new coordinator inherits."""
 WATCHED: Final = frozenset(kind for kind, _ in BY_ERROR)
 IN_PARTS: Final = frozenset({protocol.ProduceResponse, protocol.FetchResponse, protocol.OffsetsResponse})
 
@@ -212,7 +214,9 @@ class RareStates(Observer):
         for place, result in enumerate(response.partitions if type(response) in IN_PARTS else (response,)):
             if result.error:
                 key = type(request), result.error
-                state = BY_ERROR.get(key) or (None if request_id == self.handling else BY_LATE_ERROR.get(key))
+                state = BY_ERROR.get(key)
+                if state is None and request_id != self.handling:
+                    state = BY_LATE_ERROR.get(key)
             else:
                 state = self.state_of_success(broker, request, result, place)
             if state is not None:
@@ -257,7 +261,8 @@ class RareStates(Observer):
             if record.next_id != protocol.NO_PRODUCER_ID:
                 yield RareState.TRANSACTIONS_EPOCHS_EXHAUSTED
         if not written and (leader := partition.leader_in(batch.header.leader_epoch)) is not None:
-            last = dict(record for batch in leader.log.batches[-5:] for record in decode_records(batch.data))
+            recent = leader.log.batches[-RECENT_BATCHES:]
+            last = dict(record for earlier in recent for record in decode_records(earlier.data))
             if any(record.is_ending for record in last.values()):
                 yield RareState.TRANSACTIONS_INHERITED
 

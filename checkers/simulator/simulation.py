@@ -366,7 +366,9 @@ class Simulation:
         run = self.state
         if run.deployment.processors:
             return Recorder((*transaction_entries(run.deployment, run.ledger, run.ledger.keys), *run.notes.entries))
-        seen = [*run.deployment.seen, *(read_all(run.deployment, run.ledger, self.now) if run.is_healed else ())]
+        seen = list(run.deployment.seen)
+        if run.is_healed:
+            seen.extend(read_all(run.deployment, run.ledger, self.now))
         return Recorder((*client_entries(seen, run.ledger.keys), *run.notes.entries))
 
     @property

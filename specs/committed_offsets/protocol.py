@@ -222,7 +222,7 @@ def process(s: State, member: int) -> bool:
         return False
     if position >= state.MAX_RECORDS or (s.at_most_once and position >= s.members[member].acknowledged):
         return False
-    s.consumed[position].times = min(2, s.consumed[position].times + 1)
+    s.consumed[position].times = min(2, s.consumed[position].times + 1)  # 2 stands for more than once
     s.members[member].position = position + 1
     return True
 

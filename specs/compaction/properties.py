@@ -82,7 +82,7 @@ def tombstone_seen_by_full_scan(s: State) -> bool:
     return all(
         s.reader.seen[k] == (NONE if o == NONE or s.committed[o].tombstone else o)
         for k in range(KEYS)
-        for o in range(-1, LOG_SIZE)
+        for o in range(-1, LOG_SIZE)  # -1 is NONE: the key has no committed record
         if state.latest_committed(s, k, LOG_SIZE) == o
     )
 

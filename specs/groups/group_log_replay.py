@@ -142,7 +142,7 @@ def assign(s: State, member: int) -> bool:
 @action(member=MEMBER)
 def heartbeat(s: State, member: int) -> bool:
     """A member joins, or moves on to the group's epoch. It gives up the partition, or takes it if it is free."""
-    joins = s.members[member].epoch == NOT_A_MEMBER
+    joins = s.members[member].epoch == NOT_A_MEMBER  # then it writes one more record, its subscription
     if len(s.log) + joins >= LOG_SIZE or s.members[member].epoch == AWAY:
         return False
     is_free = not any(s.members[m].is_owner for m in range(MEMBERS) if m != member)

@@ -41,7 +41,9 @@ class Expression:
         return self._has_no_value()
 
     def _combine(self, other: Operand, symbol: str, apply: Callable[[int, int], int]) -> Expression:
-        bounds = (*self.bounds, *(other.bounds if isinstance(other, Expression) else ()))
+        bounds = self.bounds
+        if isinstance(other, Expression):
+            bounds = (*bounds, *other.bounds)
         return Expression(
             f"({self} {symbol} {other})", lambda bounds: apply(self.value(bounds), evaluate(other, bounds)), bounds
         )

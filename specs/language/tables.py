@@ -36,7 +36,9 @@ class ConstantTable(tuple[Any, ...]):
     def shape(self) -> tuple[int, ...]:
         """The length of the table, followed by that of its rows."""
         first = next(iter(self))
-        return (len(self), *(first.shape if isinstance(first, ConstantTable) else ()))
+        if isinstance(first, ConstantTable):
+            return (len(self), *first.shape)
+        return (len(self),)
 
     def numbers(self) -> Iterator[int]:
         """All numbers of the table."""

@@ -212,7 +212,7 @@ def commit(s: State, member: int) -> bool:
     if s.members[member].phase != STAGED:
         return False
     s.members[member].phase = COMMITTING
-    s.members[member].has_committed = LATE_COMMIT
+    s.members[member].has_committed = LATE_COMMIT  # only with this bug can the request arrive again
     if s.transactions[member].state == ONGOING:
         s.transactions[member].state = COMMITTED
     return True
@@ -279,7 +279,7 @@ def mark_outputs(s: State, member: int) -> bool:
         return False
     for offset in range(INPUTS):
         if t.state == COMMITTED and contains(t.outputs, offset):
-            s.outputs[offset] = min(2, s.outputs[offset] + 1)
+            s.outputs[offset] = min(2, s.outputs[offset] + 1)  # 2 stands for more than once
     t.outputs = 0
     if t.offset == NONE or t.has_unapplied_commit:
         t.state = IDLE

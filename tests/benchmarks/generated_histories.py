@@ -35,7 +35,7 @@ class Schedule:
 def schedule(operations: int, clients: int, seed: int) -> Schedule:
     """Operations of clients that are never idle for long."""
     rng = np.random.default_rng(seed)
-    each = -(-operations // clients)
+    each = -(-operations // clients)  # rounded up
     moments = np.cumsum(rng.exponential(1.0, (clients, 2 * each)), axis=1).reshape(-1, 2)
     begins, ends = moments[:, 0], moments[:, 1]
     effect = begins + (ends - begins) * rng.random(len(begins))

@@ -37,12 +37,12 @@ def write_log(folder, size, records):
     one = np.frombuffer(encode(Batch(0, values, 0, Producer(7, 0, 0))), np.uint8)
     count, base = SEGMENT_BYTES // len(one), 0
     rows = np.tile(one, (count, 1))
-    for _ in range(-(-size // SEGMENT_BYTES)):
+    for _ in range(-(-size // SEGMENT_BYTES)):  # rounded up
         offsets = base + records * np.arange(count)
         rows[:, :8], rows[:, 53:57] = big_endian(offsets, 8), big_endian(offsets, 4)
         rows[:, 17:21] = big_endian([google_crc32c.value(row[21:].tobytes()) for row in rows], 4)
         rows.tofile(folder / f"{base:020}.log")
-        indexed = np.arange(1, count, -(-4096 // len(one)))
+        indexed = np.arange(1, count, -(-4096 // len(one)))  # rounded up
         big_endian(np.stack([(indexed + 1) * records - 1, indexed * len(one)], 1).ravel(), 4).tofile(
             folder / f"{base:020}.index"
         )

@@ -136,7 +136,8 @@ class CopyAudit:
             return table
         # Indexes store offsets relative to the base offset, as signed 32-bit numbers.
         is_outside = (table[:, BASE] < base_offset) | (table[:, LAST] - base_offset >= 1 << 31)
-        if len(bad_rows := np.flatnonzero((table[:, BASE] < expected) | is_outside)):
+        bad_rows = np.flatnonzero((table[:, BASE] < expected) | is_outside)
+        if len(bad_rows):
             text = (
                 f"the batches before it end at offset {expected[bad_rows[0]] - 1}, and the file is for {base_offset} on"
             )
@@ -168,7 +169,8 @@ class CopyAudit:
         path = self.copy.path / LEADER_EPOCH_CHECKPOINT
         rows = read_checkpoint(path, self.findings, lambda data, name: parse_lines(data, name, 2)) or []
         starts = np.array([[int(word) for word in row[-2:]] for row in rows], np.int64).reshape(-1, 2)
-        if len(falls := np.flatnonzero((np.diff(starts[:, 0]) <= 0) | (np.diff(starts[:, 1]) < 0))):
+        falls = np.flatnonzero((np.diff(starts[:, 0]) <= 0) | (np.diff(starts[:, 1]) < 0))
+        if len(falls):
             row = falls[0] + 1
             epoch, start_offset = starts[row]
             line = row + 3  # the first two lines have the version and the number of entries
@@ -190,7 +192,8 @@ class CopyAudit:
         epochs = table[:, EPOCH]
         before = np.concatenate(([self.epoch], epochs[:-1]))
         self.epoch = int(epochs[-1])
-        if len(bad_rows := np.flatnonzero(leader_epoch_goes_back(epochs, before))):
+        bad_rows = np.flatnonzero(leader_epoch_goes_back(epochs, before))
+        if len(bad_rows):
             self.report(
                 "epochs go back", table, bad_rows, f"leader epoch {epochs[bad_rows[0]]} follows {before[bad_rows[0]]}"
             )
@@ -198,7 +201,8 @@ class CopyAudit:
             entries = np.searchsorted(self.epoch_starts[:, 1], table[:, BASE], side="right") - 1
             checkpoint_epochs = self.epoch_starts[entries, 0]
             is_newer = (epochs > self.epoch_starts[-1, 0]) & (not self.copy.directory.is_clean)
-            if len(bad_rows := np.flatnonzero((entries >= 0) & (checkpoint_epochs != epochs) & ~is_newer)):
+            bad_rows = np.flatnonzero((entries >= 0) & (checkpoint_epochs != epochs) & ~is_newer)
+            if len(bad_rows):
                 epoch = epochs[bad_rows[0]]
                 other = checkpoint_epochs[bad_rows[0]]
                 text = f"the batch has leader epoch {epoch}, but {LEADER_EPOCH_CHECKPOINT} says {other}"

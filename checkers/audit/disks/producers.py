@@ -132,10 +132,10 @@ def follow_batches(table: Any, numbers: Any, known: Any, starts: Any, repeats: A
             clock[LATEST_OF_OTHERS] = max(clock[LATEST_OF_OTHERS], min(clock[LATEST], row[TIME]))
         if row[TIME] > clock[LATEST]:
             clock[LATEST], clock[LATEST_PRODUCER] = row[TIME], row[PRODUCER]
-        if row[PRODUCER] < 0:
+        if row[PRODUCER] < 0:  # not an idempotent producer
             continue
         if row[ATTRIBUTES] & CONTROL_BIT:
-            if row[MARKER] >= 0:
+            if row[MARKER] >= 0:  # compaction has not removed the marker's record
                 starts[0, number] = state[OPEN_OFFSET]
                 starts[1, number] = state[LAST_MARKER]
                 state[LAST_MARKER] = row[BASE]
@@ -144,6 +144,7 @@ def follow_batches(table: Any, numbers: Any, known: Any, starts: Any, repeats: A
         epoch_change = row[PRODUCER_EPOCH] - state[EPOCH_NOW]
         repeats[number] = goes_back(row[SEQUENCE], state[LAST_SEQUENCE], epoch_change, row[TIME] - state[LAST_TIME])
         state[EPOCH_NOW], state[LAST_TIME] = row[PRODUCER_EPOCH], row[TIME]
+        # Sequence numbers wrap around to 0 after INT32_MAX. A batch without one has -1.
         state[LAST_SEQUENCE] = (row[SEQUENCE] + row[LAST] - row[BASE]) & INT32_MAX if row[SEQUENCE] >= 0 else -1
         if row[ATTRIBUTES] & TRANSACTIONAL_BIT and row[COUNT] > 0 and state[OPEN_OFFSET] < 0:
             state[OPEN_OFFSET] = row[BASE]

@@ -206,8 +206,9 @@ def checksum(data: Any) -> int:
 def has_header(data: Any, start: int) -> bool:
     """Whether the fields that the CRC does not cover are possible."""
     is_long_enough = big_endian(data, start + LENGTH_AT, 4) >= BATCH_LENGTH_MIN
-    is_positive = big_endian(data, start, 8) >= 0 and big_endian(data, start + LENGTH_END, 4) >= -1
-    return data[start + MAGIC_AT] == MAGIC and is_long_enough and is_positive
+    # The base offset is first. The leader epoch follows the length, and is -1 if it is unknown.
+    has_offset_and_epoch = big_endian(data, start, 8) >= 0 and big_endian(data, start + LENGTH_END, 4) >= -1
+    return data[start + MAGIC_AT] == MAGIC and is_long_enough and has_offset_and_epoch
 
 
 @machine_code
@@ -220,8 +221,8 @@ def state_of(data: Any, start: int) -> int:
     end = start + LENGTH_END + big_endian(data, start + LENGTH_AT, 4)
     if end > data.shape[0]:
         return INCOMPLETE
-    stored = big_endian(data, start + CRC_AT, 4) & 0xFFFFFFFF
-    return SOUND if crc32c(data[start + ATTRIBUTES_AT : end]) == stored else WRONG_CRC
+    stored_crc = big_endian(data, start + CRC_AT, 4) & 0xFFFFFFFF  # as an unsigned number
+    return SOUND if crc32c(data[start + ATTRIBUTES_AT : end]) == stored_crc else WRONG_CRC
 
 
 @machine_code
@@ -243,18 +244,18 @@ def read_batches(buffer: Any, cursor: Any, table: Any) -> int:
 
     `cursor` has the position in the file and the rows, which both go on, and the buffer's position and filled length.
     """
-    position = cursor[CURSOR_BUFFER_START]
+    buffer_start = cursor[CURSOR_BUFFER_START]
     rows = cursor[CURSOR_ROWS]
-    reason = SOUND
+    state = SOUND
     data = buffer[0 : cursor[CURSOR_FILLED]]
-    start = cursor[CURSOR_POSITION] - position
+    start = cursor[CURSOR_POSITION] - buffer_start
     while rows < table.shape[0]:
-        reason = state_of(data, start)
-        if reason != SOUND:
+        state = state_of(data, start)
+        if state != SOUND:
             break
         end = start + LENGTH_END + big_endian(data, start + LENGTH_AT, 4)
         row = table[rows]
-        row[POSITION] = position + start
+        row[POSITION] = buffer_start + start
         row[BASE] = big_endian(data, start, 8)
         row[EPOCH] = big_endian(data, start + LEADER_EPOCH_AT, 4)
         row[CRC] = big_endian(data, start + CRC_AT, 4)
@@ -268,16 +269,16 @@ def read_batches(buffer: Any, cursor: Any, table: Any) -> int:
         row[MARKER] = control_type(data, start + HEADER_BYTES, end) if row[ATTRIBUTES] & CONTROL_BIT else -1
         start = end
         rows += 1
-    cursor[CURSOR_POSITION] = position + start
+    cursor[CURSOR_POSITION] = buffer_start + start
     cursor[CURSOR_ROWS] = rows
-    return reason
+    return state
 
 
 @machine_code
 def control_type(data: Any, start: int, end: int) -> int:
     """The type in the key of the record at a position, or -1 if compaction has removed the record."""
     for _ in range(5):  # its length, attributes, timestamp, offset and the length of its key are varints
-        while start < end and data[start] & 0x80:
+        while start < end and data[start] & 0x80:  # the high bit says that another byte follows
             start += 1
         start += 1
     # The key has two bytes for its version, and then two for the type.

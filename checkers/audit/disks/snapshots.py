@@ -28,7 +28,7 @@ OFFSET_DIGITS: Final = 20
 def check_snapshot(path: Path, findings: Findings) -> bool:
     """Whether a snapshot is whole, or has been removed meanwhile. What is wrong goes to the findings."""
     reader = SegmentReader(lambda _: None)
-    markers = list[int]()
+    markers = list[int]()  # the control types of the first batch and of the last one so far
     end = 0
     try:
         with open_regular(path) as file:
@@ -36,7 +36,9 @@ def check_snapshot(path: Path, findings: Findings) -> bool:
                 if isinstance(part, Break):
                     reader.report(part, path, findings, may_be_unfinished=False)
                     return False
-                if len(gaps := np.flatnonzero(part[:, BASE] != np.append(end, part[:-1, LAST] + 1))):
+                expected_bases = np.append(end, part[:-1, LAST] + 1)
+                gaps = np.flatnonzero(part[:, BASE] != expected_bases)
+                if len(gaps):
                     text = "its offsets do not follow each other"
                     findings.add(DiskFinding("damaged file", path, text, int(part[gaps[0], POSITION])))
                     return False

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from dataclasses import replace
 from pathlib import Path
+from shlex import quote
 
 from logproof.checkers.audit.settings.client_versions import library_beside
 from logproof.checkers.audit.settings.clients import (
@@ -67,10 +68,12 @@ def read_client_file(
     for number, client in enumerate(clients):
         notes = client.notes
         if manifest:
-            notes += (f"The client of {path} is {library}, by {manifest}; name another as in --client java-2:{path}.",)
+            option = f"--client java-2:{quote(str(path))}"
+            notes += (f"The client of {path} is {library}, by {manifest}; name another as in {option}.",)
         elif named is None and depends_on_version(client):
             version, other = ("2", "java") if client.library == "java-2" else ("3.2 or later", "java-2")
-            notes += (f"Java's client {version} was assumed; for other defaults, use --client {other}:{path}.",)
+            option = f"--client {other}:{quote(str(path))}"
+            notes += (f"Java's client {version} was assumed; for other defaults, use {option}.",)
         clients[number] = replace(client, notes=notes, file=str(path))
     return clients, scope
 

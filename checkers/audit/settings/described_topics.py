@@ -69,7 +69,8 @@ class Reader:
         elif match := PARTITION.fullmatch(text):
             self._add_partition(match)
         elif match := FEATURE.fullmatch(text):
-            self.features[match[1]] = int(match[2]) if match[2].isdecimal() else 1
+            feature, level = match.groups()
+            self.features[feature] = int(level) if level.isdecimal() else 1  # a level such as 4.0-IV3 counts as on
         elif self.groups.add(place, text):
             return True
         elif not is_harmless(text) or "Topic:" in text:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 from dataclasses import replace
 from pathlib import Path
+from shlex import quote
 from typing import Final
 
 from logproof.checkers.audit.settings.client_versions import java_library
@@ -65,7 +66,8 @@ def read_logged(path: Path, named: str | None) -> tuple[list[Client], Scope] | N
         producer_name = name or f"of line {line}"
         client = client_of(f"{path}, producer {producer_name}", library, settings, is_producer=True)
         if not (named or logged_library) and values.get(IDEMPOTENCE) == "true":
-            note = f"{path} was assumed not to be of Kafka 3.0.0 or 3.1.0; if it is, use --client java-3.0.0:{path}."
+            option = f"--client java-3.0.0:{quote(str(path))}"
+            note = f"{path} was assumed not to be of Kafka 3.0.0 or 3.1.0; if it is, use {option}."
             client = replace(client, notes=(note,))
         clients.setdefault((client.producer, client.is_transactional, re.sub(r"[0-9]+", "", name)), client)
     return list(clients.values()), Scope((Examined(1, "file", "of clients"),), tuple(skipped))

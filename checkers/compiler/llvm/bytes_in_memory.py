@@ -89,6 +89,7 @@ def add_bytes(crc: int, data: Any, position: int, count: int) -> int:
 @machine_code
 def skip_stripe(crc: int) -> int:
     """A CRC after a stripe of zeros. As CRCs are linear, that of the real stripe can be added to it."""
+    # SHIFTS has 256 entries for each of the four bytes of the CRC.
     low = SHIFTS[crc & 0xFF] ^ SHIFTS[256 + (crc >> 8 & 0xFF)]
     return int(low ^ SHIFTS[512 + (crc >> 16 & 0xFF)] ^ SHIFTS[768 + (crc >> 24)])
 
@@ -97,16 +98,16 @@ def skip_stripe(crc: int) -> int:
 def crc32c(data: Any) -> int:
     """The CRC-32C of some bytes."""
     crc = ALL_BITS
-    words_end = data.shape[0] & ~7
+    words_end = data.shape[0] & ~7  # rounded down to whole words of 8 bytes
     stripes_end = words_end - words_end % (3 * STRIPE)
     for start in range(0, stripes_end, 3 * STRIPE):
-        second = 0
-        third = 0
+        second_crc = 0
+        third_crc = 0
         for position in range(start, start + STRIPE, 8):
             crc = add_word(crc, data, position)
-            second = add_word(second, data, position + STRIPE)
-            third = add_word(third, data, position + 2 * STRIPE)
-        crc = skip_stripe(skip_stripe(crc) ^ second) ^ third
+            second_crc = add_word(second_crc, data, position + STRIPE)
+            third_crc = add_word(third_crc, data, position + 2 * STRIPE)
+        crc = skip_stripe(skip_stripe(crc) ^ second_crc) ^ third_crc
     for position in range(stripes_end, words_end, 8):
         crc = add_word(crc, data, position)
     return add_bytes(crc, data, words_end, data.shape[0] - words_end) ^ ALL_BITS

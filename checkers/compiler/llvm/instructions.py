@@ -165,7 +165,10 @@ class Instructions:
             outcome = bit()
             next_block = self.builder.function.append_basic_block()
             deciding_blocks.append(self.builder.block)
-            self.builder.cbranch(outcome, *((next_block, end) if is_all else (end, next_block)))
+            if is_all:
+                self.builder.cbranch(outcome, next_block, end)
+            else:
+                self.builder.cbranch(outcome, end, next_block)
             self.builder.position_at_end(next_block)
         last = bits[-1]()
         last_block = self.builder.block

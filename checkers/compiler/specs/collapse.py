@@ -35,8 +35,8 @@ NO_POOL: Pool = np.zeros(0, np.uint64), np.zeros((0, BLOCK_WORDS), np.uint64), n
 
 
 def collapsed_words(words: int) -> int:
-    """The words that the numbers of a state take."""
-    return -(-words // (2 * BLOCK_WORDS))
+    """How many words a packed state of this many words has when it is collapsed."""
+    return -(-words // (2 * BLOCK_WORDS))  # rounded up
 
 
 @machine_code
@@ -48,6 +48,7 @@ def block_in(state: Any, block: int) -> Any:
 @machine_code
 def number_in(numbers: Any, block: int) -> int:
     """The number of a block of a collapsed state."""
+    # An even block has the lower half of a word, and an odd block the upper half.
     return int64(numbers[block >> 1] >> uint64(32 * (block & 1)) & uint64(0xFFFFFFFF))
 
 
@@ -62,14 +63,14 @@ def restore_state(rows: Any, n: int, first: int, blocks: Any, state: Any) -> Non
 @machine_code
 def restore_states(numbers: Any, blocks: Any, states: Any) -> None:
     """Write the packed states for which some rows stand."""
-    for number in range(states.shape[0]):
-        restore_state(numbers, number, number, blocks, states[number])
+    for row in range(states.shape[0]):
+        restore_state(numbers, row, row, blocks, states[row])
 
 
 @machine_code
 def collapse_state(state: Any, numbers: Any, pool: Pool) -> None:
     """Write the numbers of a packed state."""
-    numbers[(block_count(state) - 1) >> 1] = 0
+    numbers[(block_count(state) - 1) >> 1] = 0  # the upper half of the last word may stay unused
     for k in range(block_count(state)):
         put_number(numbers, k, number_of(block_in(state, k), pool))
 
@@ -78,6 +79,7 @@ def collapse_state(state: Any, numbers: Any, pool: Pool) -> None:
 def collapse_changes(state: Any, before: Any, changed: Any, numbers: Any, pool: Pool) -> None:
     """Turn the numbers of the packed state `before` into those of another, which differs only in a range of words."""
     low, high = changed
+    # The end is rounded up to a block. The last block overlaps the one before it, so a change can be in both.
     end = block_count(state) if high > state.shape[0] - BLOCK_WORDS else (high + BLOCK_WORDS - 1) // BLOCK_WORDS
     for k in range(low // BLOCK_WORDS, end):
         if are_different(block_in(state, k), block_in(before, k)):
@@ -89,15 +91,15 @@ def collapse_rows(rows: Any, collapsed: Any, pool: Pool) -> None:
     """Collapse rows that end with a hash and a parent."""
     width = collapsed.shape[1] - 2
     words = rows.shape[1] - 2
-    for number in range(rows.shape[0]):
-        collapse_state(rows[number][:words], collapsed[number], pool)
-        collapsed[number, width], collapsed[number, width + 1] = rows[number, words], rows[number, words + 1]
+    for row in range(rows.shape[0]):
+        collapse_state(rows[row][:words], collapsed[row], pool)
+        collapsed[row, width], collapsed[row, width + 1] = rows[row, words], rows[row, words + 1]
 
 
 @machine_code
 def put_number(numbers: Any, block: int, number: int) -> None:
     """Change the number of a block."""
-    shift = uint64(32 * (block & 1))
+    shift = uint64(32 * (block & 1))  # to its half of the word, as in `number_in`
     numbers[block >> 1] = numbers[block >> 1] & ~(uint64(0xFFFFFFFF) << shift) | uint64(number) << shift
 
 
@@ -109,14 +111,14 @@ def number_of(block: Any, pool: Pool) -> int:
     """
     table, blocks, count = pool
     hashed = uint64(0)
-    new_number = -1
+    new_number = -1  # until this call has stored the block
     for k in range(BLOCK_WORDS):
         hashed += scramble(block[k], k)
     tag = hashed >> uint64(32)
-    slot_index = int64(tag * uint64(table.shape[0]) >> uint64(32))
+    slot_index = int64(tag * uint64(table.shape[0]) >> uint64(32))  # scales the tag to the length of the table
     while True:
         slot = load_shared(table, slot_index)
-        number = int64(slot & uint64(0xFFFFFFFF)) - 1
+        number = int64(slot & uint64(0xFFFFFFFF)) - 1  # a slot has the number plus one, as 0 means empty
         if slot == 0:
             if new_number < 0:
                 new_number = add_shared(count, 0, 1)

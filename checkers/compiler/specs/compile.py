@@ -165,7 +165,7 @@ def load_packing(text: str) -> CompiledModule:
 
 
 def compiled_module(name: str, text: str, names: Mapping[str, object]) -> CompiledModule:
-    """A generated module that uses other names than `NAMES`. `name` begins that of its folder in the cache."""
+    """A generated module that uses other names than `NAMES`. Its cache folder is named after `name`."""
     text = f"{text}# names of version {runtime_version()}\n"
     plain = re.sub(r"\W", "_", name, flags=re.ASCII)[:40]
     return CompiledModule(f"{plain}_{digest_of([text])}", text, names)

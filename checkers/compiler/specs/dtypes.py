@@ -49,7 +49,7 @@ def pad_dtype(dtype: np.dtype[Any]) -> np.dtype[Any]:
             "names": list(fields),
             "formats": [field_type for field_type, *_ in fields.values()],
             "offsets": [offset for _, offset, *_ in fields.values()],
-            "itemsize": -(-(dtype.itemsize + CHUNK_BYTES - 1) // unit) * unit,
+            "itemsize": -(-(dtype.itemsize + CHUNK_BYTES - 1) // unit) * unit,  # rounded up to whole units
         }
     )
 

@@ -23,7 +23,7 @@ def rename_set_of_sets(members: int, names: Any, renaming: int) -> int:
     size: int = names.shape[1] - 1
     if members < 0:
         return members
-    result = members >> size << size
+    result = members >> size << size  # only the bits above those of the members
     for member in range(size):
         if (members >> member) & 1:
             result |= 1 << names[renaming, member + 1]

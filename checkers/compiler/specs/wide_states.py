@@ -37,6 +37,7 @@ WORD, SHIFT, LOW, SPAN, MASK = range(5)
 @machine_code
 def scramble(word: np.uint64, position: int) -> np.uint64:
     """The share of one word in the hash of a wide state, which is the mixed sum of these shares."""
+    # The factor is 2^64 divided by the golden ratio, which spreads consecutive positions over all bits.
     return mix(uint64(position + 1) * uint64(0x9E3779B97F4A7C15), word)
 
 
@@ -62,7 +63,7 @@ def field_table(instance: Instance, bits: int) -> list[tuple[int, int, int, int,
 
 def word_table(fields: Sequence[tuple[int, ...]], words: int) -> list[tuple[int, int]]:
     """For each packed word, its first row in a table of fields, and one past its last."""
-    first = {field[WORD]: k for k, field in reversed(list(enumerate(fields)))}
+    first = {field[WORD]: k for k, field in reversed(list(enumerate(fields)))}  # reversed, so the first one stays
     end = {field[WORD]: k + 1 for k, field in enumerate(fields)}
     return [(first.get(word, 0), end.get(word, 0)) for word in range(words)]
 
@@ -90,7 +91,7 @@ def blocks_differ(code: Instructions, left: Value, right: Value, block: Value) -
 @machine_code
 def block_count(state: Any) -> int:
     """How many blocks a packed state has."""
-    return int(state.shape[0] + BLOCK_WORDS - 1) // BLOCK_WORDS
+    return int(state.shape[0] + BLOCK_WORDS - 1) // BLOCK_WORDS  # rounded up
 
 
 @machine_code
@@ -111,23 +112,23 @@ def unpack_changes(packed: Any, last: Any, numbers: Any, fields: Any, words: Any
 
     Returns what is added to the sum of shares, and 1; or 0 if it has given up halfway, because too much differs.
     """
-    added = uint64(0)
-    left = packed.shape[0] // CHANGED_SHARE
+    sum_change = uint64(0)
+    changes_allowed = packed.shape[0] // CHANGED_SHARE
     for block in range(block_count(packed)):
         start = block_start(packed, block)
         if are_different(packed[start:], last[start:]):
             for word in range(start, start + BLOCK_WORDS):
                 if packed[word] != last[word]:
-                    if left == 0:
-                        return added, 0
-                    added += scramble(packed[word], word) - scramble(last[word], word)
+                    if changes_allowed == 0:
+                        return sum_change, 0
+                    sum_change += scramble(packed[word], word) - scramble(last[word], word)
                     last[word] = packed[word]
-                    left -= 1
-                    for k in range(words[word, 0], words[word, 1]):
+                    changes_allowed -= 1
+                    for k in range(words[word, 0], words[word, 1]):  # a range that includes all fields of this word
                         if fields[k, WORD] == word:
                             coded = packed[word] >> uint64(fields[k, SHIFT]) & uint64(fields[k, MASK])
                             numbers[k] = int64(coded) + fields[k, LOW]
-    return added, 1
+    return sum_change, 1
 
 
 @machine_code
@@ -141,21 +142,21 @@ def repack(before: Any, after: Any, fields: Any, rows: Any, changed: Any) -> tup
     packed, row = rows
     if changed[0] < changed[1]:
         copy_array(row[changed[0] :], packed[changed[0] : changed[1]])
-    added = uint64(0)
+    sum_change = uint64(0)
     low = packed.shape[0]
     high = 0
-    in_word = before[1].shape[0] // before[0].shape[0]
+    numbers_per_word = before[1].shape[0] // before[0].shape[0]
     block = next_difference(before[0], after[0], 0)
     while block >= 0:
         for word in range(block * BLOCK_WORDS, (block + 1) * BLOCK_WORDS):
             if before[0][word] != after[0][word]:
-                for k in range(word * in_word, min((word + 1) * in_word, fields.shape[0])):
+                for k in range(word * numbers_per_word, min((word + 1) * numbers_per_word, fields.shape[0])):
                     if before[1][k] != after[1][k] and fields[k, WORD] >= 0:
-                        added += put_field(row, fields[k], after[1][k])
+                        sum_change += put_field(row, fields[k], after[1][k])
                         low = min(low, fields[k, WORD])
                         high = max(high, fields[k, WORD] + 1)
         block = next_difference(before[0], after[0], block + 1)
-    return added, low, high
+    return sum_change, low, high
 
 
 @machine_code

@@ -723,7 +723,9 @@ def membership(writer: FunctionTranslator, value: ast.expr, others: ast.expr) ->
         names = ["start", "end"]
         test = "(start <= value) & (value < end)"
         ends = [writer.visit(argument) for argument in others.args]  # type: ignore[attr-defined]
-        arguments = [writer.visit(value), *([ast.Constant(0)] if len(ends) == 1 else []), *ends]
+        if len(ends) == 1:
+            ends.insert(0, ast.Constant(0))
+        arguments = [writer.visit(value), *ends]
     else:
         return ast.Call(name_expression("_is_among"), [writer.visit(value), writer.visit(others)], [])
     text = f"def {{name}}(value, {', '.join(names)}):\n    return {test}"

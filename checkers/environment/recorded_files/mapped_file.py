@@ -17,6 +17,8 @@ def mapping_class(check_of: Callable[[int], Callable[[], None] | None]) -> type:
     original = mmap.mmap
 
     class LikeMap(type):
+        """Keeps `isinstance(x, mmap.mmap)` true for mappings that were created before the replacement."""
+
         def __instancecheck__(cls, instance: object) -> bool:
             return isinstance(instance, original) if cls is Map else super().__instancecheck__(instance)
 

@@ -29,7 +29,7 @@ from logproof.model.theory.performance import (
 
 TOLERANCE: Final = 0.1
 TOLERANCE_AT_LIMITS: Final = 0.15
-"""Where two resources limit a producer equally, the formula may be so far off, for one setting in twenty."""
+"""Where two resources limit a producer equally, the formula may be this far off, for one setting in twenty."""
 PRODUCERS = 20
 CONSUMERS = 8
 LATENCIES = 6
@@ -43,6 +43,7 @@ def draw_hardware(choices: Choices) -> Hardware:
     """Latencies of 0.1 to 2 ms with a tenth to four tenths of jitter, and links and disks of 5 to 500 MB per second."""
     latency = choices.between(100, 2000, "latency in µs")
     jitter = latency * choices.between(10, 40, "jitter in percent") / 100
+    # Rates are drawn on a logarithmic scale: 5 * 2^6.6 is about 500.
     network, disk = (5 * 2 ** (choices.between(0, 66, f"rate of the {name}") / 10) for name in ("network", "disk"))
     return Hardware(latency, jitter, network, disk)
 

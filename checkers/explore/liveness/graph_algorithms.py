@@ -93,26 +93,26 @@ def _measure(graph: Any, start: Any, within: Array, results: Any) -> None:
     indptr, targets = graph
     sources, levels = start
     distance, via, queue = results
-    low = high = taken = level = 0
-    while low < high or taken < sources.shape[0]:
-        while taken < sources.shape[0] and levels[taken] == level:
-            node = sources[taken]
-            taken += 1
-            if distance[node] < 0:
+    queue_begin = queue_end = next_source = level = 0
+    while queue_begin < queue_end or next_source < sources.shape[0]:
+        while next_source < sources.shape[0] and levels[next_source] == level:
+            node = sources[next_source]
+            next_source += 1
+            if distance[node] < 0:  # not reached yet
                 distance[node] = level
-                queue[high] = node
-                high += 1
-        end = high
-        for position in range(low, end):
+                queue[queue_end] = node
+                queue_end += 1
+        level_end = queue_end
+        for position in range(queue_begin, level_end):
             node = queue[position]
             for edge in range(indptr[node], indptr[node + 1]):
                 target = targets[edge]
                 if distance[target] < 0 and within[target]:
                     distance[target] = level + 1
                     via[target] = edge
-                    queue[high] = target
-                    high += 1
-        low = end
+                    queue[queue_end] = target
+                    queue_end += 1
+        queue_begin = level_end
         level += 1
 
 
@@ -130,13 +130,13 @@ def _components(graph: Any, alive: Array, label: Array, room: Array) -> int:
     `graph` is (indptr, targets, the next edge of each node); `room` has four arrays of nodes.
     """
     nodes = alive.shape[0]
-    order = room[0]
-    lowest = room[1]
-    stack = room[2]
-    calls = room[3]
+    order = room[0]  # when each node was visited, from 1; 0 if it was not
+    lowest = room[1]  # Tarjan's lowlink
+    stack = room[2]  # the visited nodes that have no component yet
+    calls = room[3]  # the path from the root, in place of recursion
     height = visited = count = 0
     for root in range(nodes):
-        depth = 0 if alive[root] and order[root] == 0 else -1
+        depth = 0 if alive[root] and order[root] == 0 else -1  # -1 skips this root
         calls[0] = root
         while depth >= 0:
             node = calls[depth]
@@ -166,15 +166,15 @@ def next_unvisited(node: int, graph: Any, alive: Array, label: Array, orders: An
 
     Updates `lowest` for the targets on the stack that it passes.
     """
-    indptr, targets, position = graph
+    indptr, targets, next_edge = graph
     order, lowest = orders
-    while position[node] < indptr[node + 1]:
-        target = targets[position[node]]
-        if alive[target] and label[target] < 0:
+    while next_edge[node] < indptr[node + 1]:
+        target = targets[next_edge[node]]
+        if alive[target] and label[target] < 0:  # it has no component yet
             if order[target] == 0:
                 return target  # type: ignore[no-any-return]
             lowest[node] = min(lowest[node], order[target])
-        position[node] += 1
+        next_edge[node] += 1
     return -1
 
 
@@ -228,13 +228,16 @@ def _classify(fairness: Any, label: Array, alive: Array, tallies: Any, verdicts:
     fair, hopeless = verdicts
     for component in range(fair.shape[0]):
         for k in range(strong.shape[0]):
+            # It is hopeless if a weak group is enabled everywhere and never taken.
             hopeless[component] |= everywhere[component, k] & ~taken[component, k] & ~strong[k] != 0
+            # From here on, `somewhere` has only the strong groups that are enabled and never taken.
             somewhere[component, k] &= ~taken[component, k] & strong[k]
             fair[component] &= not hopeless[component] and somewhere[component, k] == 0
     for node in range(alive.shape[0]):
         component = label[node]
         alive[node] = component >= 0 and not fair[component] and not hopeless[component]
         for k in range(strong.shape[0]):
+            # A node without a component (-1) is removed already; `max` only keeps the index valid.
             alive[node] &= enabled[node, k] & somewhere[max(component, 0), k] == 0
 
 

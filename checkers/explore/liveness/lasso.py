@@ -241,7 +241,9 @@ class Demands:
         self.strong = len(strong)
         of_label = np.zeros(graph.label_count, np.int64)
         self.off = np.zeros(len(nodes), np.int64)
+        """The demands that each node meets: its disabled weak groups, and the trigger."""
         self.on = np.zeros(len(nodes), np.int64)
+        """The strong groups that are enabled in each node."""
         if trigger and inside.search.trigger is not None:
             self.off |= inside.search.trigger[nodes].astype(np.int64)
         for k, group in enumerate(bits, trigger_bits):
@@ -268,27 +270,27 @@ def inner_edges(
 
 
 @machine_code
-def _count_inner(indptr: Array, targets: Array, nodes: Array, components: Array, inner: Array) -> None:
+def _count_inner(indptr: Array, targets: Array, nodes: Array, components: Array, inner_indptr: Array) -> None:
     """Find where the edges of each node begin, counting only those within the component."""
     component = components[nodes[0]]
     for k in range(nodes.shape[0]):
-        inner[k + 1] = inner[k]
+        inner_indptr[k + 1] = inner_indptr[k]
         for edge in range(indptr[nodes[k]], indptr[nodes[k] + 1]):
-            inner[k + 1] += components[targets[edge]] == component
+            inner_indptr[k + 1] += components[targets[edge]] == component
 
 
 @machine_code
-def _list_inner(indptr: Array, targets: Array, nodes: Array, parts: Any, found: Any) -> None:
-    """Store the target of each of these edges, and its original number."""
+def _list_inner(indptr: Array, targets: Array, nodes: Array, parts: Any, results: Any) -> None:
+    """Store the target of each edge within the component, and its original number."""
     place, components = parts
-    to, names = found
+    inner_targets, original_edges = results
     component = components[nodes[0]]
     count = 0
     for k in range(nodes.shape[0]):
         for edge in range(indptr[nodes[k]], indptr[nodes[k] + 1]):
             if components[targets[edge]] == component:
-                to[count] = place[targets[edge]]
-                names[count] = edge
+                inner_targets[count] = place[targets[edge]]
+                original_edges[count] = edge
                 count += 1
 
 
@@ -330,28 +332,29 @@ def _tour(graph: Any, bits: Any, ends: Any, seen: Array, queue: Array) -> int:
 
     Returns the length, or -1. The last row of `queue` has the index where the path ends.
     """
-    indptr, targets, taken, off, on = graph
-    weak, strong = bits
+    indptr, targets, taken, met_in, enabled_in = graph
+    weak_bits, strong_bits = bits
     start, end, limit = ends
-    met_bits = weak + strong
-    all_bits = met_bits + strong
-    everything = (1 << met_bits) - 1
-    queue[0, CODE] = start << all_bits | on[start] << met_bits | off[start]
+    # From its lowest bit up, a code has: weak demands met, strong ones met, strong ones enabled so far, the node.
+    met_bits = weak_bits + strong_bits
+    all_bits = met_bits + strong_bits
+    all_demands = (1 << met_bits) - 1
+    queue[0, CODE] = start << all_bits | enabled_in[start] << met_bits | met_in[start]
     queue[0, PARENT] = -1
     queue[0, EDGE] = -1
-    low = 0
-    high = 1
+    level_begin = 0
+    level_end = 1
     length = 0
     count = 1
-    while low < high and length < limit:
+    while level_begin < level_end and length < limit:
         length += 1
-        for position in range(low, high):
+        for position in range(level_begin, level_end):
             node = queue[position, CODE] >> all_bits
-            state = queue[position, CODE] & ((1 << all_bits) - 1)
+            flags = queue[position, CODE] & ((1 << all_bits) - 1)
             for edge in range(indptr[node], indptr[node + 1]):
                 target = targets[edge]
-                after = state | taken[edge] | off[target] | on[target] << met_bits
-                code = target << all_bits | after
+                next_flags = flags | taken[edge] | met_in[target] | enabled_in[target] << met_bits
+                code = target << all_bits | next_flags
                 if seen[code]:
                     continue
                 seen[code] = True
@@ -359,10 +362,11 @@ def _tour(graph: Any, bits: Any, ends: Any, seen: Array, queue: Array) -> int:
                 queue[count, PARENT] = position
                 queue[count, EDGE] = edge
                 count += 1
-                content = after | (~(after >> met_bits) & ((1 << strong) - 1)) << weak
-                if content & everything == everything and (end < 0 or end == target):
+                # A strong demand that was never enabled counts as met.
+                satisfied = next_flags | (~(next_flags >> met_bits) & ((1 << strong_bits) - 1)) << weak_bits
+                if satisfied & all_demands == all_demands and (end < 0 or end == target):
                     queue[queue.shape[0] - 1, 0] = count - 1
                     return length
-        low = high
-        high = count
+        level_begin = level_end
+        level_end = count
     return -1

@@ -211,7 +211,7 @@ def verdict_on_staying(graph: StateGraph, promise: Promise, held: HoldingStates)
     fails = ~held.by_key[promise.goal.key]
     fairness = Fairness(graph.graph, groups_of(graph, promise.property))
     components, _ = fair_components(graph.graph, fairness, ~held.outside)
-    components[~np.isin(components, components[fails])] = -1
+    components[~np.isin(components, components[fails])] = -1  # drops the components where the goal always holds
     if components.max() < 0:
         return verdict_without_lasso(graph, promise, held.outside)
     reached = ShortestPaths(np.where(fails, graph.graph.depths.distance, NO_LIMIT), np.full(graph.graph.nodes, -1))

@@ -225,6 +225,7 @@ class Search:
 
     def skip_thin_levels(self) -> int:
         """Search the levels in which nothing happens and that have few states. Returns the size of the next one."""
+        # No store has NO_PARENT states, so that number stands for no limit.
         limits = (THIN_LEVELS_MAX, CHUNK_SIZE // 4, self.options.max_states or NO_PARENT)
         self.counters.depth += search_thin_levels(self.store, self.buffers, self.control, self.counters.counts, limits)
         return sum(partition.end - partition.begin for partition in self.store.partitions)
@@ -235,11 +236,13 @@ class Search:
         pieces = (rows[k : k + size] for rows in initial_rows(self.instance) for k in range(0, len(rows), size))
         while not self.is_full() and (group := list(islice(pieces, len(self.tasks)))):
             tasks = self.tasks[: len(group)]
-            pool = self.store.pool_for_round()
-            self.run_parallel([partial(task.canonicalise, rows, pool) for task, rows in zip(tasks, group, strict=True)])
+            block_pool = self.store.pool_for_round()
+            self.run_parallel(
+                [partial(task.canonicalise, rows, block_pool) for task, rows in zip(tasks, group, strict=True)]
+            )
             self.insert(tasks)
             self.report_progress()
-        self.counters.depth = -1
+        self.counters.depth = -1  # `next_level` makes it 0
 
     def expand_round(self) -> ViolatingState | Unknown | None:
         """Expand some chunks and insert the new states."""
@@ -269,10 +272,10 @@ class Search:
         expand = self.optimiser.best(lambda: 1 - self.queue_length() / max(self.store.count, 1), helpers)
         for task in buffers.tasks:
             task.expand = expand
-        pool = self.store.pool_for_round()
+        block_pool = self.store.pool_for_round()
         rows = [partition.rows() for partition in self.store.partitions]
         pieces = zip(buffers.tasks, self.chunks, strict=False)
-        return [partial(task.run, rows[piece[0]], self.control, piece, pool) for task, piece in pieces]
+        return [partial(task.run, rows[piece[0]], self.control, piece, block_pool) for task, piece in pieces]
 
     def is_full(self) -> bool:
         """Whether the limit of states has been reached."""
@@ -392,7 +395,8 @@ def chunks_per_round(program: Program, options: SearchOptions) -> int:
     """
     rows = buffer_rows(program, is_collapsed=collapses(program.words, options.hash_bits // 64))
     room = ROUND_BYTES_MAX if options.memory_bytes is None else options.memory_bytes // ROUND_SHARE
-    fitting = min(room, ROUND_BYTES_MAX) // (PARTITIONS * rows * 8 * (program.words + 2))
+    row_bytes = 8 * (program.words + 2)  # a state, its hash and its parent
+    fitting = min(room, ROUND_BYTES_MAX) // (PARTITIONS * rows * row_bytes)
     return min(max(fitting, PARTITIONS), CHUNKS_PER_ROUND)
 
 

@@ -47,6 +47,7 @@ Vector = np.ndarray[tuple[int], np.dtype[np.uint64]]
 @machine_code
 def home_of(slot: np.uint64, length: int) -> int:
     """Where the search for a slot begins."""
+    # This is tag * length / 2^32, which scales the tag to the table without a division.
     return int64(((slot >> uint64(32)) * uint64(length)) >> uint64(32))
 
 
@@ -59,7 +60,7 @@ def first_slot(hashed: np.uint64, length: int) -> int:
 @machine_code
 def bucket_of(slot: np.uint64, length: int) -> int:
     """Where the search for the slot of a state of one word begins."""
-    return home_of(slot, length) & -BUCKET
+    return home_of(slot, length) & -BUCKET  # rounded down to a multiple of BUCKET
 
 
 @machine_code
@@ -77,7 +78,7 @@ def same_tag(slot: np.uint64, hashed: np.uint64) -> bool:
 @machine_code
 def whole_slot(hashed: np.uint64) -> np.uint64:
     """The slot of a state of one word."""
-    return (hashed << uint64(PARTITION_BITS)) | uint64(1)
+    return (hashed << uint64(PARTITION_BITS)) | uint64(1)  # the lowest bit keeps it from being 0, which means empty
 
 
 @machine_code
@@ -121,9 +122,9 @@ def insert_batches(batches: Any, table: Vector, states: Matrix, parents: Any, kn
 
     `batches` has the buffers by task and partition, how many rows each has, how many tasks count, and the partition.
     """
-    out, filled, tasks, partition = batches
+    buffers, filled, tasks, partition = batches
     for task in range(tasks):
-        rows = out[task, partition][: filled[task, partition]]
+        rows = buffers[task, partition][: filled[task, partition]]
         if states.shape[1] == 1:
             known = insert_words(rows, table, states, parents, known)
         else:
@@ -138,6 +139,7 @@ def insert_words(rows: Matrix, table: Vector, states: Matrix, parents: Any, know
     Most states are known, but which ones can't be predicted. So a first loop without branches and stores, whose rounds
     the processor can overlap, marks the few rows of a group that are not in their first bucket.
     """
+    # A row is (state, hash, parent). `find_in_eight` returns BUCKET if the bucket does not have the value.
     length = table.shape[0]
     count = rows.shape[0]
     for n in range(min(count, PREFETCH_DISTANCE)):
@@ -151,13 +153,14 @@ def insert_words(rows: Matrix, table: Vector, states: Matrix, parents: Any, know
             missing |= (find_in_eight(table, bucket_of(wanted, length), wanted) == BUCKET) << (n - first)
         while missing != 0:
             n = first + lowest_bit(missing)
-            missing &= missing - 1
+            missing &= missing - 1  # clears the lowest bit
             wanted = whole_slot(rows[n, 1])
             position = bucket_of(wanted, length)
             place = min(find_in_eight(table, position, wanted), find_in_eight(table, position, 0))
             while place == BUCKET:
                 position = position + BUCKET if position + BUCKET < length else 0
                 place = min(find_in_eight(table, position, wanted), find_in_eight(table, position, 0))
+            # To save a branch, the state is always written, but counted only if its slot was empty.
             states[known, 0], parents[known] = rows[n, 0], rows[n, 2]
             known += table[position + place] == 0
             table[position + place] = wanted
@@ -177,9 +180,9 @@ def insert(rows: Matrix, table: Vector, states: Matrix, parents: Any, known: int
     for number in range(count):
         if number + PREFETCH_DISTANCE < count:
             prefetch_slots(table, rows[number + PREFETCH_DISTANCE, width])
-            ahead = rows[number + PREFETCH_DISTANCE // 2, width]
-            slot = table[first_slot(ahead, length)]
-            if slot != 0 and same_tag(slot, ahead):
+            later_hash = rows[number + PREFETCH_DISTANCE // 2, width]
+            slot = table[first_slot(later_hash, length)]
+            if slot != 0 and same_tag(slot, later_hash):
                 for k in range(0, width, WORDS_IN_LINE):
                     prefetch(states[position_in(slot)], k)
         hashed = rows[number, width]
@@ -227,7 +230,7 @@ def move_slots(table: Vector, old: Vector, are_whole: int) -> None:
     for number in range(old.shape[0]):
         if old[number] != 0:
             position = bucket_of(old[number], length) if are_whole else home_of(old[number], length)
-            while are_whole and find_in_eight(table, position, 0) == BUCKET:
+            while are_whole and find_in_eight(table, position, 0) == BUCKET:  # the bucket is full
                 position = position + BUCKET if position + BUCKET < length else 0
             position += find_in_eight(table, position, 0) if are_whole else 0
             while table[position] != 0:
@@ -243,12 +246,12 @@ def rebuild(table: Vector, states: Matrix, known: int, are_whole: int) -> None:
         if position + PREFETCH_DISTANCE < known:
             prefetch(table, first_slot(hash_state(states, position + PREFETCH_DISTANCE), length))
         hashed = hash_state(states, position)
-        at = bucket_of(whole_slot(hashed), length) if are_whole else first_slot(hashed, length)
-        while table[at] != 0:
-            at += 1
-            if at == length:
-                at = 0
-        table[at] = whole_slot(hashed) if are_whole else make_slot(hashed, position)
+        slot_index = bucket_of(whole_slot(hashed), length) if are_whole else first_slot(hashed, length)
+        while table[slot_index] != 0:
+            slot_index += 1
+            if slot_index == length:
+                slot_index = 0
+        table[slot_index] = whole_slot(hashed) if are_whole else make_slot(hashed, position)
 
 
 @machine_code
@@ -270,7 +273,7 @@ def insert_hashes(
     for number in range(count):
         if number + PREFETCH_DISTANCE < count:
             prefetch_slots(table, rows[number + PREFETCH_DISTANCE, width])
-        first = rows[number, width] | uint64(1)
+        first = rows[number, width] | uint64(1)  # never 0, which means empty
         second = second_hash(rows, number, width) if two_words else uint64(0)
         position = first_slot(rows[number, width], length)
         while True:
@@ -293,7 +296,7 @@ def insert_hashes(
 @machine_code
 def second_hash(rows: Matrix, n: int, width: int) -> np.uint64:
     """A hash independent of the first."""
-    hashed = uint64(0x9E3779B97F4A7C15)
+    hashed = uint64(0x9E3779B97F4A7C15)  # the first hash starts from 0
     for k in range(width):
         hashed = mix(hashed, rows[n, k])
     return hashed

@@ -77,7 +77,7 @@ class BlockPool:
     def __init__(self, words: int, blocks: int, states: int) -> None:
         """Reserve addresses for `blocks` blocks, and a table for `states` packed states of `words` words each."""
         self.words = words
-        self.per_state = -(-words // BLOCK_WORDS)
+        self.per_state = -(-words // BLOCK_WORDS)  # rounded up
         room = reserve_array((min(blocks, NO_PARENT // 2), BLOCK_WORDS), np.uint64)
         length = grown_length(FIRST_LENGTH, states * self.per_state)
         self.arrays: Pool = reserve_array((length,), np.uint64, 0), room, np.zeros(1, np.int64)

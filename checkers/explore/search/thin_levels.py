@@ -102,14 +102,15 @@ def insert_level(call: Any, places: Array, memory: Any) -> bool:
     """Insert the states in the buffers, and make the new ones the current level. Returns whether there are any."""
     function, words = call
     filled, _, result = memory
-    new = 0
+    new_states = 0
     for partition in range(PARTITIONS):
         if filled[partition] > 0:
+            # The last argument of `insert_batches` is the number of known states, and it returns the new number.
             words[partition, words.shape[1] - 1] = places[partition, KNOWN]
             call_at(function, address_of(result), address_of(words[partition]))
-            new += result[0] - places[partition, KNOWN]
+            new_states += result[0] - places[partition, KNOWN]
             places[partition, KNOWN] = result[0]
-    if new > 0:
+    if new_states > 0:
         for partition in range(PARTITIONS):
             places[partition, BEGIN], places[partition, END] = places[partition, END], places[partition, KNOWN]
-    return new > 0
+    return new_states > 0

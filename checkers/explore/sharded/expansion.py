@@ -97,9 +97,9 @@ def with_hashes(states: Array) -> Array:
 def distribute(rows: Any, buckets: Any, filled: Any) -> int:
     """Put rows into their buckets, until one is full. Returns how many were put."""
     for number in range(rows.shape[0]):
-        hashed = rows[number, buckets.shape[2]]
-        low = hashed & uint64(SHARDS_IN_PARTITION - 1)  # the hash tables use the bits after those of the partition
-        shard = int64(hashed >> uint64(64 - PARTITION_BITS)) * SHARDS_IN_PARTITION + int64(low)
+        hashed = rows[number, buckets.shape[2]]  # the hash follows the words of the state
+        low_bits = hashed & uint64(SHARDS_IN_PARTITION - 1)  # the hash tables use the bits after those of the partition
+        shard = int64(hashed >> uint64(64 - PARTITION_BITS)) * SHARDS_IN_PARTITION + int64(low_bits)
         if filled[shard] == buckets.shape[1]:
             return number
         copy_words(buckets[shard], filled[shard], rows, number)

@@ -178,6 +178,7 @@ def add_distinct(rows: Any, table: Any, states: Any, held: int) -> int:
 @machine_code
 def filter_place(hashed: np.uint64, bits: Any) -> tuple[int, np.uint64]:
     """The word and the bit of a hash in a filter, whose length is a power of two. The lowest bits are the shard's."""
+    # Bits 0 to 4 of the hash choose the shard, bits 5 to 10 the bit, and those from 11 on the word.
     return int64(hashed >> uint64(11)) & (bits.shape[0] - 1), uint64(1) << ((hashed >> uint64(5)) & uint64(63))
 
 

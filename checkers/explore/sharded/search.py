@@ -29,7 +29,9 @@ from logproof.checkers.results.verdict import Unknown, UserError
 from logproof.specs.language.encoding import Words
 
 MEMORY_BYTES_MIN = 1 << 16
-"""A search on a disk takes so much memory, even if it was allowed less."""
+"""A search on a disk takes this much memory, even if it was allowed less."""
+BUCKETS_BYTES_MAX = 32 << 20
+"""The most memory in which states are sorted by shard while they move to the disk."""
 
 
 class Levels(Protocol):
@@ -132,7 +134,7 @@ class ShardedSearch:
             for states in partition.pieces(0, partition.end):
                 journal.append(f"memory-states-{number}", states)
             journal.append(f"memory-parents-{number}", partition.parents[: partition.end])
-        size_bytes = min(self.search.store.limit_bytes // 4, 32 << 20)
+        size_bytes = min(self.search.store.limit_bytes // 4, BUCKETS_BYTES_MAX)
         buckets = Buckets(journal.words, size_bytes, lambda shard, states: journal.append(shard_file(shard), states))
         for level in (
             [partition.pieces(0, partition.begin) for partition in partitions],

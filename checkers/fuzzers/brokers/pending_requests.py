@@ -32,6 +32,7 @@ def access_error(broker: Broker, partition: int, leader_epoch: int = NO_EPOCH, *
 
 def read_replica(leader: Replica, rack: int | None, offset: int) -> int | None:
     """The follower in a rack, if it is in sync and known to have an offset."""
+    # A rack has the number of its one broker.
     if rack is None or not leader.leads or rack not in leader.state.isr - {leader.number}:
         return None
     known = leader.followers[rack]
@@ -115,6 +116,7 @@ class PendingRequest:
         self.is_new = False
 
     def check_fetch(self, offset: int, right: Fetched, response: Response | None, now: int) -> None:
+        """Compare a response, or the lack of one, with `right`, the expected result."""
         # Nothing wakes a fetch when a follower becomes able to serve it, or when retention passes its offset.
         names_follower = right.preferred_read_replica is not None
         is_due = right.records or right.error not in (Error.NONE, Error.OFFSET_OUT_OF_RANGE)

@@ -118,6 +118,7 @@ def passed_over(fates: Fates) -> list[Evidence] | Findings:
     if not len(fates.skipped_by_clients) + len(fates.skipped_by_groups):
         return []
     chosen = messages.is_seen & fates.is_committed & ~fates.removal.is_compacted & ~fates.is_contested
+    # The index NONE (-1) selects the appended value.
     first_seen = np.append(ledger.deliveries.place, np.iinfo(np.int64).max)[np.where(chosen, messages.sighting, NONE)]
     steps = steps.where(count_in(chosen, steps.low, steps.high) > 0)
     if len(ledger.sources) == 1 and len(steps.low):

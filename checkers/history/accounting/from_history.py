@@ -129,7 +129,8 @@ class _Clients:
         label = label[:-1]
         commits = np.unique(history.event[(history.kind == Kind.COMMIT) | (history.kind == Kind.FETCH)])
         group = self._inherit(label)
-        if len(bare := commits[group[commits] == NONE]):
+        bare = commits[group[commits] == NONE]
+        if len(bare):
             label[bare] = names.code(UNNAMED_GROUP)
             group = self._inherit(label)
         naming = set(np.unique(label[polls]).tolist())
@@ -170,6 +171,7 @@ class _Clients:
             events = np.flatnonzero(is_open & np.isin(process, process[source_events[label[source_events] != NONE]]))
             previous = last_before(process[events], events, process[source_events], source_events)
             first = first_in_groups(process[source_events], count, source_events, NONE)[process[events]]
+            # The index NONE (-1) selects the appended value.
             group[events] = label[np.where(previous == NONE, first, np.append(source_events, NONE)[previous])]
             is_open[events] = False
         return group

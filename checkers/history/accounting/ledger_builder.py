@@ -151,7 +151,7 @@ class LedgerBuilder:
         self.sources[file] = ledger.sources[0]
         base = file << LINE_BITS
         name = ledger.sources[0].name
-        logs = np.array([*map(self.log, ledger.logs), NONE], np.int32)
+        logs = np.array([*map(self.log, ledger.logs), NONE], np.int32)  # the index NONE (-1) maps to NONE
         groups = [
             self.group(group if group.is_group else replace(group, label=f"{group.label} of {name}"))
             for group in ledger.groups
@@ -175,6 +175,7 @@ class LedgerBuilder:
             )
         for kind in MARKS:
             marks: Marks = getattr(ledger, kind)
+            # The `offset` of a blind spot is a place in the file, too.
             offset = marks.offset + base if kind == "blind_spots" else marks.offset
             self.marks[kind].append(Marks(client[marks.client], logs[marks.log], offset, marks.place + base))
         self.values[file] = lambda _, payload: values.get(payload)
@@ -246,7 +247,7 @@ class LedgerBuilder:
         )
 
     def _compare_columns(self, client: int, sends: Records, deliveries: Records, *, has_columns: bool) -> None:
-        """Forget the payloads of a client if they differ wherever other files have one, and may be no values."""
+        """Forget a client's payloads if none matches the other files, and its last column may be keys or headers."""
         is_own = (deliveries.client == client) & (deliveries.payload != UNKNOWN)
         client_rows = deliveries.where(is_own)
         others = Records.join([sends, deliveries.where(deliveries.client != client)])
@@ -273,11 +274,11 @@ class LedgerBuilder:
     def _contents(self, file: int, sends: Records, deliveries: Records) -> str:
         is_own = np.array([client.file == file for client in self.clients], bool)
         phrases = []
-        for rows, statuses, verb in (
-            (sends, (Status.CERTAIN,), "acknowledged"),
-            (deliveries, (Status.CERTAIN, Status.UNCERTAIN), "read"),
+        for rows, status_max, verb in (
+            (sends, Status.CERTAIN, "acknowledged"),
+            (deliveries, Status.UNCERTAIN, "read"),
         ):
-            is_counted = is_own[rows.client] & (rows.status <= max(statuses))
+            is_counted = is_own[rows.client] & (rows.status <= status_max)
             if is_counted.any():
                 log = rows.log[is_counted]
                 offset = rows.offset[is_counted]

@@ -104,6 +104,7 @@ def has_all_sends(ledger: Ledger, messages: Messages, settings: Settings) -> Boo
     is_history = np.array([source.index is not None for source in ledger.sources], bool)
     is_sent = (sends.payload != UNKNOWN) & ((sends.status != Status.FAILED) | is_history[file])
     has_sends = np.bincount(file[is_sent], minlength=len(ledger.sources) + 1) > 0
+    # The index NONE (-1) selects the appended value.
     reader = np.append(ledger.deliveries.place >> LINE_BITS, NONE)[messages.sighting]
     is_written = np.isin(topic, topic[np.flatnonzero(np.bincount(sends.log[is_sent]))])
     complete: Bools = is_written[messages.log] | (has_sends[reader] & ~pipeline_outputs(ledger, settings)[messages.log])

@@ -25,8 +25,10 @@ def offset_rewind(fates: Fates) -> Findings:
         rows = rows[:0]
     client: Ints = np.append(runs.client[rows], commits.client).astype(np.int64)
     place = np.append(runs.begin[rows], commits.place)
-    same = number_tuples(fates.group_of[client], np.append(runs.log[rows], commits.log), place >> LINE_BITS)
-    commit = last_before(same[: len(rows)], runs.begin[rows] & LINES, same[len(rows) :], (commits.place & LINES) + 1)
+    # Each (group, log, file) gets a number. Those of the runs come first, then those of the commits.
+    key = number_tuples(fates.group_of[client], np.append(runs.log[rows], commits.log), place >> LINE_BITS)
+    commit = last_before(key[: len(rows)], runs.begin[rows] & LINES, key[len(rows) :], (commits.place & LINES) + 1)
+    # The index NONE (-1) selects the appended value.
     distance = np.append(commits.offset, NONE)[commit] - runs.first_offset[rows]
 
     def show(row: int) -> Evidence:

@@ -72,6 +72,7 @@ def assigned_since(ledger: Ledger, client: NDArray[Any], log: NDArray[Any], line
             wanted = client if is_general else client.astype(np.int64) * logs + log
             mark_keys = marks.client if is_general else marks.client.astype(np.int64) * logs + marks.log
             lines = marks.place & LINES
+            # The index NONE (-1) selects the appended value.
             np.maximum(since, np.append(lines, NONE)[last_before(wanted, line, mark_keys, lines)], out=since)
     return since
 

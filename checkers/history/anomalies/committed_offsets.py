@@ -54,7 +54,9 @@ class Register:
     def begin(self, operation: PositionOperation) -> None:
         """Register the invocation of an operation."""
         if operation.is_checked and self.settled:
-            possible = [*self.settled, *self.pending.values(), *([self.endless] if self.endless else [])]
+            possible = [*self.settled, *self.pending.values()]
+            if self.endless:
+                possible.append(self.endless)
             self.lowest_possible[operation.event] = min(possible, key=lambda other: other.offset)
         if operation.commits:
             for event, lowest in self.lowest_possible.items():

@@ -23,7 +23,7 @@ Positions = dict[int, int]
 
 @dataclass(frozen=True, slots=True)
 class Lag:
-    """A lower bound for how long a consumer's position had no longer been the end of a key when a poll began, in ns."""
+    """When a poll began, its consumer had been behind the end of a key for at least `lag` ns."""
 
     time: int
     process: Json
@@ -42,8 +42,8 @@ class Unseen:
 
 def highest_offsets(analysis: Analysis, touches: MessageRefs) -> tuple[Ints, Ints, Ints]:
     """The highest offset of each key in each ok or info operation, as columns of events, keys and offsets."""
-    sure = np.isin(analysis.outcome, (EventType.OK, EventType.INFO))
-    kept = sure[touches.event] & (touches.offset != NIL)
+    is_ok_or_info = np.isin(analysis.outcome, (EventType.OK, EventType.INFO))
+    kept = is_ok_or_info[touches.event] & (touches.offset != NIL)
     return highest_in_pairs(touches.event[kept], touches.key[kept], touches.offset[kept])
 
 
@@ -148,6 +148,7 @@ def consume_counts(analysis: Analysis) -> ConsumeCounts:
     pairs = number_pairs(process[rows], reads.message[rows])
     times = np.bincount(pairs.number, minlength=len(pairs))
     count, pairs_with = np.unique(times, return_counts=True)
+    # `major` and `minor` are the halves of a pair: (process, message) here, and (key, value) for a message.
     repeated = tuple(
         (
             history.processes.names[pairs.major[pair]],
@@ -179,7 +180,7 @@ def unseen_over_time(analysis: Analysis) -> list[Unseen]:
     key = key[order]
     total = np.cumsum(change)
     begin = group_starts(key, event)
-    end = np.append(begin[1:], len(key))[: len(begin)] - 1
+    end = np.append(begin[1:], len(key))[: len(begin)] - 1  # the last row of each group; none without groups
     # Each key starts from the total of those before it.
     base = (total - change)[group_starts(key)]
     count = total[end] - base[np.searchsorted(key[group_starts(key)], key[end])]

@@ -65,7 +65,9 @@ class FailureRule:
     names: tuple[str, ...] = ()
 
     def __str__(self) -> str:
-        return ",".join([*([self.severity] if self.severity else []), *self.names])
+        if self.severity:
+            return ",".join([self.severity, *self.names])
+        return ",".join(self.names)
 
     def applies_to(self, finding: HistoryFinding) -> bool:
         """Whether a finding makes a check fail."""

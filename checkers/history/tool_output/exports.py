@@ -165,12 +165,14 @@ def read_kcat(file: ToolFile, start: bytes, chunks: Iterable[bytes]) -> None:
 def read_json_export(file: ToolFile, start: bytes, chunks: Iterable[bytes], *, is_kcat: bool = False) -> None:
     """Read objects that take a line each, or several, or that are in an array."""
     first = [(decoded, is_line) for decoded, is_line in first_objects(start) if is_record(decoded)]
-    names = [*dict.fromkeys(name for decoded, _ in first for name in decoded), *(["headers"] if is_kcat else [])]
+    names = list(dict.fromkeys(name for decoded, _ in first for name in decoded))
+    if is_kcat:
+        names.append("headers")
     export = Export(file, names, is_kcat=is_kcat)
     if next((is_line for _, is_line in first), False):
         names_of = {column: column for column in Row.__struct_fields__} | {"id": "(none)"} | export.columns
         fields = [
-            (column.name, column.type, *([] if column.required else [column.default]))
+            (column.name, column.type) if column.required else (column.name, column.type, column.default)
             for column in msgspec.structs.fields(Row)
         ]
         plain = names_of if all(name.isprintable() and not set(name) & set('"\\') for name in names_of.values()) else {}

@@ -8,6 +8,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
+from shlex import quote
 from typing import Any, NoReturn
 
 import msgspec
@@ -163,7 +164,7 @@ class ToolFile:
 
     def _new_log(self, topic: str, partition: int, line: int) -> int:
         if not topic and len(self._topics) > 1:
-            advice = f"name it, as in --topic {self.name}={self._topics[0]}"
+            advice = f"name it, as in --topic {quote(self.name)}={self._topics[0]}"
             self.refuse(line, f"does not say which topic it is of, and the other files have several; {advice}")
         topic = topic or next(iter(self._topics), UNNAMED_TOPIC)
         log = self.builder.log(Log(topic if partition < 0 else f"{topic}-{partition}", topic))

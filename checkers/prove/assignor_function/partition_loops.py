@@ -14,9 +14,9 @@ from typing import Final
 
 PURE: Final = frozenset({"len", "abs", "divmod", "range"})
 SIMPLE: Final = (
-    *(ast.Name, ast.Constant, ast.Attribute, ast.Subscript, ast.Tuple, ast.BinOp, ast.UnaryOp, ast.BoolOp, ast.IfExp),
-    *(ast.Compare, ast.operator, ast.unaryop, ast.boolop, ast.cmpop, ast.expr_context),
-)
+    ast.Name, ast.Constant, ast.Attribute, ast.Subscript, ast.Tuple, ast.BinOp, ast.UnaryOp, ast.BoolOp, ast.IfExp,
+    ast.Compare, ast.operator, ast.unaryop, ast.boolop, ast.cmpop, ast.expr_context,
+)  # fmt: skip
 
 
 def independent_ranges(function: ast.FunctionDef) -> set[int]:
@@ -54,6 +54,7 @@ def write_only_result(function: ast.FunctionDef) -> str | None:
     additions = sum(added_to(result, node) is not None for node in ast.walk(function))
     uses = sum(name.id == result for name in names_in(function))
     is_shared = any(isinstance(node, ast.Global | ast.Nonlocal) for node in ast.walk(function))
+    # The one further use is in the `return`.
     return result if creations == 1 and uses == creations + additions + 1 and not is_shared else None
 
 

@@ -28,6 +28,7 @@ from logproof.specs.language.schema import show_path, value_at
 SIZES = (2, 4, 8)
 """The search tries these maximum values of the unbounded bounds, in this order."""
 RLIMIT = 60_000_000
+"""The resource limit of Z3 for one query. Unlike a timeout, it does not depend on the machine."""
 INITIAL_MAX = 1000
 """How many initial states are computed in plain Python at most."""
 

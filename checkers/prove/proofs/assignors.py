@@ -100,7 +100,9 @@ def prove_assignor(name: str, parts: Sequence[Part], more: Sequence[Part], *, de
     The negative controls are all injected bugs of the assignor.
     """
     broken = [(bug.instead.__name__, broken_claim(bug)) for bug in injected_bugs_of(name)]
-    return prove_claims([part.claim(name) for part in (*parts, *(more if deep else ()))], broken)
+    if deep:
+        parts = (*parts, *more)
+    return prove_claims([part.claim(name) for part in parts], broken)
 
 
 NEAR = ("ASSIGN-1", "ASSIGN-2", "ASSIGN-4")

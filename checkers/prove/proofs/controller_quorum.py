@@ -63,7 +63,8 @@ PROOFS = (
     Proof(
         "controller_quorum_of_five",
         ("QUO-1", "QUO-2"),
-        "The same with five voters.",
+        "With five voters too, an epoch has one leader, the newest leader has every committed record, and no "
+        "committed record is replaced.",
         {"voters": 5, "log_size": 1, "max_epoch": "any", "steps": "any"},
         partial(prove_quorum, 5, 1, 1),
         deep_only=True,

@@ -27,6 +27,7 @@ LENGTH_MAX = 2**31
 INT32_MIN = -(2**31)
 INT32_MAX = 2**31 - 1
 RLIMIT = 20_000_000
+"""The resource limit of Z3 for one query. Unlike a timeout, it does not depend on the machine."""
 SEED = 0
 
 Slots = tuple["SearchNumber", "SearchNumber"]

@@ -23,6 +23,7 @@ from logproof.checkers.prove.symbolic.solver import SEED
 from logproof.checkers.results.verdict import worst
 
 RLIMIT = 20_000_000
+"""The resource limit of Z3 for one query. Unlike a timeout, it does not depend on the machine."""
 Majority = Callable[[z3.ArithRef, z3.ArithRef], z3.BoolRef]
 """Whether a number of votes elects a leader, given the number of voters."""
 
@@ -179,7 +180,9 @@ class Election:
         cast = z3.And(w == voter, f == epoch, c == candidate)
         changed = z3.ForAll([w, f, c], self.vote_after(w, f, c) == z3.Or(self.vote(w, f, c), cast))
         same = z3.ForAll([e, c], z3.And(self.leads_after(e, c) == self.leads(e, c), self.same_quorum(e, c)))
-        return z3.And(*([free] if self.votes_once else []), changed, same)
+        if self.votes_once:
+            return z3.And(free, changed, same)
+        return z3.And(changed, same)
 
     def become_leader(self) -> z3.BoolRef:
         """A candidate becomes leader if a quorum has voted for it."""

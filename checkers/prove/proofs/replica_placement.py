@@ -255,7 +255,9 @@ RACKS_DEEP: tuple[Racks, ...] = ((3, 1), (2, 2, 2), (3, 3), (1, 2, 3))
 
 def prove_racks(*, deep: bool) -> ProofResult:
     """Any start, shift and partition, for some racks."""
-    racks = (*RACKS, *(RACKS_DEEP if deep else ()))
+    racks: list[tuple[int, ...]] = list(RACKS)
+    if deep:
+        racks.extend(RACKS_DEEP)
     claims = [claim(shape) for shape in racks for claim in (partition_over_racks, all_over_racks)]
     broken = with_replacement("place_one_over_racks", over_racks_without_regard, partition_over_racks((2, 1)))
     return prove_claims(claims, [("racks are not regarded", broken)])

@@ -186,7 +186,8 @@ PROOFS = (
     Proof(
         "replication_log_of_3",
         ("REP-1", "REP-2", "REP-3", "LOG-3"),
-        "The same with logs of three records.",
+        "With logs of three records too, every record below a high watermark is on every member of the true ISR, if "
+        "it has any, and stays there; two logs with a record of the same epoch at an offset are equal up to it.",
         {"replicas": REPLICAS, "log_size": 3, "max_records": "any", "max_leader_epoch": "any", "steps": "any"},
         partial(prove_replication, 3),
         deep_only=True,

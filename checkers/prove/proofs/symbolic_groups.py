@@ -91,7 +91,9 @@ class UnknownGroup:
         has_a_topic = [
             z3.Or(*(self.wish(member, topic).term for topic in self.topics)) for member in range(self.members)
         ]
-        return (*([] if self.idle else has_a_topic), *self._former_assumptions())
+        if self.idle:
+            return tuple(self._former_assumptions())
+        return (*has_a_topic, *self._former_assumptions())
 
     def _former_assumptions(self) -> list[z3.BoolRef]:
         everyone = range(self.members)

@@ -158,9 +158,10 @@ def draw_faults(choices: Choices, system: System, brokers: tuple[int, ...]) -> t
 
 
 def mortals_of(system: System, brokers: tuple[int, ...]) -> Nodes:
-    """The nodes that can restart. Brokers are named twice, so that they are drawn more often."""
-    of_quorum: Nodes = (*brokers, Role.CONTROLLERS)
-    return *brokers, *(of_quorum if system.cluster.quorum else ()), Role.MEMBERS
+    """The nodes that can restart. With a quorum, brokers are named twice, so that they are drawn more often."""
+    if system.cluster.quorum:
+        return *brokers, *brokers, Role.CONTROLLERS, Role.MEMBERS
+    return *brokers, Role.MEMBERS
 
 
 def draw_crashes(swarm: Swarm, system: System, brokers: tuple[int, ...]) -> Iterator[Action]:

@@ -51,7 +51,7 @@ def next_state(instance: Instance, state: Record, chance: np.random.Generator) -
 def states_in_range(instance: Instance, seed: int, count: int) -> Iterator[Record]:
     """So many states, reachable or not, in which every scalar is within its declared range."""
     chance = np.random.default_rng(seed)
-    walked = list(sampled_states(instance, seed, 1, -(-count // STATES_OF_WALK)))
+    walked = list(sampled_states(instance, seed, 1, -(-count // STATES_OF_WALK)))  # rounded up
     leaves = list(instance.struct.leaves())
     for number in range(count):
         state = instance.struct.stored_copy(walked[number % len(walked)], "state")

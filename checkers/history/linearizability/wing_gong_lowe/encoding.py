@@ -142,11 +142,13 @@ def search(encoded: Encoded, steps_max: int, bytes_max: int) -> SearchResult:
     problem = events, operations, stepper.initial
     reports = search_all(problem, at, finals, objects, (steps_max, bytes_max))
     stuck = reports[:, OUTCOME] == NOT_LINEARIZABLE
+    reached = np.full(len(reports), NOTHING, np.int64)
+    reached[stuck] = ~events[reports[stuck, REACHED]]  # the event of a return is the complement of its operation
     kept = min(int(reports[-1, KEPT]), FINALS_MAX)
     return SearchResult(
         encoded=encoded,
         outcome=reports[:, OUTCOME],
-        reached=np.where(stuck, ~events[np.where(stuck, reports[:, REACHED], 0)] if stuck.any() else NOTHING, NOTHING),
+        reached=reached,
         visited=reports[:, VISITED],
         finals=finals[: kept * widths[-1]].reshape(kept, int(widths[-1])),
         finals_count=int(reports[-1, KEPT]),
@@ -156,6 +158,7 @@ def search(encoded: Encoded, steps_max: int, bytes_max: int) -> SearchResult:
 def operation_rows(encoded: Encoded) -> Ints:
     """The operations as the search takes them, their places not yet found, and the heads of lists."""
     count = len(encoded.call)
+    # Each effect has a list of required operations and one of optional ones. Those of writers and readers are last.
     heads = 2 * len(encoded.effects.first) + WRITERS
     rows = np.full((count + heads, COLUMNS), NOTHING, np.int64)
     rows[:count, READS] = encoded.reads

@@ -83,6 +83,7 @@ def attempt(at: Signed, alternative: int) -> int:
 @machine_code
 def is_done(current: Words, slot: int) -> bool:
     """Whether the pending operation of a slot has taken effect."""
+    # A word of the mask has 64 slots: `slot >> 6` is the word, and `slot & 63` the bit in it.
     return bool((current[MASK + (slot >> 6)] >> uint64(slot & 63)) & uint64(1))
 
 
@@ -90,7 +91,7 @@ def is_done(current: Words, slot: int) -> bool:
 def redo(operations: Signed, event: int) -> None:
     """Update the lists of pending operations for an event. An operation that returns is the first in its lists."""
     operation = event if event >= 0 else ~event
-    for column in range(2):
+    for column in range(2):  # the list of all readers or writers, then that of its twins
         if event >= 0:
             before = operations[operation, BEFORE + column]
             operations[operation, NEXT + column] = operations[before, NEXT + column]
@@ -124,7 +125,7 @@ def apply_read(operations: Signed, at: Signed, current: Words, operation: int) -
             result = attempt(at, alternative)
             alternative += 1
         if result == LEGAL:
-            current[MASK + (slot >> 6)] ^= uint64(1) << uint64(slot & 63)
+            current[MASK + (slot >> 6)] ^= uint64(1) << uint64(slot & 63)  # sets its bit
             current[IS_UNUSED] = 0
     return result
 
@@ -147,12 +148,12 @@ def advance(events: Signed, operations: Signed, at: Signed, current: Words, end:
     outcome = LINEARIZABLE
     while position < end:
         event = events[position]
-        if event < 0:
+        if event < 0:  # the operation ~event returns
             slot = operations[~event, SLOT]
             if not is_done(current, slot):
                 outcome = NOT_LINEARIZABLE
                 break
-            current[MASK + (slot >> 6)] ^= uint64(1) << uint64(slot & 63)
+            current[MASK + (slot >> 6)] ^= uint64(1) << uint64(slot & 63)  # clears the bit for its next user
         redo(operations, event)
         position += 1
         if event >= 0 and operations[event, READS] and apply_read(operations, at, current, event) == FAULT:
@@ -189,7 +190,7 @@ def may_be_left_out(operations: Signed, current: Words, operation: int) -> bool:
 def note_effect(operations: Signed, at: Signed, current: Words, operation: int, returning: int) -> None:
     """Mark an operation as having taken effect. The configuration still has the state before it."""
     slot = operations[operation, SLOT]
-    current[MASK + (slot >> 6)] ^= uint64(1) << uint64(slot & 63)
+    current[MASK + (slot >> 6)] ^= uint64(1) << uint64(slot & 63)  # sets its bit
     overwrites = operations[operation, OVERWRITES] != 0
     hidden = overwrites and operation != returning
     current[IS_UNUSED] = uint64(hidden or may_be_left_out(operations, current, operation))
@@ -224,6 +225,7 @@ def choose(operations: Signed, at: Signed, current: Words, frames: Words, frame:
                     frames[frame + OPERATION] = uint64(operation)
                     frames[frame + ALTERNATIVE] = uint64(end if at[DETERMINISTIC] else alternative)
                     note_effect(operations, at, current, operation, returning)
+                    # The next state, which is after the configuration, replaces the current one.
                     for k in range(at[WIDTH], current.shape[0]):
                         current[k - (current.shape[0] - at[WIDTH])] = current[k]
                     return apply_all_reads(operations, at, current)

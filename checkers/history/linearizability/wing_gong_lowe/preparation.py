@@ -59,20 +59,20 @@ def place_object(events: Ints, operations: Ints, complete: Ints, last_open: Ints
 
     `free` has room for as many slots as there are events.
     """
-    freed = slots = 0
+    free_count = slots = 0
     for position in range(events.shape[0]):
         event = events[position]
-        if event < 0:
-            free[freed] = operations[~event, SLOT]
-            freed += 1
+        if event < 0:  # the operation ~event returns
+            free[free_count] = operations[~event, SLOT]
+            free_count += 1
         else:
-            if freed == 0:
+            if free_count == 0:
                 free[0] = slots
-                freed = 1
+                free_count = 1
                 slots += 1
-            freed -= 1
-            operations[event, SLOT] = free[freed]
-            for column in range(2):
+            free_count -= 1
+            operations[event, SLOT] = free[free_count]
+            for column in range(2):  # the list of all readers or writers, then that of its twins
                 operations[event, BEFORE + column] = insert(operations, complete, last_open, column, event)
         redo(operations, event)
     return slots

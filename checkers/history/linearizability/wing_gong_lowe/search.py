@@ -92,7 +92,7 @@ def next_choice(events: Signed, operations: Signed, at: Signed, current: Words, 
         frame = (at[DEPTH] - 1) * (FRAME + at[WIDTH])
         for k in range(at[WIDTH]):
             current[k] = frames[frame + FRAME + k]
-        while at[POSITION] > int64(current[0]):
+        while at[POSITION] > int64(current[0]):  # a configuration begins with its position
             at[POSITION] -= 1
             undo(operations, events[at[POSITION]])
         if int64(frames[frame + OPERATION]) == LEAVE_OUT:
@@ -113,15 +113,16 @@ def search_object(problem: Problem, at: Signed, room: Room, end: int, limits: tu
     events, operations, initial = problem
     finals, current, frames, entries, tables = room
     width = at[WIDTH]
-    words = initial.shape[0]
-    at[MASK_WORDS] = width - MASK - words
-    for k in range(width + words):
-        current[k] = initial[k - (width - words)] if width - words <= k < width else uint64(0)
-    at[STATE], at[AFTER] = address_of(current) + 8 * (width - words), address_of(current) + 8 * width
+    state_words = initial.shape[0]
+    at[MASK_WORDS] = width - MASK - state_words
+    # The first configuration is all zeros, except for the initial state at its end.
+    for k in range(width + state_words):
+        current[k] = initial[k - (width - state_words)] if width - state_words <= k < width else uint64(0)
+    at[STATE], at[AFTER] = address_of(current) + 8 * (width - state_words), address_of(current) + 8 * width
     at[FRAMES_SIZE], at[ENTRIES_SIZE] = FIRST_ENTRIES * (FRAME + width), FIRST_ENTRIES * entry_words(at)
     fill_tables(at, entries, tables, 2 * FIRST_ENTRIES)
     while True:
-        outcome = advance(events, operations, at, current[: width + words], end)
+        outcome = advance(events, operations, at, current[: width + state_words], end)
         if outcome != NOT_LINEARIZABLE:
             return outcome
         note_reached(at, current, finals)
@@ -137,7 +138,7 @@ def search_object(problem: Problem, at: Signed, room: Room, end: int, limits: tu
         optional = may_be_left_out(operations, current, ~events[at[POSITION]])
         if not (optional or has_choice(operations, current)) or is_new(operations, at, current, entries, tables):
             push(operations, at, current, frames, optional)
-        result = next_choice(events, operations, at, current[: width + words], frames)
+        result = next_choice(events, operations, at, current[: width + state_words], frames)
         if result != LEGAL:
             return FAULTY if result == FAULT else NOT_LINEARIZABLE
 

@@ -45,6 +45,7 @@ def fill_tables(at: Signed, entries: Words, tables: Slots, length: int) -> None:
         tables[place] = 0
     width = entry_words(at)
     for entry in range(at[ENTRIES]):
+        # Enter it by all its words but the link to the previous entry, and then by its state and position alone.
         tables[find(at, entries, tables, entry, width - 1)] = entry + 1
         tables[find(at, entries, tables, entry, width - 2 - 2 * at[MASK_WORDS])] = entry + 1
 
@@ -68,11 +69,12 @@ def write_entry(operations: Signed, at: Signed, current: Words, entries: Words) 
         entries[entry + k] = current[MASK + masks + k]
     entry += words
     entries[entry], entries[entry + 1] = current[0], current[IS_UNUSED]
+    # Two masks follow these two words: the operations that have taken effect, and those that still must.
     for k in range(masks):
         entries[entry + 2 + k] = current[MASK + k]
         entries[entry + 2 + masks + k] = 0
-    for column in range(READERS, WRITERS + 1):
-        operation = operations[operations.shape[0] - column, NEXT]
+    for head in range(READERS, WRITERS + 1):
+        operation = operations[operations.shape[0] - head, NEXT]
         while operation != NOTHING:
             slot = operations[operation, SLOT]
             if not is_done(current, slot) and not may_be_left_out(operations, current, operation):
@@ -83,6 +85,7 @@ def write_entry(operations: Signed, at: Signed, current: Words, entries: Words) 
 @machine_code
 def entry_words(at: Signed) -> int:
     """The number of words of an entry."""
+    # The state, two masks, and three words: the position, IS_UNUSED, and the link to the previous entry.
     return int(at[WIDTH] - MASK + at[MASK_WORDS] + 3)
 
 
@@ -93,25 +96,25 @@ def find(at: Signed, entries: Words, tables: Slots, entry: int, words: int) -> i
     The first table finds entries by all their words but the last, the second one by fewer.
     """
     width = entry_words(at)
-    last = at[TABLE_LENGTH] - 1
-    table = 0 if words == width - 1 else at[TABLE_LENGTH]
-    place = int64(hash_of(entries, entry * width, entry * width + words) & uint64(last))
-    while tables[table + place] != 0:
-        other = (tables[table + place] - 1) * width
+    index_mask = at[TABLE_LENGTH] - 1  # the length is a power of two
+    table_start = 0 if words == width - 1 else at[TABLE_LENGTH]
+    place = int64(hash_of(entries, entry * width, entry * width + words) & uint64(index_mask))
+    while tables[table_start + place] != 0:
+        other = (tables[table_start + place] - 1) * width
         k = 0
         while k < words and entries[other + k] == entries[entry * width + k]:
             k += 1
         if k == words:
             break
-        place = (place + 1) & last
-    return int(table + place)
+        place = (place + 1) & index_mask
+    return int(table_start + place)
 
 
 @machine_code
 def is_no_better(at: Signed, entries: Words, entry: int, other: int) -> bool:
     """Whether a configuration can do no more than another one at the same position and in the same state."""
     width = entry_words(at)
-    first = width - 2 - 2 * at[MASK_WORDS]
+    first = width - 2 - 2 * at[MASK_WORDS]  # IS_UNUSED and the two masks begin here
     for k in range(first, width - 1):  # noqa: SIM110 - the compiler takes no generator expressions
         if entries[other * width + k] & ~entries[entry * width + k]:
             return False
@@ -130,15 +133,15 @@ def is_new(operations: Signed, at: Signed, current: Words, entries: Words, table
     place = find(at, entries, tables, entry, width - 1)
     if tables[place] != 0:
         return False
-    latest = find(at, entries, tables, entry, width - 2 - 2 * at[MASK_WORDS])
-    other = int64(tables[latest])
+    latest = find(at, entries, tables, entry, width - 2 - 2 * at[MASK_WORDS])  # by state and position alone
+    other = int64(tables[latest])  # the number of an entry plus one, or 0 for none
     entries[entry * width + width - 1] = uint64(other)
     for _ in range(COMPARED_MAX):
         if other == 0:
             break
         if is_no_better(at, entries, entry, other - 1):
             return False
-        other = int64(entries[other * width - 1])
+        other = int64(entries[other * width - 1])  # its last word links to the previous entry
     at[ENTRIES] = entry + 1
     tables[place] = entry + 1
     tables[latest] = entry + 1

@@ -67,7 +67,8 @@ FORMS = {
 
 def states_of(instance: Instance, count: int) -> list[Record]:
     """So many states of a walk, and as many of any in range."""
-    return [*sampled_states(instance, 1, -(-count // 50), min(count, 50)), *states_in_range(instance, 1, count)]
+    walks = -(-count // 50)  # rounded up
+    return [*sampled_states(instance, 1, walks, min(count, 50)), *states_in_range(instance, 1, count)]
 
 
 @pytest.mark.parametrize(
