@@ -80,7 +80,9 @@ def neighbours(history: History, operations: Sequence[int]) -> set[int]:
 def _keys(history: History, invoke: int) -> Ints:
     """The keys that an operation has to do with."""
     completion = int(history.partner[invoke])
-    rows = [*history.rows_of(invoke), *(history.rows_of(completion) if completion != NONE else ())]
+    rows = list(history.rows_of(invoke))
+    if completion != NONE:
+        rows.extend(history.rows_of(completion))
     keys = history.key[rows].astype(np.int64)
     known: Ints = keys[keys != NONE]
     return known

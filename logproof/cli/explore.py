@@ -9,6 +9,7 @@ from functools import partial
 from itertools import groupby
 from operator import itemgetter
 from pathlib import Path
+from shlex import quote
 from typing import Any
 
 from logproof.checkers.compiler.specs.successors import PARTITIONS
@@ -137,7 +138,10 @@ def draw_violation(arguments: Namespace, instance: Instance, verdict: Verdict) -
     from logproof.reports.counterexample import draw, terminal_look  # noqa: PLC0415 - for a quick start
 
     drawing = draw(instance, verdict, terminal_look(full=arguments.verbose)).rstrip("\n")
-    return ["", drawing, *([] if arguments.save is None else [f"saved: logproof replay {arguments.save}"])]
+    lines = ["", drawing]
+    if arguments.save is not None:
+        lines.append(f"saved: logproof replay {quote(str(arguments.save))}")
+    return lines
 
 
 def nothing_explored(instance: Instance, verdict: Verdict) -> Exploration:

@@ -13,6 +13,7 @@ from contextlib import contextmanager, nullcontext
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
+from shlex import quote
 from types import FrameType
 
 from logproof.checkers.history.formats.json_lines_writer import Recorder
@@ -133,7 +134,8 @@ def _recipe_report(result: Recording, recipe: Recipe, arguments: Namespace) -> R
         yield from ("", *build_story(recipe, history, outcome), "", f"{arguments.recipe}: {outcome.sentence}")
         if recipe.control:
             yield f"to compare: logproof record {arguments.system or 'SYSTEM'} --recipe {recipe.control}"
-        yield f"all findings, and a page: logproof check {arguments.out} --html {arguments.out.with_suffix('.html')}"
+        page = arguments.out.with_suffix(".html")
+        yield f"all findings, and a page: logproof check {quote(str(arguments.out))} --html {quote(str(page))}"
 
     return Report(verdict=outcome.verdict, lines=lines, json=lambda: as_json(result, arguments.seed) | more)
 

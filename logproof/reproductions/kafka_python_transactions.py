@@ -11,10 +11,9 @@ from __future__ import annotations
 from contextlib import closing
 from functools import partial
 from importlib import import_module
-from threading import Event
 from typing import Any
 
-from logproof.checkers.host.clock import now
+from logproof.checkers.host.clock import now, sleep
 from logproof.reproductions.rounds import NoVerdict
 from logproof.reproductions.story import Story, Trial, installed_package
 
@@ -132,7 +131,7 @@ def play_unfenced_commit(trial: Trial) -> None:
 
 def be_slow(trial: Trial) -> None:
     """Take so long over a record that the consumer leaves its group."""
-    Event().wait(SLOW_SECONDS)
+    sleep(SLOW_SECONDS)
     trial.report("the first worker needs longer than max_poll_interval_ms for record 0")
 
 

@@ -11,10 +11,9 @@ from collections.abc import Collection
 from contextlib import closing
 from functools import partial
 from importlib import import_module
-from threading import Event
 from typing import Any
 
-from logproof.checkers.host.clock import now
+from logproof.checkers.host.clock import now, sleep
 from logproof.reproductions.rounds import NoVerdict
 from logproof.reproductions.story import Story, Trial, installed_package
 from logproof.systems.kafka_client import requests
@@ -82,7 +81,7 @@ def read(trial: Trial, consumer: Any, wanted: Collection[int], timeout_ms: int |
             with trial.history.call("dequeue", record.topic, client="consumer") as call:
                 call.ok(int(record.value))
             missing.discard(int(record.value))
-        Event().wait(WORK_SECONDS)
+        sleep(WORK_SECONDS)
     return not missing
 
 

@@ -10,9 +10,9 @@ from __future__ import annotations
 from contextlib import ExitStack, closing
 from functools import partial
 from importlib import import_module
-from threading import Event
 from typing import Any
 
+from logproof.checkers.host.clock import sleep
 from logproof.reproductions.librdkafka_reused_sequence import PRODUCE, STEP_SECONDS, WAIT_SECONDS, drain
 from logproof.reproductions.rounds import NoVerdict
 from logproof.reproductions.story import Story, Trial, installed_package
@@ -75,7 +75,7 @@ def send_across_election(trial: Trial, producer: Any, deliveries: ExitStack) -> 
     send(trial, producer, SECOND, deliveries)
     proxy.heal()
     proxy.wait_until_held(WAIT_SECONDS)
-    Event().wait(STEP_SECONDS)
+    sleep(STEP_SECONDS)
     if trial.case != "control":
         elect(trial.cluster, topic, (0, 1, 2))
     proxy.deliver()
@@ -87,7 +87,7 @@ def elect(cluster: KafkaCluster, topic: str, replicas: tuple[int, ...]) -> None:
     broker = cluster.brokers[0]
     cluster.move_leadership((topic, 0), replicas, broker)
     cluster.wait_for_metadata(topic, lambda partitions: partitions[0].leader == replicas[0], broker, "the new leader")
-    Event().wait(STEP_SECONDS)  # a broker serves new metadata before its replicas change their roles
+    sleep(STEP_SECONDS)  # a broker serves new metadata before its replicas change their roles
 
 
 STORY = Story(

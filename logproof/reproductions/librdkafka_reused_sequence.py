@@ -10,10 +10,10 @@ from __future__ import annotations
 from contextlib import closing
 from functools import partial
 from importlib import import_module
-from threading import Event, Timer
+from threading import Timer
 from typing import Any
 
-from logproof.checkers.host.clock import now
+from logproof.checkers.host.clock import now, sleep
 from logproof.reproductions.rounds import NoVerdict
 from logproof.reproductions.story import Story, Trial, installed_package
 
@@ -74,7 +74,7 @@ def abort_while_cut_off(trial: Trial, producer: Any, value: int) -> None:
         producer.flush(STEP_SECONDS)
         leader.lose_responses(None)
         leader.refuse()
-        Event().wait(STEP_SECONDS)
+        sleep(STEP_SECONDS)
         Timer(STEP_SECONDS, leader.accept).start()  # the leader may also be the coordinator
         producer.abort_transaction(WAIT_SECONDS)
         call.fail("aborted")

@@ -13,9 +13,8 @@ from contextlib import ExitStack, closing
 from functools import partial
 from importlib import import_module
 from pathlib import Path
-from threading import Event
 
-from logproof.checkers.host.clock import now
+from logproof.checkers.host.clock import now, sleep
 from logproof.checkers.results.verdict import UserError
 from logproof.reproductions.rounds import NoVerdict
 from logproof.reproductions.story import Story, Trial, installed_package
@@ -94,14 +93,14 @@ def play(framework: str, trial: Trial) -> None:
         with ExitStack() as calls:
             for value in VALUES:
                 calls.enter_context(trial.history.call("enqueue", "pipeline", value, client=f"producer {value}"))
-            is_large = trial.case != "control"
-            pipeline.write(
-                [str(value).ljust(2 * BYTES_MAX if is_large and value == LARGE else 0).encode() for value in VALUES]
-            )
-        Event().wait(COMMIT_SECONDS)
+            payloads = {value: str(value).encode() for value in VALUES}
+            if trial.case != "control":
+                payloads[LARGE] = payloads[LARGE].ljust(2 * BYTES_MAX)
+            pipeline.write(list(payloads.values()))
+        sleep(COMMIT_SECONDS)
         trial.report("the process goes on" if pipeline.copies(b"later", process) else "the process has ended")
         pipeline.raise_the_limit()
-        Event().wait(COMMIT_SECONDS)
+        sleep(COMMIT_SECONDS)
         process.kill()
         if not pipeline.copies(b"last", pipeline.start()):
             raise NoVerdict(f"the second process has ended: {last_lines(trial.directory / 'output.txt')}")

@@ -7,13 +7,12 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from pathlib import Path
-from threading import Event
 from typing import Literal, Protocol
 
 from logproof.checkers.history.anomalies.catalogue import EXPLANATIONS
 from logproof.checkers.history.check_history import CheckResult
 from logproof.checkers.history.history import History
-from logproof.checkers.host.clock import now
+from logproof.checkers.host.clock import now, sleep
 from logproof.reports.history_verdict.explanation import explanation
 from logproof.systems.brokers.kafka_cluster import SETTINGS
 from logproof.systems.system import OutcomeUnknown, Refused
@@ -119,5 +118,5 @@ def wait_until(is_reached: Callable[[], object], seconds: float) -> bool:
     """Wait until a condition holds. Returns whether it did within `seconds`."""
     end = now() + seconds
     while not (reached := is_reached()) and now() < end:
-        Event().wait(LOOK_SECONDS)
+        sleep(LOOK_SECONDS)
     return bool(reached)

@@ -98,7 +98,7 @@ def history_page(history: History | None, result: CheckResult, verdict: Verdict,
     return render_page(
         "history.html",
         f"{assessment.verdict}: {source}",
-        scripts=[LANES_SCRIPT, *([CHARTS_SCRIPT] if run else [])],
+        scripts=[LANES_SCRIPT, CHARTS_SCRIPT] if run else [LANES_SCRIPT],
         data=run and run.data,
         assessment=assessment,
         headline=verdict.headline,

@@ -99,7 +99,8 @@ class Ledger:
 
     def see(self, outputs: Sequence[Output]) -> bool:
         """Take all outputs so far, those of each partition in order. Returns whether they have changed."""
-        if is_changed := list(outputs) != [output for _, output in self.outputs]:
+        is_changed = list(outputs) != [output for _, output in self.outputs]
+        if is_changed:
             self.outputs = [(name_of(self.task, output), output) for output in outputs]
             self._find_missing()
         return is_changed
@@ -190,6 +191,7 @@ class Ledger:
         return self._reordering(current) if self.task.forbids("reordered") else None
 
     def _reordering(self, current: Sequence[tuple[str, Output]]) -> BrokenPromise | None:
+        # The list is reversed so that a name that is due twice keeps its first number.
         numbers = {due.name: number for number, due in reversed([*enumerate(self.due)]) if due.key is not None}
         latest = defaultdict[object, int](int)
         for name, topic, partition in dict.fromkeys((name, output.topic, output.partition) for name, output in current):

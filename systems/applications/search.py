@@ -454,7 +454,8 @@ class Searcher:
                 failures = failures or await self.repeats_of(script._replace(rounds=rounds), kind)
         while failures and not self.options.script and (smaller := list(simpler(failures[0].script))):
             attempts = await all_of(self.repeats_of(candidate, kind) for candidate in smaller)
-            if len(best := max(attempts, key=len)) < REPEATS:
+            best = max(attempts, key=len)
+            if len(best) < REPEATS:
                 break
             failures = best
         if (

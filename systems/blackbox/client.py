@@ -14,10 +14,9 @@ import socket
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from threading import Event
 from typing import Any, Final
 
-from logproof.checkers.host.clock import now
+from logproof.checkers.host.clock import now, sleep
 from logproof.systems.blackbox.versions import choose_version
 from logproof.systems.kafka_client.features import CLIENT
 from logproof.systems.kafka_client.requests import errors_in, read_frame, receive, send
@@ -147,7 +146,7 @@ class Cluster:
             yield
             if is_last:
                 return
-            Event().wait(max(min(pause, end - now()), 0))
+            sleep(max(min(pause, end - now()), 0))
             pause = min(1.5 * pause, BACKOFF_SECONDS_MAX)
         raise Stuck(TIME_IS_UP)
 

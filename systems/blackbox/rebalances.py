@@ -14,7 +14,7 @@ from threading import Event
 from typing import Final
 from uuid import uuid4
 
-from logproof.checkers.host.clock import now
+from logproof.checkers.host.clock import now, sleep
 from logproof.checkers.results.violation import Place
 from logproof.systems.blackbox.client import Client, Stuck, error_name, error_of
 from logproof.systems.blackbox.oracle import Violated
@@ -186,7 +186,7 @@ class ClassicProtocol:
         if self.is_restart_late and member.name == self.restarted:
             self._is_listed.wait(cluster.patience)
         elif not self.is_restart_late and self.restarted not in ("", member.name):
-            Event().wait(RESTART_SECONDS)
+            sleep(RESTART_SECONDS)
         try:
             seconds = REBALANCE_MS / 1000 + 2 * cluster.patience
             for _ in cluster.attempts(seconds):
@@ -208,7 +208,7 @@ class ClassicProtocol:
                 stage.commit(min(member.owned & {0, 1}, default=0), member.fields(stage.group_id()))
             except Skipped as refusal:
                 raise Unsupported(f"commits during a rebalance ({refusal})") from None
-        Event().wait(REVOCATION_SECONDS)
+        sleep(REVOCATION_SECONDS)
         member.generation = None
         member.owned = frozenset()
 
@@ -249,7 +249,7 @@ class ClassicProtocol:
         plan = self._assign(member, joined, began) if is_leader else []
         if self.is_restart_late and not self._is_listed.is_set():
             self._is_listed.set()
-            Event().wait(RESTART_SECONDS)
+            sleep(RESTART_SECONDS)
         protocol = {"protocol_type": "consumer", "protocol_name": joined["protocol_name"]}
         synced = self.group.send_request(
             member, "SyncGroup", protocol | {"generation_id": generation, "assignments": plan}

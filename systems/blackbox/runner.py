@@ -17,10 +17,10 @@ from contextlib import closing, suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import count
-from threading import Barrier, Event
+from threading import Barrier
 from typing import Any, Final, NamedTuple, Self, TypeVar
 
-from logproof.checkers.host.clock import now
+from logproof.checkers.host.clock import now, sleep
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.results.violation import Violation
 from logproof.systems.blackbox.admin import Admin
@@ -202,7 +202,7 @@ class Faults:
             if self.victim is not None and (was_isolated or fault != "heal"):
                 self.has_failed_over = runner.target.nodes > 2 and self._await_failover(self.victim)
             if fault == "pause":
-                Event().wait(PAUSE_SECONDS)
+                sleep(PAUSE_SECONDS)
             self._recover((self.victim or arrivals[0]).topic)
 
     def _cut(self, fault: str, arrivals: list[Arrival]) -> None:
@@ -216,9 +216,9 @@ class Faults:
         else:
             self._isolated = chosen
             self.runner.cluster.avoided = min(chosen)
-        Event().wait(FETCH_SECONDS)
+        sleep(FETCH_SECONDS)
         self.runner.target.cut(self._lagging, self._isolated)
-        Event().wait(FETCH_SECONDS)
+        sleep(FETCH_SECONDS)
 
     def _hit(self, fault: str, arrivals: list[Arrival]) -> None:
         """Hit the leader. Only then the cuts of its followers end, so that one can take over without its records."""
@@ -440,7 +440,7 @@ class Runner:
         self.cluster.deadline = 0
         if not self.is_started:
             if was_interrupted:  # a request that was given up may still create a group
-                Event().wait(PAUSE_SECONDS)
+                sleep(PAUSE_SECONDS)
             self.remove()
         self.target.close()
 

@@ -176,7 +176,8 @@ def entry_of(played: Played, *, is_random: bool) -> Entry:
 def random_scripts(runner: Runner, effort: str, seed: int) -> Iterator[Script]:
     """The random scripts of a run. A seed gives the same scripts, if the brokers offer the same APIs."""
     choices = choices_from_seed(seed)
-    for faults in ((), *SEQUENCES, *(MORE_SEQUENCES if effort == "deep" else ())):
+    sequences = (*SEQUENCES, *MORE_SEQUENCES) if effort == "deep" else SEQUENCES
+    for faults in ((), *sequences):
         for _ in range(RANDOM_SCRIPTS[effort]):
             script = random_script(choices, runner.cluster, faults)
             if obstacle(runner, script) is None:

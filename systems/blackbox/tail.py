@@ -10,9 +10,9 @@ from __future__ import annotations
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from functools import partial
-from threading import Event
 from typing import Final
 
+from logproof.checkers.host.clock import sleep
 from logproof.checkers.results.violation import Place
 from logproof.model.log.validation import split_batches
 from logproof.systems.blackbox.client import RETRIABLE, Client, error_name, error_of, first
@@ -53,7 +53,7 @@ class Tail:
             stage.eventually(partial(self._catch_up, client))
             for partition in (*partitions, 0):
                 waiting = pool.submit(self._fetch, client)
-                Event().wait(WAIT_MS / 3000)  # a third of the fetch's wait, in seconds
+                sleep(WAIT_MS / 3000)  # a third of the fetch's wait, in seconds
                 Producer(stage, "plain").send(partition)
                 waiting.result()
                 self.reader.read()  # a record that is lost is not the fault of this way to fetch

@@ -10,8 +10,8 @@ Source: Apache Kafka's documentation, KRaft.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from threading import Event
 
+from logproof.checkers.host.clock import sleep
 from logproof.systems.brokers.kafka_cluster import START_SECONDS, KafkaCluster, Node
 from logproof.systems.brokers.kafka_install import VERSION
 from logproof.systems.faults.nodes import can_cut_links
@@ -61,7 +61,9 @@ class ApacheKafka:
     """A cluster of three nodes; see `systems.system.System`."""
 
     name = "kafka"
-    faults: Sequence[str] = ("kill", "pause", "cut_clients", *(CUTS_OF_PEERS if can_cut_links() else ()))
+    faults: Sequence[str] = ("kill", "pause", "cut_clients")
+    if can_cut_links():
+        faults = (*faults, *CUTS_OF_PEERS)
 
     def __init__(self) -> None:
         self._cluster = KafkaCluster(VERSION)
@@ -127,7 +129,7 @@ class ApacheKafka:
             return f"cut node {leader}, the leader of {key}, off from the other nodes"
         self._nodes.cut(lambda link: link.peer == leader and link.listener == "INTERNAL")
         wait_for_isr(self.endpoint, key, {leader}, START_SECONDS)
-        Event().wait(ALONE_SECONDS)
+        sleep(ALONE_SECONDS)
         node.pause()
         self._nodes.heal()
         return f"stopped replication until only node {leader}, the leader of {key}, was in sync, and paused it"

@@ -11,11 +11,10 @@ import subprocess
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
-from threading import Event
 from types import TracebackType
 from typing import NamedTuple, Self
 
-from logproof.checkers.host.clock import now
+from logproof.checkers.host.clock import now, sleep
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.brokers.kafka_install import compile_java, installed_jars, java
 from logproof.systems.faults.nodes import LocalNodes
@@ -200,7 +199,7 @@ class KafkaCluster:
             while not self._is_up(broker):
                 if now() > end or not broker.is_running:
                     raise UserError(f"Apache Kafka {self.version} does not start: {broker.log.tail()}")
-                Event().wait(LOOK_SECONDS)
+                sleep(LOOK_SECONDS)
 
     def _is_up(self, broker: Broker) -> bool:
         with suppress(OSError):
@@ -244,7 +243,7 @@ class KafkaCluster:
                 _, partitions = requests.describe_topic(through.port, topic)
                 if is_reached(partitions):
                     return partitions
-            Event().wait(LOOK_SECONDS)
+            sleep(LOOK_SECONDS)
         raise TimeoutError(f"broker {through.number} does not know of {description} after {seconds:.0f} s")
 
     def delete_topic(self, topic: str, *through: Broker) -> None:

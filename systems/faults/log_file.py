@@ -5,9 +5,8 @@ from __future__ import annotations
 import re
 from contextlib import suppress
 from pathlib import Path
-from threading import Event
 
-from logproof.checkers.host.clock import now
+from logproof.checkers.host.clock import now, sleep
 
 LOOK_SECONDS = 0.005
 TAIL_LINES = 5
@@ -38,7 +37,7 @@ class LogFile:
         while now() < end:
             if lines := self.lines(pattern, since):
                 return lines[0]
-            Event().wait(LOOK_SECONDS)
+            sleep(LOOK_SECONDS)
         raise TimeoutError(f"{self.path.name}: no line with {pattern!r} in {seconds:.0f} s")
 
     def tail(self) -> str:

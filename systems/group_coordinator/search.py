@@ -170,7 +170,7 @@ def problems_of(coordinator: CheckedCoordinator, seed: int) -> Iterator[Coordina
         yield unsettled
     so_far = plan._replace(steps=tuple(consumers.steps))
     refused = [CoordinatorViolation(message, so_far) for message in coordinator.problems]
-    yield from {problem.kind: problem for problem in refused}.values()
+    yield from {problem.kind: problem for problem in refused}.values()  # one of each kind
     whole = load(coordinator, log, GROUP)
     if whole.failed_at is not None:
         yield CoordinatorViolation(whole.error, plan, Compaction(0, 0, removes_tombstones=False))
@@ -187,7 +187,8 @@ def problems_of(coordinator: CheckedCoordinator, seed: int) -> Iterator[Coordina
 def settle(coordinator: CheckedCoordinator, consumers: Consumers, plan: Plan) -> CoordinatorViolation | None:
     """Let the consumers run without disturbances. There is a problem if they don't share all partitions then."""
     try:
-        if not consumers.settle():
+        unsettled_partitions = consumers.settle()
+        if not unsettled_partitions:
             return None
     except CoordinatorCrash:  # the coordinator contradicts its own log, which is reported elsewhere
         return None
@@ -210,6 +211,7 @@ def shrink(coordinator: CheckedCoordinator, violation: CoordinatorViolation) -> 
 
     minimise(smallest.plan.steps, without)
     for consumer in range(MEMBERS):
+        # Each `begin_upgraded` removes one change of protocol, and a consumer may change there and back.
         for simplify in (send_plain_requests, begin_upgraded, begin_upgraded, begin_dynamic):
             attempt(simplify(smallest.plan, consumer))
     minimise(smallest.plan.steps, without)
@@ -231,8 +233,9 @@ def begin_upgraded(plan: Plan, consumer: int) -> Plan:
     if ("upgrade", consumer) not in plan.steps:
         return plan
     index = plan.steps.index(("upgrade", consumer))
-    modern = tuple(is_modern != (number == consumer) for number, is_modern in enumerate(plan.modern))
-    return plan._replace(modern=modern, steps=(*plan.steps[:index], *plan.steps[index + 1 :]))
+    modern = list(plan.modern)
+    modern[consumer] = not modern[consumer]
+    return plan._replace(modern=tuple(modern), steps=(*plan.steps[:index], *plan.steps[index + 1 :]))
 
 
 def begin_dynamic(plan: Plan, consumer: int) -> Plan:

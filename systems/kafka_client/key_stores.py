@@ -73,7 +73,8 @@ def read_jks(stream: BytesIO, password: str | None) -> Store:
     """With a password, the first key and its chain; otherwise the trusted certificates. Raises ValueError."""
 
     def take(size: int) -> bytes:
-        if len(data := stream.read(size)) < size:
+        data = stream.read(size)
+        if len(data) < size:
             raise ValueError
         return data
 

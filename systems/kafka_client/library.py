@@ -8,10 +8,9 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from importlib import import_module
-from threading import Event
 from typing import Any
 
-from logproof.checkers.host.clock import now
+from logproof.checkers.host.clock import now, sleep
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.system import Topics, parse_key
 
@@ -118,7 +117,7 @@ def make_topics(at: Endpoint, topics: Topics, seconds: float = 30.0) -> None:
             creation.result(seconds)
         end = now() + seconds
         while (place := _find_unready_topic(at, admin, topics)) is not None:
-            Event().wait(PAUSE_SECONDS)
+            sleep(PAUSE_SECONDS)
             if now() > end:
                 raise UserError(f"{at.bootstrap}: topic {place} has partitions without a leader after {seconds:.0f} s")
     except library().KafkaException as error:
@@ -150,7 +149,7 @@ def wait_for_brokers(at: Endpoint, count: int, seconds: float, alive: Callable[[
             seen = len(admin.list_topics(timeout=1).brokers)
             if seen >= count:
                 return
-        Event().wait(PAUSE_SECONDS)
+        sleep(PAUSE_SECONDS)
     state = f"after {seconds:.0f} s" if alive() else "and has ended"
     raise UserError(f"{at.bootstrap}: lists {seen} of {count} brokers {state}")
 
@@ -166,7 +165,7 @@ def leader_of(endpoint: Endpoint, key: str, seconds: float = 30.0) -> int:
             leader = int(metadata.topics[endpoint.prefix + topic].partitions[partition].leader)
             if leader in metadata.brokers:
                 return leader
-        Event().wait(PAUSE_SECONDS)
+        sleep(PAUSE_SECONDS)
     raise UserError(f"{endpoint.bootstrap}: {key} has no leader after {seconds:.0f} s")
 
 
@@ -182,7 +181,7 @@ def wait_for_isr(endpoint: Endpoint, key: str, isr: Collection[int], seconds: fl
             current_isr = set(metadata.topics[endpoint.prefix + topic].partitions[partition].isrs)
             if current_isr == set(isr):
                 return
-        Event().wait(PAUSE_SECONDS)
+        sleep(PAUSE_SECONDS)
     raise UserError(
         f"{endpoint.bootstrap}: the ISR of {key} is {sorted(current_isr)} after {seconds:.0f} s, not {sorted(isr)}"
     )
@@ -208,7 +207,7 @@ def defaults_of(endpoint: Endpoint) -> tuple[int, dict[str, str]]:
                     raise UserError(
                         f"{endpoint.bootstrap}: its defaults for topics can't be read: {error}; {advice}"
                     ) from error
-                Event().wait(PAUSE_SECONDS)
+                sleep(PAUSE_SECONDS)
     finally:
         remove_topics(endpoint, [name])
 

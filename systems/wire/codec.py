@@ -144,7 +144,8 @@ def offset_commit_of_version_2(frame: bytes) -> bytes:
     head = HEADER.pack(*read_header(frame)._replace(version=2))
 
     def take(size: int) -> bytes:
-        if len(data := stream.read(size)) < size:
+        data = stream.read(size)
+        if len(data) < size:
             raise Malformed("no OffsetCommitRequest of version 1: it ends too soon")
         return data
 

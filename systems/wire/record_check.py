@@ -79,7 +79,8 @@ def next_number(data: Any, cursor: Any, bytes_max: int) -> int:
         byte = data[cursor[0]]
         cursor[0] += 1
         value |= (byte & 0x7F) << (7 * place)
-        if byte < 0x80:
+        if byte < 0x80:  # the last byte
+            # Zigzag decoding turns 0, 1, 2, 3 into 0, -1, 1, -2.
             return (value >> 1) ^ -(value & 1)  # type: ignore[no-any-return]
     return UNUSUAL
 
@@ -99,7 +100,7 @@ def largest_timestamp_delta(data: Any, cursor: Any, count: int, headers_max: int
     for offset in range(count):
         length = next_number(data, cursor, 4)
         end = cursor[0] + length
-        cursor[0] += 1
+        cursor[0] += 1  # skips the attributes
         delta = next_number(data, cursor, 8)
         if delta == UNUSUAL or next_number(data, cursor, 4) != offset:
             return UNUSUAL

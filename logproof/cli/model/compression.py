@@ -45,7 +45,10 @@ def run(arguments: Namespace) -> None:
 
 def cells_of(payload: str, codec: Compression, rows: Sequence[CompressionRow], *, speed: bool) -> list[Cell]:
     ratios: list[Cell] = [row.ratio for row in rows if row.compression is codec]
-    return [codec.name.lower(), *ratios, *(measure_speed(payload, codec) if speed else ())]
+    cells: list[Cell] = [codec.name.lower(), *ratios]
+    if speed:
+        cells.extend(measure_speed(payload, codec))
+    return cells
 
 
 def measure_speed(payload: str, codec: Compression) -> Iterator[float]:

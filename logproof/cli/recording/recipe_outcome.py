@@ -1,4 +1,4 @@
-"""What a recording shows of the question of its recipe, with the story of what became of the messages."""
+"""Whether a recording has the outcome that its recipe expects, and what became of the messages."""
 
 from __future__ import annotations
 
@@ -71,7 +71,7 @@ def build_story(recipe: Recipe, history: History, outcome: RecipeOutcome) -> Ite
         yield from report(history, result, assessment, everything=False)
         return
     losses = losses_in(result)
-    # The word of a verdict would promise its exit code, and a recipe's says whether the outcome is the expected one.
+    # The verdict is cut off the line: "violated" would suggest a failing exit code, but this outcome is a success.
     yield f"as expected: {verdict_line(result, assessment, losses).partition(': ')[2] or recipe.outcome}"
     if losses is not None:
         yield from describe_losses(history, losses, is_headline=not assessment.failures)

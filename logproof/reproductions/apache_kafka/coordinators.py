@@ -11,9 +11,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextlib import suppress
 from itertools import count
-from threading import Event
 from typing import TypeVar
 
+from logproof.checkers.host.clock import sleep
 from logproof.model.group.assignors.java_hash_order import string_hash
 from logproof.systems.brokers.kafka_cluster import Broker, KafkaCluster
 from logproof.systems.kafka_client import requests
@@ -47,7 +47,7 @@ def retry(request: Callable[[], T]) -> T:
     for _ in range(TRIES):
         with suppress(Refused):
             return request()
-        Event().wait(RETRY_SECONDS)
+        sleep(RETRY_SECONDS)
     return request()
 
 

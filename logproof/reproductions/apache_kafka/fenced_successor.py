@@ -9,8 +9,8 @@ from __future__ import annotations
 
 from contextlib import closing, suppress
 from dataclasses import replace
-from threading import Event
 
+from logproof.checkers.host.clock import sleep
 from logproof.reproductions.apache_kafka.reproduction import KafkaReproduction
 from logproof.reproductions.apache_kafka.stage import CLIENT, Stage
 from logproof.reproductions.rounds import NoVerdict
@@ -66,7 +66,7 @@ def transact(stage: Stage, producer: Client) -> bool:
 
     def deliver() -> None:
         stage.cluster.proxies[1].deliver()
-        Event().wait(HANDLE_SECONDS)
+        sleep(HANDLE_SECONDS)
         stage.report("the delayed request arrives")
 
     if stage.is_control:

@@ -9,8 +9,8 @@ Source: the verification of transactions by partition leaders (KIP-890, part 1).
 from __future__ import annotations
 
 from dataclasses import replace
-from threading import Event
 
+from logproof.checkers.host.clock import sleep
 from logproof.reproductions.apache_kafka.reproduction import KafkaReproduction
 from logproof.reproductions.apache_kafka.stage import CLIENT, Stage
 from logproof.reproductions.rounds import NoVerdict
@@ -68,7 +68,7 @@ def replace_coordinator(stage: Stage) -> None:
     stage.cluster.proxies[1].hold_next(END_TXN)
     broker_0.pause()
     stage.cluster.proxies[0].refuse()
-    Event().wait(PARKED_SECONDS)
+    sleep(PARKED_SECONDS)
     stage.cluster.move_leadership((TRANSACTIONS, 0), (1, 2), broker_2)
     broker_1.log.wait_for(rf"Leader {TRANSACTIONS}-0 .*starts at leader epoch", begin)
     stage.report("broker 0 pauses; broker 1 becomes the coordinator")
@@ -82,7 +82,7 @@ def deliver_late_record(stage: Stage, since: int) -> None:
     if stage.is_control:
         wait_for_successor(stage)
         stage.cluster.proxies[0].deliver()
-        Event().wait(PARKED_SECONDS)
+        sleep(PARKED_SECONDS)
     else:
         stage.cluster.proxies[0].deliver()
         wait_for_end(stage, 4, since)

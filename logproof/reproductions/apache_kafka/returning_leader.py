@@ -6,8 +6,9 @@ Source: kafka.cluster.Partition.makeLeader.
 from __future__ import annotations
 
 from concurrent.futures import wait
-from threading import Event, Timer
+from threading import Timer
 
+from logproof.checkers.host.clock import sleep
 from logproof.reproductions.apache_kafka.reproduction import KafkaReproduction
 from logproof.reproductions.apache_kafka.stage import Stage
 from logproof.reproductions.rounds import NoVerdict
@@ -34,16 +35,16 @@ def play(stage: Stage) -> None:
     producer = stage.client()
     if producer.send(stage.key, [0]).type != "ok":
         raise NoVerdict("the first record was not acknowledged")
-    Event().wait(PARKED_SECONDS)
+    sleep(PARKED_SECONDS)
 
     broker_1.pause()
-    Event().wait(PARKED_SECONDS)
+    sleep(PARKED_SECONDS)
     sending = stage.in_background(lambda: producer.send(stage.key, [1]))
     broker_0.log.wait_for(rf"{partition} .*Recorded replica 2 log end offset \(LEO\) position 2", begin[0])
     stage.report("broker 0 leads; it and broker 2 have record 1, broker 1 has not: it is not acknowledged")
 
     broker_0.pause()
-    Event().wait(PARKED_SECONDS)
+    sleep(PARKED_SECONDS)
     broker_1.resume()
     stage.elect_preferred_leader(broker_2)
     broker_2.log.wait_for(rf"{partition}.*Producer state recovery.*from offset 1", begin[2])
@@ -80,10 +81,10 @@ def learn_of_election(stage: Stage, since: int) -> None:
     else:
         broker_0.resume()
         broker_0.log.wait_for(rf"Follower {stage.topic}-0 .*starts at leader epoch 1", since)
-        Event().wait(PARKED_SECONDS)
+        sleep(PARKED_SECONDS)
         stage.report("control: broker 0 learns of this election before the next one")
     broker_0.pause()
-    Event().wait(PARKED_SECONDS)
+    sleep(PARKED_SECONDS)
 
 
 REPRODUCTION = KafkaReproduction(play, ("lost_write",), remedy_leaves=())

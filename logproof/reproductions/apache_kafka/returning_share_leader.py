@@ -8,8 +8,7 @@ Source: SharePartitionManager.SharePartitionListener of Apache Kafka.
 
 from __future__ import annotations
 
-from threading import Event
-
+from logproof.checkers.host.clock import sleep
 from logproof.reproductions.apache_kafka.reproduction import KafkaReproduction
 from logproof.reproductions.apache_kafka.stage import Stage
 from logproof.reproductions.rounds import NoVerdict
@@ -41,9 +40,9 @@ def play(stage: Stage) -> None:
 
     begin_1 = broker_1.log.end()
     begin_0 = broker_0.log.end()
-    Event().wait(PARKED_SECONDS)
+    sleep(PARKED_SECONDS)
     broker_0.pause()
-    Event().wait(PARKED_SECONDS)
+    sleep(PARKED_SECONDS)
     stage.cluster.move_leadership((stage.topic, 0), (1, 0, 2), broker_1)
     broker_1.log.wait_for(rf"Leader {partition} .*starts at leader epoch", begin_1)
     if stage.is_control:

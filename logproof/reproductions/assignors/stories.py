@@ -15,8 +15,8 @@ from contextlib import closing
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from threading import Event
 
+from logproof.checkers.host.clock import sleep
 from logproof.checkers.results.verdict import UserError
 from logproof.reproductions.assignors.members import Members
 from logproof.reproductions.rounds import NoVerdict, wait_until
@@ -50,9 +50,11 @@ def play_different_topics(trial: Trial) -> None:
     with closing(Members(trial, KAFKA_PYTHON, "range" if trial.case == "remedy" else "roundrobin")) as members:
         topics = members.create_topic("x", 2), members.create_topic("y", 2)
         members.start("ab")
-        members.send("a", "subscribe", *(topics if trial.case == "control" else topics[:1]))
+        topics_of_a = topics if trial.case == "control" else topics[:1]
+        members.send("a", "subscribe", *topics_of_a)
         members.wait_until(lambda: members.owned("a"))
-        members.send("b", "subscribe", *(topics if trial.case == "control" else topics[1:]))
+        topics_of_b = topics if trial.case == "control" else topics[1:]
+        members.send("b", "subscribe", *topics_of_b)
         wait_until(lambda: members.loads() == [2, 2], WATCH_SECONDS)
         record(trial, members, "partitions with an owner", 4, sum(members.loads()))
 
@@ -79,15 +81,16 @@ def play_return_with_other_topic(program: Sequence[str], trial: Trial, *, shares
         members.send("b", "subscribe", y if trial.case == "control" else x)
         members.wait_until(lambda: members.owned("b"))
         members.send("b", "unsubscribe")
-        members.send("a", "subscribe", *((x, y) if shares_y else (x,)))
+        topics_of_a = (x, y) if shares_y else (x,)
+        members.send("a", "subscribe", *topics_of_a)
         members.wait_until(lambda: len(members.owned("a")) == (3 if shares_y else 2))
         members.send("a", "pause")
         members.send("b", "subscribe", y)
         members.send("c", "subscribe", x)
-        Event().wait(JOIN_SECONDS)
+        sleep(JOIN_SECONDS)
         members.send("a", "resume")
         wait_until(lambda: members.owned("c") and sum(members.loads()) == 3, WATCH_SECONDS)
-        Event().wait(JOIN_SECONDS)
+        sleep(JOIN_SECONDS)
         with_subscribers = [
             partition for partition in members.owned("a") | members.owned("c") if partition.startswith(x)
         ]
@@ -140,9 +143,9 @@ def play_one_rack(trial: Trial) -> None:
         members.wait_until(lambda: members.owned("a"))
         members.send("b", "subscribe", topic)
         members.wait_until(lambda: members.owned("b"))
-        Event().wait(JOIN_SECONDS)
+        sleep(JOIN_SECONDS)
         before = revocations()
-        Event().wait(WATCH_SECONDS)
+        sleep(WATCH_SECONDS)
         record(trial, members, "revocations in an unchanged group", 0, revocations() - before)
 
 
@@ -152,7 +155,10 @@ def play_missing_topic(trial: Trial) -> None:
         existing = members.create_topic("x", 2)
         other = members.create_topic("y", 1) if trial.case == "remedy" else "missing"
         members.start("a")
-        members.send("a", "subscribe", existing, *(() if trial.case == "control" else (other,)))
+        if trial.case == "control":
+            members.send("a", "subscribe", existing)
+        else:
+            members.send("a", "subscribe", existing, other)
         members.wait_until(lambda: "joined" in members.lines("a"))
         wait_until(lambda: members.owned("a"), WATCH_SECONDS)
         owned = [partition for partition in members.owned("a") if partition.startswith(existing)]
@@ -214,9 +220,11 @@ def play_topics_of_the_leader(trial: Trial) -> None:
     with closing(Members(trial, install_kafkajs_member(trial), "roundrobin")) as members:
         topics = members.create_topic("x", 2), members.create_topic("y", 2)
         members.start("ab")
-        members.send("a", "subscribe", *(topics[:1] if trial.case == "bug" else topics))
+        topics_of_a = topics[:1] if trial.case == "bug" else topics
+        members.send("a", "subscribe", *topics_of_a)
         members.wait_until(lambda: members.owned("a"))
-        members.send("b", "subscribe", *(topics[1:] if trial.case == "bug" else topics))
+        topics_of_b = topics[1:] if trial.case == "bug" else topics
+        members.send("b", "subscribe", *topics_of_b)
         members.wait_until(lambda: "joined" in members.lines("b"))
         wait_until(lambda: members.loads() == [2, 2], WATCH_SECONDS)
         record(trial, members, "partitions with an owner", 4, sum(members.loads()))

@@ -72,6 +72,7 @@ def interleave(item: pytest.Function, function: Callable[..., Any], kept_file: C
 def settings_of(item: pytest.Function) -> tuple[range, float]:
     """The seeds and the longest delay. Raises UserError."""
     mark = next(item.iter_markers("interleave"))
+    # A third positional argument gets the name "more", so that it is refused below.
     given = dict(zip(("seeds", "delay", "more"), mark.args, strict=False)) | dict(mark.kwargs)
     count = given.pop("seeds", SEEDS)
     delay = given.pop("delay", DELAY_SECONDS)

@@ -51,7 +51,7 @@ def serve(descriptor: int) -> None:
     preload(["anyio", "ast", "pkgutil"])
     with replacements():
         while True:
-            request, descriptors, _, _ = socket.recv_fds(requests, 1, 1)
+            request, descriptors, _, _ = socket.recv_fds(requests, bufsize=1, maxfds=1)
             if not request:
                 break
             gc.freeze()  # each process then collects garbage at the same moments, and copies fewer pages
@@ -164,7 +164,7 @@ class Guest:
                 self.network.closed.update(json.loads(data))
         if any(kind == Kind.TERMINATE for kind, _, _ in items):  # last, since its handler may raise an exception
             if signal.getsignal(signal.SIGTERM) == signal.SIG_DFL:
-                self.exit(128 + signal.SIGTERM)
+                self.exit(128 + signal.SIGTERM)  # the exit code that a shell reports for a signal
             signal.raise_signal(signal.SIGTERM)
 
     def places(self) -> list[str]:
@@ -180,7 +180,7 @@ class Guest:
             self.channel.add(Kind.MODULES, data=" ".join(filter(is_library, new)).encode())
 
     def give_up(self, reason: str) -> NoReturn:
-        if ", at " not in reason:
+        if ", at " not in reason:  # it names no line of the program yet
             reason = "; ".join([reason, *self.places()])
         self.channel.add(Kind.DOUBT, data=reason.encode(errors="backslashreplace"))
         self.exit(1)

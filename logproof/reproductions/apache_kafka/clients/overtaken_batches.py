@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from concurrent.futures import Future
-from threading import Event
 
+from logproof.checkers.host.clock import sleep
 from logproof.reproductions.apache_kafka.reproduction import KafkaReproduction
 from logproof.reproductions.apache_kafka.stage import Stage
 from logproof.reproductions.rounds import NoVerdict
@@ -76,11 +76,11 @@ def send_without_responses(
     leader = stage.brokers[0]
     begin = leader.log.end()
     producer.log.wait_for("^in flight 1$", producer.log.end())
-    Event().wait(RESPONSE_SECONDS)
+    sleep(RESPONSE_SECONDS)
     stage.cluster.proxies[0].lose_responses(PRODUCE)
     try:
         oldest = stage.in_background(lambda: stage.send(producer, OLDEST, "oldest"))
-        Event().wait(APART_SECONDS)
+        sleep(APART_SECONDS)
         others = stage.in_background(lambda: stage.send(producer, IN_FLIGHT, "in flight"))
         replicated = rf"{stage.topic}-0 .*High watermark updated .* to \(offset={OLDEST.start + in_flight},"
         leader.log.wait_for(replicated, begin)

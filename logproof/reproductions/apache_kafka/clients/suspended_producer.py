@@ -6,9 +6,7 @@ Kafka.
 
 from __future__ import annotations
 
-from threading import Event
-
-from logproof.checkers.host.clock import now
+from logproof.checkers.host.clock import now, sleep
 from logproof.reproductions.apache_kafka.reproduction import KafkaReproduction
 from logproof.reproductions.apache_kafka.stage import Stage
 from logproof.reproductions.rounds import NoVerdict
@@ -55,7 +53,7 @@ def play(stage: Stage) -> None:
     stage.reassign((1, 0, 2), broker_2)
     stage.elect_preferred_leader(broker_2)
     broker_1.log.wait_for(rf"Leader {partition} .*starts at leader epoch", begin)
-    Event().wait(max(0.0, SUSPENDED_SECONDS - (now() - suspended)))
+    sleep(max(0.0, SUSPENDED_SECONDS - (now() - suspended)))
     producer.resume()
     stage.report(f"broker 1 is elected; the producer goes on after {now() - suspended:.0f} s")
     if sending.result().type != "ok":

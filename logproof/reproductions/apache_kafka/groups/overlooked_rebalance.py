@@ -8,8 +8,8 @@ Source: GroupMetadataManager.convertToConsumerGroup of Apache Kafka.
 from __future__ import annotations
 
 from contextlib import ExitStack
-from threading import Event
 
+from logproof.checkers.host.clock import sleep
 from logproof.reproductions.apache_kafka.groups.abandoned_partition import (
     NEW,
     OLD,
@@ -49,7 +49,7 @@ def play(stage: Stage) -> None:
         partition = int(second.log.wait_for("^second takes ", seconds=WAIT_SECONDS).split()[-1])
         stage.report(f"two static members share {PARTITIONS} partitions; the second one has partition {partition}")
         second.kill()
-        Event().wait(SECONDS_BEFORE_STOP)
+        sleep(SECONDS_BEFORE_STOP)
         first.kill()
         expired = rf"Preparing to rebalance group {group_of(stage)} .*on heartbeat expiration"
         if not wait_until(lambda: any(broker.log.lines(expired) for broker in stage.brokers), WAIT_SECONDS):
