@@ -178,7 +178,9 @@ class ProgramInStep:
         for step in self.steps:
             arguments = ", ".join(f"{name}={value!r}" for name, value in self._arguments(step).items())
             lines.append(f"    {await_prefix[step.action]}system.{step.action}({arguments})")
-        return "\n".join([*lines, *([last] if last else []), ""])
+        if last:
+            lines.append(last)
+        return "\n".join([*lines, ""])
 
 
 def name_of(adapter: Adapter) -> str:

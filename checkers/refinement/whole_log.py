@@ -16,7 +16,7 @@ class WholeLog:
         self.ends: list[int] = []
         """The offset after each batch. After an unclean election, a log may start within a batch, which ends there."""
         self.entries: list[int] = []
-        """The number and the leader epoch of each batch."""
+        """Two items for each batch, one after the other: its number and its leader epoch."""
         self.known_offset = 0
         """What the replica holds below this offset may be left from a log that diverged. No leader has it any more."""
         self.widest_gap_end = 0
@@ -61,7 +61,7 @@ class WholeLog:
         return copy
 
     def become(self, other: WholeLog, known_offset: int, fetched: int) -> None:
-        """Have the batches of a leader, by fetching this many. The leader cannot tell what was below an offset."""
+        """Copy the batches of a leader, of which the follower has just fetched the last `fetched`."""
         self.has_missed_batches |= self.entries != other.entries[: len(other.entries) - 2 * fetched]
         self.ends[:] = other.ends
         self.entries[:] = other.entries

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 from logproof.model.log.records.batch import Batch, Producer, encode, set_producer
 from logproof.model.log.records.encoded_batch import EncodedBatch
-from logproof.model.log.records.header import HEADER_BYTES, read_header
+from logproof.model.log.records.header import HEADER_BYTES, NO_PRODUCER_EPOCH, read_header
 from logproof.model.log.records.record import Record
 from logproof.model.protocol import NO_OFFSET, Error
 
@@ -60,7 +60,7 @@ class ProducerBatch:
     size_bytes: int = HEADER_BYTES
     is_closed: bool = False
     """Whether the batch takes no more records, because it is full or was sent."""
-    producer_epoch: int = NO_SEQUENCE
+    producer_epoch: int = NO_PRODUCER_EPOCH
     base_sequence: int = NO_SEQUENCE
     order: int = 0
     """The place among all batches of the partition that ever got a sequence number."""

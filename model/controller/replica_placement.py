@@ -227,6 +227,7 @@ def replica_index(partition: int, number: int, brokers: int, rounds: Rounds) -> 
 
 def shift_of(partition: int, brokers: int, rounds: Rounds) -> int:
     """The distance of the first follower in the round of a partition. It grows by one with each round."""
+    # Rounds that began before the first of these partitions don't count.
     return rounds.shift + partition // brokers - max(0, rounds.first_partition - 1) // brokers
 
 

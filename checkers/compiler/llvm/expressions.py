@@ -82,11 +82,13 @@ class Expressions:
         return self.code.operation(node.op, left, self.value(node.right))
 
     def unary(self, node: ast.UnaryOp) -> Value:
-        """`not x`; `-x` as 0 - x; `~x` as -1 - x."""
+        """`not x`; `+x` as 0 + x; `-x` as 0 - x; `~x` as -1 - x."""
         if isinstance(node.op, ast.Not):
             return self.truth(node)
         if isinstance(node.op, ast.USub) and isinstance(node.operand, ast.Constant):
             return literal(-self.constant(node.operand).only.constant)
+        if isinstance(node.op, ast.UAdd):
+            return self.code.operation(ast.Add(), literal(0), self.value(node.operand))
         minuend = literal(-1 if isinstance(node.op, ast.Invert) else 0)
         return self.code.operation(ast.Sub(), minuend, self.value(node.operand))
 

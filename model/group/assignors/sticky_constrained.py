@@ -33,7 +33,7 @@ class ConstrainedAssignmentBuilder:
         self.partitions = [partition for topic in group.subscribed_topics() for partition in topic.each_partition()]
         members = len(group.members)
         self.quota = len(self.partitions) // members
-        self.max_quota = -(-len(self.partitions) // members)
+        self.max_quota = -(-len(self.partitions) // members)  # rounded up
         self.above_expected = len(self.partitions) % members
         self.above = 0
         """The number of members with more than the quota."""

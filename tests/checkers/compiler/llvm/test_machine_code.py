@@ -47,7 +47,7 @@ def rest(left: int, right: int) -> int:
 @machine_code
 def bits(left: int, right: int) -> tuple[int, int, int, int]:
     """Operations on bits."""
-    return left & right, left | right, left ^ right, ~left
+    return left & right, left | right, left ^ +right, ~left
 
 
 @machine_code
