@@ -217,6 +217,8 @@ class ExpectedClassicGroup:
         if self.state is State.PREPARING_REBALANCE:
             return
         for member in self.members.values():
+            if member.parked is not None:
+                member.heard_ms = self.now
             self.refuse_parked(member, Error.REBALANCE_IN_PROGRESS)
             member.owes_sync = False
         self.phase_end_ms = self.rebalance_end_ms()

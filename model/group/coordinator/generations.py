@@ -159,6 +159,7 @@ class Generations:
         for member in self.members.values():
             if member.sync is not None:
                 self.outbox.responses.append((member.sync, SyncGroupResponse(Error.REBALANCE_IN_PROGRESS)))
+                self.renew_session(member, now)  # it could send no heartbeat while it waited
             member.sync = None
             member.assignment = 0
             member.must_sync = False
