@@ -21,7 +21,7 @@ from tests.mutation.mutants import ROOT, all_mutants, source_of, tree_with
 
 EDITS = 20
 SEED = 2812
-"""That of the published mutation score, whose harmless mutants are known."""
+"""That of a sample whose harmless mutants are known."""
 SECONDS_MAX = 20
 VERIFY = sys.executable, "-c", "from logproof.cli.program import main; raise SystemExit(main())", "verify"
 PROBLEM = re.compile(r" *\d+ s  \S+: ")
