@@ -176,7 +176,7 @@ def read_json_export(file: ToolFile, start: bytes, chunks: Iterable[bytes], *, i
             for column in msgspec.structs.fields(Row)
         ]
         plain = names_of if all(name.isprintable() and not set(name) & set('"\\') for name in names_of.values()) else {}
-        decoder: Any = msgspec.json.Decoder(msgspec.defstruct("Line", fields, rename=plain, gc=False))  # type: ignore[arg-type]
+        decoder: Any = msgspec.json.Decoder(msgspec.defstruct("Line", fields, rename=plain, gc=False))
         for rows, lines in decode_blocks(file, chunks, decoder, export.convert, export.note_end):
             export.add(rows, lines)
     else:
