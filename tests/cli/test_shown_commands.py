@@ -37,7 +37,7 @@ PLACEHOLDERS = {
     r"findings NAME": "findings returning-leader",
     r"^prove --deep$": "prove index_search --deep",  # `verify --deep` has all deep proofs
     r"^verify --deep --executor": "verify CAP-1 --deep --fresh --executor",
-    r"verify ID": "verify PART-2",
+    r"verify( --quick)? ID": r"verify\1 PART-2",
     r"failure NAME": "failure leader-cut-off",
     r"--bug NAME(.*) \S+NAME.json": r"--bug stale_fetch_response\1 saved.json",
     r"--html FILE": "--html page.html",
