@@ -34,7 +34,7 @@ class Aim:
     awaits_effects: bool = False
 
     def see_effects(self, missing: int, due: int) -> None:
-        """Take a reading of the effects right after the signal. It is late unless a message and a next one are left."""
+        """Note the effects right after the signal, which was late unless two messages (or the only one) are left."""
         self.awaits_effects = False
         self.has_work_before |= missing < min(2, due)
 
@@ -48,7 +48,7 @@ class Aim:
 
 
 def has_struck(misses: Sequence[Miss]) -> bool:
-    """Whether two early signals count as a hit: a process that ends without work both times abandons its message."""
+    """Whether the misses count as a hit. Two early ones do: the process abandons its message when it is signalled."""
     return misses.count("early") > 1
 
 

@@ -43,7 +43,7 @@ class Message(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Task:
-    """All that is asked of an application. It has nothing that could be run."""
+    """All that is asked of an application. It is only data; the commands are in `Application`."""
 
     inputs: tuple[str, ...]
     outputs: tuple[str, ...]
@@ -61,7 +61,7 @@ class Task:
     schemas: Mapping[str, str] = field(default_factory=dict)
     """Avro schemas by subject. The messages are JSON, and are encoded when they are sent."""
     spares_a_message: bool = False
-    """Whether the last message is a second round of its own, for a fed application that takes none twice."""
+    """Whether the last message is a second round of its own, for a fed application that accepts no message twice."""
 
     def __post_init__(self) -> None:
         if not self.promises or not set(self.promises) <= set(PROMISES):
@@ -150,7 +150,8 @@ def identity_of(payload: object, id_field: str | None) -> str:
     """What a message is known by: a field of it, or all of it. JSON is the same however it is written."""
     value = text_of(payload) if isinstance(payload, bytes) else payload
     with suppress(ValueError, RecursionError):
-        value = json.loads(value, parse_float=number_of) if isinstance(value, str) else value
+        if isinstance(value, str):
+            value = json.loads(value, parse_float=number_of)
     if id_field is not None and isinstance(value, dict):
         value = field_of(value, id_field)
         return identity_of(value, None)

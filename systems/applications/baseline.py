@@ -11,7 +11,7 @@ from typing import Final
 
 from logproof.checkers.results.scope import NotExamined
 from logproof.systems.applications.faults import COMMIT_MARGIN, COMMITS, Point
-from logproof.systems.applications.ledger import BrokenPromise, Due
+from logproof.systems.applications.ledger import Due
 from logproof.systems.applications.patience import IDLE_SECONDS, Habits
 from logproof.systems.applications.payloads import DECODE_ADVICE
 from logproof.systems.applications.setup_mistakes import (
@@ -96,22 +96,25 @@ async def run_baseline(trial: Trial, rounds: int | None = None) -> Baseline:
         return Baseline(trial.outcome(None), trial.habits, doubt, refusals=tuple(traffic.refusals))
     if traffic.first_accepted_at < inf:
         startup = trial.fed_at = traffic.first_accepted_at
-    commit = await wait_for_commit(trial) if not trial.ledger.missing else 0.0
+    commit_seconds = await wait_for_commit(trial) if not trial.ledger.missing else 0.0
     request_times = [time for time, point in traffic.requests if point.api in ("Fetch", "Produce")]
     times = sorted([trial.fed_at, *trial.output_times, *request_times])
-    idle = IDLE_SECONDS + 2 * max((later - earlier for earlier, later in pairwise(times)), default=0.0)
+    idle_seconds = IDLE_SECONDS + 2 * max((later - earlier for earlier, later in pairwise(times)), default=0.0)
     if not trial.ledger.missing:
-        trial.habits = Habits(idle, commit, startup, is_commit_suspect=trial.injector.commits.violation is not None)
+        trial.habits = Habits(
+            idle_seconds, commit_seconds, startup, is_commit_suspect=trial.injector.commits.violation is not None
+        )
     violation = await trial.finish()
     work = work_seconds(trial)
     if task.promises != ("order",) and (doubt := doubt_about_fan_out(trial)):
         return Baseline(trial.outcome(None), trial.habits, doubt, refusals=tuple(traffic.refusals))
-    baseline = Baseline(trial.outcome(violation), trial.habits, "", [point for _, point in traffic.requests], work)
+    requests = [point for _, point in traffic.requests]
+    baseline = Baseline(trial.outcome(violation), trial.habits, requests=requests, work_seconds=work)
     baseline.not_planned = not_planned(trial)
     baseline.has_effects = trial.application.effects is not None
     baseline.has_binary_outputs = has_binary_outputs(trial)
     if violation is None:
-        trial.habits = Habits(idle, commit, startup, written=frozenset(traffic.written))
+        trial.habits = Habits(idle_seconds, commit_seconds, startup, written=frozenset(traffic.written))
         await run_later_rounds(trial, baseline, rounds)
     baseline.refusals = tuple(traffic.refusals)
     if task.expect != "input" and violation is None:
@@ -142,7 +145,7 @@ async def wait_for_outputs(trial: Trial, watch: SetupWatch) -> None:
 
 
 async def wait_for_commit(trial: Trial) -> float:
-    """Wait until all is committed, or no more will be. Returns how long the last commit took."""
+    """Wait until all is committed, or no more will be. Returns the longest wait for a commit."""
 
     def commits() -> list[float]:
         return [time - trial.fed_at for time, point in trial.traffic.requests if point.api in COMMITS]
@@ -169,7 +172,7 @@ def has_ended_later_round(trial: Trial) -> bool:
 
 
 async def run_later_rounds(trial: Trial, baseline: Baseline, rounds: int | None) -> None:
-    """See how many rounds a trial can have. One that drops what it has seen before can have only one."""
+    """See how many rounds a trial can have. If the application drops what it has seen before, that is only one."""
     task = trial.task
     ledger = trial.ledger
     started_at = trial.clock()
@@ -188,8 +191,9 @@ async def run_later_rounds(trial: Trial, baseline: Baseline, rounds: int | None)
         await trial.begin(())
         await trial.wait(lambda: has_ended_later_round(trial))
         if ledger.missing or ledger.violation():
-            violation: BrokenPromise | None = await trial.finish() if task.is_numbered else None
-            baseline.outcome = trial.outcome(violation) if violation else baseline.outcome
+            violation = await trial.finish() if task.is_numbered else None
+            if violation:
+                baseline.outcome = trial.outcome(violation)
             break
         names = {output.name for output in ledger.as_due()}
         earlier = {output.name for round_outputs in due for output in round_outputs}
@@ -205,7 +209,7 @@ async def run_later_rounds(trial: Trial, baseline: Baseline, rounds: int | None)
 
 
 async def learn_from_copies(trial: Trial, *, commits_all: bool) -> None:
-    """See whether the application fetches and commits messages that it has had before. It may also end at them."""
+    """See whether the application fetches and commits messages that it has had before. It may also exit at them."""
     first = trial.instances[0]
     quiet_seconds = trial.habits.idle + COMMIT_MARGIN * trial.habits.commit
     await trial.give_copies()
@@ -223,8 +227,12 @@ def agreed(one: Baseline, other: Baseline) -> Baseline:
         return sorted((first - second) + (second - first))
 
     pairs = list(zip(one.habits.due, other.habits.due, strict=False))
-    if one.doubt or other.doubt or not pairs:
-        return one if one.doubt or not other.doubt else other
+    if one.doubt:
+        return one
+    if other.doubt:
+        return other
+    if not pairs:
+        return one
     if names := difference(pairs[0]):
         advice = "name a field that stays the same with --output-id, or use --expect last-per-key for counts and sums"
         if one.has_binary_outputs:

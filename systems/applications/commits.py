@@ -49,6 +49,7 @@ class CommitChecker:
             offset = partition.fields["committed_offset"]
             served = self._served[place]
             if place in accepted and offset > served:
-                text = f"offset {offset} of {place[0]}-{place[1]}, beyond what it was served, which ends at {served}"
+                topic, index = place
+                text = f"offset {offset} of {topic}-{index}, beyond what it was served, which ends at {served}"
                 self.violation = BrokenPromise("skipped", (), (text,))
                 return

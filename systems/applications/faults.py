@@ -73,7 +73,7 @@ LASTING: Final = ("stall", "refuse always", "outage", "slow leader")
 STALLS: Final = ("stall", "slow leader")
 SPLIT_INPUT: Final = ("late input", "idle partition", "restart")
 """The faults that hold back a part of their round's messages."""
-OF_ROUNDS: Final = ("aborted input", "large batch", "two instances", *SPLIT_INPUT)
+ROUND_ACTIONS: Final = ("aborted input", "large batch", "two instances", *SPLIT_INPUT)
 """The faults that shape a whole round, and wait for no request."""
 SIMULATED_ONLY: Final = ("two instances", "restart broker", "restart cluster", "pause", "kill later")
 """The faults that only the search in virtual time plans. They take long, or need many tries."""
@@ -182,7 +182,8 @@ def in_the_order_of(requests: Sequence[Point], scenario: Scenario) -> Scenario:
     def ordered(fault: Fault) -> Fault:
         if fault.action != "kill before" or fault.at.api not in WRITES or fault.until or fault.at not in requests:
             return fault
-        return fault._replace(until=after(requests[::-1], fault.at, COMMITS))
+        previous_commit = after(requests[::-1], fault.at, COMMITS)
+        return fault._replace(until=previous_commit)
 
     return tuple(map(ordered, scenario))
 
@@ -219,6 +220,7 @@ class Planner:
             point for point in points if self.is_thorough or (point.number == 1 and point.api != "Produce elsewhere")
         ]
         faults = [fault for point in points for fault in self._faults_at(point)]
+        # Early requests come first, then likely actions, then writes.
         faults.sort(key=lambda fault: (fault.at.number, list(PHRASES).index(fault.action), fault.at.api != "Produce"))
         singles = [(fault,) for fault in faults]
         overtaking = list(self._overtaken_writes(first_points if self._commits_rarely else points))
@@ -243,7 +245,7 @@ class Planner:
                 if kind_of(scenario) in ("refuse", "lose answer", "kill after", "kill unnoticed")
             )
             scripts += (
-                Script((scenario,), 1)
+                Script((scenario,), transaction_version=1)
                 for scenario in version_1_scenarios
                 if scenario[0].at in first_points and scenario[0].at.api != "Fetch"
             )
@@ -280,7 +282,7 @@ class Planner:
             yield Fault("aborted input", point)
 
     def _errors(self, api: str) -> tuple[str, ...]:
-        """One retriable error of a write is enough, and it comes last."""
+        """The errors with which a request is refused. A write gets only one retriable error, which comes last."""
         unused = "NOT_LEADER_OR_FOLLOWER" if "acks=all" in self.traits else "NOT_ENOUGH_REPLICAS"
         return tuple(error for error in REFUSALS[api] if api != "Produce" or error != unused)
 
@@ -352,7 +354,7 @@ class Planner:
             yield Fault("expel", point), Fault("add instance", point), hold
         for point in frequent_points:
             errors = self._errors(point.api)
-            if not self.is_thorough:  # a fatal one ends the process, as a kill does
+            if not self.is_thorough:  # a fatal one ends the process, as a kill does, so it is left out
                 errors = (errors[0], errors[-1]) if point.api in WRITES else errors[-1:]
             first_faults = [
                 Fault("lose answer", point),

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 from logproof.systems.applications.aim import Aim, Miss
 from logproof.systems.applications.commits import CommitChecker
-from logproof.systems.applications.faults import LASTING, OF_ROUNDS, REFUSALS, STALLS, Fault, Point, Scenario
+from logproof.systems.applications.faults import LASTING, REFUSALS, ROUND_ACTIONS, STALLS, Fault, Point, Scenario
 from logproof.systems.applications.instances import Instance
 from logproof.systems.applications.topics import Topics
 from logproof.systems.applications.traffic import Traffic, batches_in
@@ -34,7 +34,14 @@ EXITS_MAX: Final = 2
 """A fault that lasts ends when the application has stopped at it this often."""
 REJECTIONS_MAX: Final = 4
 """A lasting fault also ends when the command of --feed has failed this often."""
-AFTERWARDS: Final = ("kill after", "kill unnoticed", "lose answer", "late answer", "terminate after", "kill later")
+ACTIONS_AFTER_RESPONSE: Final = (
+    "kill after",
+    "kill unnoticed",
+    "lose answer",
+    "late answer",
+    "terminate after",
+    "kill later",
+)
 """The faults that come when the broker has responded."""
 
 
@@ -76,8 +83,13 @@ class FaultInjector:
         """How often each output was refused in this round."""
         self.victim_output = instances[0].output
         """The output of the process that has got the first fault of the latest round with faults."""
-        self.latest_fault_at = self.fault_at = self.hold_seconds = 0.0
+        self.fault_began_at = 0.0
+        """When a fault has last begun."""
+        self.fault_changed_at = 0.0
+        """When a fault has last begun or ended."""
+        self.hold_seconds = 0.0
         self.holds = 0
+        """How many delays and timed faults are going on."""
         self.lasting: Lasting | None = None
         self._done = set[Point]()
 
@@ -113,23 +125,24 @@ class FaultInjector:
         if not (is_passed or has_stopped or now > lasting.ends_at):
             return
         self.lasting = None
-        self.fault_at = now
+        self.fault_changed_at = now
         if lasting.fault.action in STALLS:
             self.traffic.note("kill -9", "fault")
             lasting.instance.kill()
         else:
             self.traffic.note("the brokers accept all writes again", "fault")
-            self.refusal_seconds = now - (lasting.ends_at - lasting.fault.seconds)
+            began_at = lasting.ends_at - lasting.fault.seconds
+            self.refusal_seconds = now - began_at
 
     def happen(self, fault: Fault, instance: Instance) -> None:
         """Note a fault."""
         if not self.happened:
             self.victim_output = instance.output
-        self.latest_fault_at = self.traffic.clock()
+        self.fault_began_at = self.traffic.clock()
         self.happened.append(fault)
-        self.fault_at = self.traffic.active_at = self.traffic.clock()
+        self.fault_changed_at = self.traffic.active_at = self.traffic.clock()
         self.traffic.note(f"fault: {fault}", "fault")
-        if fault.action not in ("kill later", *OF_ROUNDS):
+        if fault.action not in ("kill later", *ROUND_ACTIONS):
             instance.note_places()
 
     async def intercept(self, instance: Instance, call: Call, serve: Serve) -> Fields | None:
@@ -141,8 +154,8 @@ class FaultInjector:
         if call.api == "FindCoordinator" and call.body.get("key_type", GROUP) == GROUP:
             await self._commit_the_start(call.body.get("coordinator_keys", [call.body.get("key")]))
         is_counted = call.api in REFUSALS and not self._changes_nothing(call)
-        if not is_counted or call.api == "Fetch":
-            response = await self._serve(call, serve, None)
+        if not is_counted or call.api == "Fetch":  # only its response shows whether a fetch counts
+            response = await self._serve(call, serve, point=None)
             if not is_counted or not self._has_input(response):
                 return response
         point = self.traffic.count(call)
@@ -150,7 +163,7 @@ class FaultInjector:
         faults = [fault for fault in self.scenario if fault.at == point and fault.is_possible(traits)]
         try:
             for fault in faults:
-                if fault.action in (*AFTERWARDS, *OF_ROUNDS):
+                if fault.action in (*ACTIONS_AFTER_RESPONSE, *ROUND_ACTIONS):
                     continue
                 await self._before(fault, instance, call)
             await self._apply_lasting(call)
@@ -158,7 +171,7 @@ class FaultInjector:
             if faults or call.api != "Fetch":
                 response = await self._serve(call, serve, point)
             for fault in faults:
-                if fault.action not in AFTERWARDS:
+                if fault.action not in ACTIONS_AFTER_RESPONSE:
                     continue
                 await self._after(fault, instance)
         finally:
@@ -239,9 +252,10 @@ class FaultInjector:
             call.is_carried_out = fault.action == "fail after"
             self.refused.update(name for _, name in names)
         elif fault.action in LASTING:
-            names.sort(key=lambda pair: pair[0] not in self.topics.task.outputs)
+            names.sort(key=lambda pair: pair[0] not in self.topics.task.outputs)  # prefer a record of an output
             poison = Poison(*names[0]) if names and fault.action == "refuse always" else None
-            instance.exits = self.rejections = 0
+            instance.exits = 0
+            self.rejections = 0
             self.lasting = Lasting(fault, instance, traffic.clock() + fault.seconds, poison, call.broker)
         elif fault.action == "terminate before":
             instance.terminate(traffic.clock())
@@ -258,7 +272,8 @@ class FaultInjector:
             rebalances_started = [self.control.rebalance(group_id) for group_id in sorted(traffic.groups)]
             instance.must_rejoin |= any(rebalances_started) and "classic group" in traffic.traits
         elif fault.action == "add instance":
-            self.instances[-1].is_wanted = self.instances[-1].must_rejoin = True
+            second = self.instances[-1]
+            second.is_wanted = second.must_rejoin = True
         elif fault.action == "hold":  # the request that it waits for never comes if the application waits for this one
             await self._hold(lambda: fault.until in self._done, self.hold_seconds)
             traffic.note(f"{fault.at} arrives", "fault")
@@ -282,7 +297,7 @@ class FaultInjector:
     def _end_later(self, fault: Fault, text: str, action: Callable[[], None]) -> None:
         def end() -> None:
             self.holds -= 1
-            self.fault_at = self.traffic.active_at = self.traffic.clock()
+            self.fault_changed_at = self.traffic.active_at = self.traffic.clock()
             self.traffic.note(text, "fault")
             action()
 
@@ -332,4 +347,4 @@ class FaultInjector:
                 await asyncio.sleep(POLL_SECONDS * (1 + waited))
         finally:
             self.holds -= 1
-            self.fault_at = self.traffic.active_at = self.traffic.clock()
+            self.fault_changed_at = self.traffic.active_at = self.traffic.clock()

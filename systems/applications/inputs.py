@@ -20,7 +20,8 @@ from logproof.systems.faults.process import Process, free_ports
 RETRY_SECONDS = 0.25
 RETRY_SECONDS_MAX = 2.0
 LARGE_BATCH_BYTES: Final = 1 << 19
-"""Half of what a topic takes."""
+"""Half of the largest batch that a topic accepts."""
+FULL_FETCH_BYTES: Final = 1 << 20
 
 
 class Input(Protocol):
@@ -103,7 +104,7 @@ class TopicInput:
 
         An aborted copy comes first, unless the application reads aborted records and its promises allow that.
         """
-        self._instances[0].listeners.endpoints.fetch_bytes_max = 1 << 20
+        self._instances[0].listeners.endpoints.fetch_bytes_max = FULL_FETCH_BYTES
         has_aborts = "read_uncommitted" not in self._traffic.traits or "exactly-once" in self._topics.task.promises
         return (False, True) if has_aborts else (True,)
 
@@ -171,7 +172,10 @@ class CommandInput:
         return len(self._waiting) < before
 
     def _notice_start(self) -> None:
-        """Some producers connect only for their first record, so the usual time of a start-up counts, too."""
+        """Mark the process as ready when it has connected, or has had twice the usual time of a start-up.
+
+        Some producers connect only for their first record.
+        """
         instance = self._instance
         now = self._traffic.clock()
         if instance.process is None or instance.is_ready:
@@ -213,7 +217,10 @@ class CommandInput:
         self._pause_seconds = RETRY_SECONDS
 
     def _has_arrived(self, message: Message) -> bool:
-        """Only after a fault: without one, a command that always fails must not pass for one that works."""
+        """Whether the output of a message is there, after a fault.
+
+        Without a fault, a command that always fails must not pass for one that works.
+        """
         ledger = self._ledger
         is_there = any(due.message == message and due not in ledger.missing for due in ledger.due)
         return is_there and bool(self._injector.happened)
@@ -239,7 +246,10 @@ class CommandInput:
     def is_skipping(self) -> bool:
         due = self._ledger.due
         missing = self._ledger.missing
-        return bool(missing) and missing != list(due[-len(missing) :])
+        if not missing:
+            return False
+        last_due = list(due[-len(missing) :])
+        return missing != last_due
 
     def passed(self) -> list[Due]:
         return [due for due in self._ledger.missing if due.message not in self._waiting]

@@ -14,9 +14,11 @@ from logproof.systems.wire.listeners import Listeners
 
 RESTART_SECONDS: Final = 0.1
 """The pause before the second restart of a process that ends by itself. It doubles each time."""
+DOUBLINGS_MAX: Final = 10
 GRACE_SECONDS: Final = 10.0
 """The time from SIGTERM to SIGKILL, as with Docker."""
-PLACES_MAX: Final = 4
+CODE_PLACES_MAX: Final = 4
+"""How many places in the code are noted at which a process waits."""
 Place = tuple[str, int]
 """A topic and the index of a partition."""
 
@@ -55,14 +57,18 @@ class Instance:
         self.name = "the second instance" if number else "the application"
         self.note = note
         self.listeners = Listeners(control.new_endpoints())
-        self.listeners.endpoints.fetch_bytes_max = 1
+        self.listeners.endpoints.fetch_bytes_max = 1  # so that a fetch returns one batch
         self.process: RunningProcess | None = None
         self.is_wanted = number == 0
-        self.starts = self.exits = 0
-        """`exits` counts those in a row that nobody has asked for."""
-        self.started_at = self.polled_at = self._start_at = 0.0
-        """`polled_at` is when its consumer has last fetched or sent a heartbeat."""
-        self.connected_at = self._kill_at = inf
+        self.starts = 0
+        self.exits = 0
+        """The exits in a row that nobody has asked for."""
+        self.started_at = 0.0
+        self._next_start_at = 0.0
+        self.polled_at = 0.0
+        """When its consumer has last fetched or sent a heartbeat."""
+        self.connected_at = inf
+        self._kill_at = inf
         self.is_ready = False
         """Whether the start-up of its process is over."""
         self.must_rejoin = False
@@ -92,13 +98,13 @@ class Instance:
     def note_places(self) -> None:
         """Add to the story where its process waits."""
         if self.process is not None:
-            for place in self.runtime.places(self.process)[:PLACES_MAX]:
+            for place in self.runtime.places(self.process)[:CODE_PLACES_MAX]:
                 self.note(f"  in {self.name}, {place}")
 
     def tend(self, now: float) -> None:
         """Start a process, or notice that it has ended."""
         if self.process is None:
-            if self.is_wanted and now >= self._start_at and not self.is_dying:
+            if self.is_wanted and now >= self._next_start_at and not self.is_dying:
                 self._start(now)
         elif (code := self.process.exit_code) is not None:
             self.note(f"{self.name} exits with {code}")
@@ -106,8 +112,8 @@ class Instance:
                 self.shutdown_code = code
             else:
                 self.crashes.append(Crash(code, self.output, dict(self.resumed)))
-                pause = RESTART_SECONDS * 2 ** min(self.exits - 1, 10) if self.exits else 0
-                self._start_at = now + min(pause, self.runtime.restart_seconds_max)
+                pause = RESTART_SECONDS * 2 ** min(self.exits - 1, DOUBLINGS_MAX) if self.exits else 0
+                self._next_start_at = now + min(pause, self.runtime.restart_seconds_max)
                 self.exits += 1
             self.kill(is_noticed=not self.is_terminating)
         elif now > self._kill_at:
@@ -142,8 +148,10 @@ class Instance:
             self.process.start_killing()
             self._killed = self.process
         self.process = None
-        self.is_ready = self.must_rejoin = False
-        self.connected_at = self._kill_at = inf
+        self.is_ready = False
+        self.must_rejoin = False
+        self.connected_at = inf
+        self._kill_at = inf
         self.listeners.drop_connections()
         endpoints = self.listeners.endpoints
         self._dead_members |= endpoints.members
@@ -170,8 +178,8 @@ class Instance:
         self.positions.clear()
 
 
-def fill_placeholders(text: str, places: dict[str, str]) -> str:
+def fill_placeholders(text: str, values: dict[str, str]) -> str:
     """An argument with its placeholders replaced."""
-    for place, value in places.items():
-        text = text.replace(place, value)
+    for placeholder, value in values.items():
+        text = text.replace(placeholder, value)
     return text

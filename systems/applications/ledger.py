@@ -78,7 +78,7 @@ class Ledger:
         self.outputs: list[tuple[str, Output]] = []
         self.missing: list[Due] = []
         """What is due and is not there."""
-        self._before = Counter[str]()
+        self._counts_before_round = Counter[str]()
         self._ever_due = Counter[str]()
         self._allowed_copies = Counter[str]()
 
@@ -86,7 +86,7 @@ class Ledger:
         """Begin a round."""
         self.due = due
         self.dead_lettered = set()
-        self._before = Counter(name for name, _ in self.outputs)
+        self._counts_before_round = Counter(name for name, _ in self.outputs)
         self._allowed_copies.clear()
         self._ever_due.update(output.name for output in due)
         self._find_missing()
@@ -113,16 +113,16 @@ class Ledger:
         fields = (self.task.id_field, self.task.id_of_outputs)
         identities = {identity_of(letter, field) for letter in letters for field in fields}
 
-        def has(message: Message) -> bool:
+        def is_dead_lettered(message: Message) -> bool:
             is_inside = any(normalize_payload(message.value) in text for text in texts)
             return is_inside or identity_of(message.value, self.task.id_field) in identities
 
         for due in self.missing:
             if due.message is not None:
-                is_there = due.name in identities or has(due.message)
+                is_there = due.name in identities or is_dead_lettered(due.message)
             else:
                 _, _, identity = due.name.partition(" = ")  # see `name_of`
-                is_there = identity in identities or (due.name in refused and any(map(has, messages)))
+                is_there = identity in identities or (due.name in refused and any(map(is_dead_lettered, messages)))
             if is_there:
                 self.dead_lettered.add(due.name)
         self._find_missing()
@@ -136,7 +136,7 @@ class Ledger:
                 key = (output.topic, output.key) if output.topic else name
                 last_by_key[key] = name, output
             return list(last_by_key.values())
-        earlier_counts = self._before.copy()
+        earlier_counts = self._counts_before_round.copy()
         outputs = list[tuple[str, Output]]()
         for name, output in self.outputs:
             earlier_counts[name] -= 1

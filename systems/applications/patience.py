@@ -87,7 +87,7 @@ class Patience:
         """Whether the application has made no progress for longer than its pace explains."""
         if self.fails_to_start or self.is_in_crash_loop:
             return True
-        since = max(self._renewed_at, self.injector.fault_at)
+        since = max(self._renewed_at, self.injector.fault_changed_at)
         return not self.injector.is_at_work and self.has_waited(since, self._pace_seconds(), self.seconds)
 
     @property
@@ -97,7 +97,10 @@ class Patience:
 
     @property
     def is_in_crash_loop(self) -> bool:
-        """A process that ends before it reads may only wait for a timeout, such as that of a session."""
+        """Whether the application keeps crashing at its input.
+
+        A crash before the first fetch does not count: it may only mean that an old session has not timed out yet.
+        """
         is_fed = self.injector.topics.task.is_fed
         failures = [crash for crash in self.first.crashes if crash.code and (crash.resumed or is_fed)]
         return len(failures) >= CRASHES_MAX
@@ -107,7 +110,7 @@ class Patience:
         """Whether a process that has been reading neither fetches nor sends heartbeats, although no fault goes on."""
         if not self.first.is_ready or self.injector.is_at_work:
             return False
-        since = max(self.first.polled_at, self.injector.fault_at)
+        since = max(self.first.polled_at, self.injector.fault_changed_at)
         return self.has_waited(since, self.habits.idle + self.time_outs / 2, STOPPED_SECONDS)
 
     def _pace_seconds(self) -> float:
@@ -122,7 +125,9 @@ class Patience:
         if self.ledger.missing or not self.input.is_committed:
             pace += max(self.time_outs, self.injector.refusal_seconds)
         if has_fetched and not traffic.has_offsets and is_measured:  # it may do all its work again
-            pace += self.injector.topics.ends.total() * (habits.idle - IDLE_SECONDS) / 2
+            # `run_baseline` has set `idle` to IDLE_SECONDS plus twice the longest pause in the work.
+            longest_pause = (habits.idle - IDLE_SECONDS) / 2
+            pace += self.injector.topics.ends.total() * longest_pause
         return pace
 
     @property

@@ -113,7 +113,7 @@ def has_own_registry(application: Application, task: Task) -> bool:
 
 @contextmanager
 def with_registry(application: Application, task: Task) -> Iterator[Application]:
-    """An application that reaches its registry. All trials share that, so that a schema has the same id in each."""
+    """Serve a schema registry, and yield the application with its URL. All trials share it, and so its ids."""
     from logproof.systems.schema_registry.server import serve_registry  # noqa: PLC0415 - --help starts without
 
     if has_own_registry(application, task):

@@ -22,7 +22,7 @@ COMMAND_SECONDS: Final = 60.0
 
 
 class CommandFailed(Exception):
-    """A command of the user has failed. That of --effects may do so until the application has made its table."""
+    """A command of the user has failed. The command of --effects may fail until the application has made its table."""
 
 
 def require_program(command: Sequence[str]) -> None:

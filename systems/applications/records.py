@@ -116,7 +116,8 @@ def large_batch(task: Task, round_number: int) -> Sequence[Message]:
     for topic in task.inputs:
         for partition in range(task.partitions[topic]):
             keys = keys_for(partition, task.partitions[topic])
-            more_keys[topic, next(keys)] = keys
+            default_key = next(keys)  # the one that `messages_in` gives to plain payloads
+            more_keys[topic, default_key] = keys
     for index, message in enumerate(messages):
         if (message.topic, message.key) in more_keys:
             messages[index] = message._replace(key=next(more_keys[message.topic, message.key]))
@@ -147,15 +148,20 @@ def message_of(place: str, fields: dict[str, Any], topic: str) -> Message:
         raise UserError(f"{place}: {name} is {text!r:.60}; it must be {'Base64' if is_encoded else 'text'} or null")
 
     headers = fields.get("headers") or []
-    flat = [part for pair in headers.items() for part in pair] if isinstance(headers, dict) else headers
-    if not isinstance(flat, list) or len(flat) % 2 or not all(isinstance(name, str) for name in flat[::2]):
+    names_and_values = [part for pair in headers.items() for part in pair] if isinstance(headers, dict) else headers
+    if (
+        not isinstance(names_and_values, list)
+        or len(names_and_values) % 2
+        or not all(isinstance(name, str) for name in names_and_values[::2])
+    ):
         raise UserError(f'{place}: headers is {headers!r:.60}; it must be like {{"a": "1"}} or ["a", "1"]')
-    key = "key_base64" if "key_base64" in fields else "key"
-    value = "value_base64" if "value_base64" in fields else "payload"
+    key_field = "key_base64" if "key_base64" in fields else "key"
+    value_field = "value_base64" if "value_base64" in fields else "payload"
     pairs = tuple(
-        (name, as_bytes(f"the header {name!r}", text)) for name, text in zip(flat[::2], flat[1::2], strict=True)
+        (name, as_bytes(f"the header {name!r}", text))
+        for name, text in zip(names_and_values[::2], names_and_values[1::2], strict=True)
     )
-    return Message(topic, as_bytes(key, fields.get(key)), as_bytes(value, fields[value]), pairs)
+    return Message(topic, as_bytes(key_field, fields.get(key_field)), as_bytes(value_field, fields[value_field]), pairs)
 
 
 def require_field(place: str, payload: bytes | None, path: str) -> str:
@@ -185,15 +191,15 @@ def read_encoded(path: Path, topic: str, encoder: Encoder) -> Iterator[Message]:
 def read_lines(path: Path) -> Iterator[Line]:
     """The records in a file, one on each line. Raises UserError."""
     has_json = False
-    not_json = ""
+    first_error = ""
     for place, line in filled_lines(path):
         if whole_record(line) is None:
             has_json |= is_json_document(line) or bool(LIKE_JSON.match(line))
-            if not not_json and (error := json_error(line)):
-                not_json = f"{place}: {text_of(line)[:60]!r} is not JSON ({error})"
-        if has_json and not_json:
+            if not first_error and (error := json_error(line)):
+                first_error = f"{place}: {text_of(line)[:60]!r} is not JSON ({error})"
+        if has_json and first_error:
             advice = 'write a payload that is malformed on purpose as {"value_base64": "..."}'
-            raise UserError(f"{not_json}; a file has either JSON or plain text on each line, so {advice}")
+            raise UserError(f"{first_error}; a file has either JSON or plain text on each line, so {advice}")
         yield place, line
 
 

@@ -18,7 +18,7 @@ EFFECTS_SHARE: Final = 0.1
 
 
 class RunningProcess(Protocol):
-    """See `Process`."""
+    """What a trial needs of a process, whether it is real or simulated."""
 
     @property
     def exit_code(self) -> int | None: ...
@@ -47,7 +47,7 @@ class Runtime(Protocol):
         """How many times as long as usual work takes now."""
 
     async def listen(self, listeners: Listeners, port: int, /) -> None:
-        """Give the brokers a port and the next ones, or (0) any."""
+        """Let the brokers listen on consecutive ports from `port` on, or on any free ones if it is 0."""
 
     def start(
         self, command: Sequence[str], environment: Mapping[str, str], output: Path, listeners: Listeners, /
@@ -75,7 +75,8 @@ class RealTime:
         return 0.05 if quiet_seconds < 1 else 0.2
 
     def slowness(self) -> float:
-        return min(max(os.getloadavg()[0] / (os.cpu_count() or 1), 1.0), SLOWNESS_MAX)
+        load_per_core = os.getloadavg()[0] / (os.cpu_count() or 1)
+        return min(max(load_per_core, 1.0), SLOWNESS_MAX)
 
     async def listen(self, listeners: Listeners, port: int) -> None:
         await listeners.open(port=port)

@@ -82,7 +82,7 @@ class Saved(msgspec.Struct, forbid_unknown_fields=True):
 
 
 def saved_data(data: bytes | None) -> Data:
-    """Bytes as text, if they are."""
+    """Bytes as text if they are UTF-8, or else as Base64."""
     try:
         return None if data is None else data.decode()
     except UnicodeDecodeError:
@@ -140,7 +140,7 @@ def encode_scenario(task: Task, script: Script) -> bytes:
         task.is_numbered,
         task.expect,
         dict(task.topics),
-        2 if script.transaction_version == 2 else 1,
+        transaction_version=2 if script.transaction_version == 2 else 1,
         output_id=task.output_id_field or msgspec.UNSET,
         schemas=dict(task.schemas) or msgspec.UNSET,
     )
@@ -205,7 +205,7 @@ def fault_of(saved: SavedFault) -> Fault:
         if point.api not in REFUSALS:
             raise UserError(f"the request {point.api!r} must be one of {', '.join(REFUSALS)}")
     if saved.action in ("refuse", "fail after", "refuse always", "outage"):
-        error_code(saved.error)
+        error_code(saved.error)  # raises UserError for an unknown name
     if saved.action in LASTING and (at.api not in WRITES or not saved.seconds):
         raise UserError(f"the fault at {at}: {saved.action} needs `seconds`, and begins at a Produce")
     if saved.action != "kill before" and (saved.action == "hold") != (until is not None):

@@ -63,7 +63,7 @@ class SearchOptions:
     keeps_going: bool = False
     keep: Path | None = None
     progress: Callable[[Search, str], None] = lambda _search, _text: None
-    """The progress callback is also called as soon as there is a violation, or a better one."""
+    """Called after each scenario, and as soon as there is a violation, or a better one."""
 
 
 @dataclass(slots=True)
@@ -152,8 +152,8 @@ class Search:
 def search_application(application: Application, task: Task, options: SearchOptions) -> Search:
     """Search for a fault that makes an application break a promise. Raises UserError."""
     prepare_search(application, task, options)
-    usual = 1 if application.port else min(JOBS_PER_CORE * processors(), JOBS_MAX // 2)
-    jobs = usual if options.jobs is None else options.jobs
+    default_jobs = 1 if application.port else min(JOBS_PER_CORE * processors(), JOBS_MAX // 2)
+    jobs = default_jobs if options.jobs is None else options.jobs
     if not 1 <= jobs <= JOBS_MAX:
         raise UserError(f"jobs {jobs}: must be 1 to {JOBS_MAX}")
     if application.port and jobs > 1:
@@ -194,7 +194,7 @@ def require_one_input(application: Application, task: Task) -> None:
 
 
 async def all_of(jobs: Iterable[Awaitable[T]], until: Callable[[], bool] = lambda: False) -> list[T]:
-    """The results of some jobs. When one fails, or ends with a condition true, the others are ended."""
+    """The results of some jobs. When one fails, or `until` is true after one, the others are cancelled."""
     tasks = [asyncio.ensure_future(job) for job in jobs]
     try:
         for done in asyncio.as_completed(tasks):
@@ -236,9 +236,10 @@ class Searcher:
     @asynccontextmanager
     async def trial(self, script: Script = NO_FAULTS) -> AsyncIterator[Trial]:
         """A trial, when there is room for it."""
-        arguments = (self.application, self.search.task, self.habits)
+        task = self.search.task
+        habits = self.habits
         keep = self.options.keep
-        async with self.slots, open_trial(*arguments, script=script, keep=keep) as trial:
+        async with self.slots, open_trial(self.application, task, habits, script=script, keep=keep) as trial:
             try:
                 yield trial
             finally:
@@ -346,7 +347,7 @@ class Searcher:
                 break
             self.waiting = list(search.left)
             workers = (self.work() for _ in range(min(self.jobs, len(self.waiting))))
-            await all_of(workers, lambda: bool(search.doubt or (self.suspects and not self.options.keeps_going)))
+            await all_of(workers, until=lambda: bool(search.doubt or (self.suspects and not self.options.keeps_going)))
         if search.planned and not search.ran and not search.doubt:
             search.doubt = "the requests that the faults wait for never came"
 
@@ -421,6 +422,7 @@ class Searcher:
     def keep(self, finding: FoundViolation) -> None:
         """Keep the best finding of each cause."""
         ranked = sorted([*self.search.findings, finding], key=lambda candidate: (-candidate.repeats, -candidate.runs))
+        # In reverse, so that the best finding of a cause overwrites the others.
         best = {self.cause(candidate.outcome): candidate for candidate in reversed(ranked)}
         self.search.findings = [candidate for candidate in ranked if best[self.cause(candidate.outcome)] is candidate]
         assert finding.outcome.violation is not None
@@ -432,7 +434,10 @@ class Searcher:
         async def run() -> TrialResult:
             async with self.trial(script) as trial:
                 await trial.start()
-                for scenario in (*script.rounds, ())[: max(self.habits.rounds, len(script.rounds))]:
+                rounds = list(script.rounds)
+                if len(rounds) < self.habits.rounds:
+                    rounds.append(())  # a last round without faults shows whether the application still works
+                for scenario in rounds:
                     if violation := await trial.play(scenario):
                         break
                 return trial.outcome(violation)
@@ -452,19 +457,17 @@ class Searcher:
             fault_free_rounds = ((),) * (len(script.rounds) - 1)
             for rounds in dict.fromkeys(((*fault_free_rounds, ()), (*fault_free_rounds, scenario), script.rounds)):
                 failures = failures or await self.repeats_of(script._replace(rounds=rounds), kind)
-        while failures and not self.options.script and (smaller := list(simpler(failures[0].script))):
+        while failures and not self.options.script:
+            smaller = list(simpler(failures[0].script))
+            if not smaller:
+                break
             attempts = await all_of(self.repeats_of(candidate, kind) for candidate in smaller)
             best = max(attempts, key=len)
             if len(best) < REPEATS:
                 break
             failures = best
-        if (
-            failures
-            and kind == "stuck"
-            and self.search.planned
-            and not failures[0].happened
-            and len(script.rounds) == 1
-        ):
+        is_stuck_without_fault = kind == "stuck" and failures and not failures[0].happened
+        if is_stuck_without_fault and self.search.planned and len(script.rounds) == 1:
             advice = "if it has a fixed port, or files outside LOGPROOF_DIRECTORY, use --jobs 1"
             last_line = failures[0].printed.rpartition("\n")[2]
             detail = f" ({last_line})" if last_line else ""

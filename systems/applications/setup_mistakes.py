@@ -89,7 +89,7 @@ def has_binary_outputs(trial: Trial) -> bool:
 
 def doubt_before_input(trial: Trial) -> str:
     """Why the outputs can't be distinguished from what was there before."""
-    names = {due.name for due in trial.due_for(trial.task.messages, 0)}
+    names = {due.name for due in trial.due_for(trial.task.messages, round_number=0)}
     old = [name for name, output in trial.ledger.outputs if not output.topic and name in names]
     advice = "keep them in LOGPROOF_DIRECTORY, or remove them when that is new and use --jobs 1"
     return f"--effects prints {old[0][:60]} before there is any input; {advice}" if old else ""

@@ -74,12 +74,14 @@ class Topics:
 
     def message_from(self, place: Place, offset: int) -> Message | None:
         """The first message that a fetch from an offset gets."""
-        return next((message for at, message in self._appended[place].items() if at >= offset), None)
+        return next(
+            (message for message_offset, message in self._appended[place].items() if message_offset >= offset), None
+        )
 
     async def feed(
         self, messages: Sequence[Message], transactions: Sequence[bool] = (), batch_records: int = BATCH_RECORDS
     ) -> None:
-        """Append messages to the inputs. With `transactions`, each batch is written in some that commit or abort."""
+        """Append messages to the inputs. With `transactions`, a batch is written once for each; True commits."""
         for place, placed in self.places_of(messages).items():
             for first in range(0, len(placed), batch_records):
                 batch = placed[first : first + batch_records]
@@ -95,10 +97,14 @@ class Topics:
                 self.ends[place] = offset + len(batch)
 
     async def _write(self, place: Place, records: Sequence[Record], *, commits: bool | None) -> int:
-        """A fault may strike meanwhile. Each batch has a producer id of its own, so a retry does not write it twice."""
+        """Write a batch, and return its first offset. With `commits` of None, it is in no transaction.
+
+        A fault may strike meanwhile. Each batch has a producer id of its own, so a retry does not write it twice.
+        """
         if commits is not None:
             return await self.control.write_transaction(*place, records, commits=commits)
-        batch = encode(Batch(0, records, producer=Producer(next(self._producer_ids), 0, 0)))
+        producer = Producer(next(self._producer_ids), epoch=0, base_sequence=0)
+        batch = encode(Batch(base_offset=0, records=records, producer=producer))
         for _ in range(ATTEMPTS):
             with suppress(UserError):
                 return await self.control.write(*place, batch)
@@ -149,7 +155,7 @@ class Topics:
             self.read([topic])
             lines = (
                 {"topic": topic, "partition": record.partition, "offset": record.offset, "ts": record.timestamp}
-                | {"headers": [part for name, value in record.headers for part in (name, text(value))]}
+                | {"headers": [part for header, value in record.headers for part in (header, text(value))]}
                 | {"key": text(record.key), "payload": text(record.value)}
                 for (name, _), records in sorted(self._read.items())
                 if name == topic

@@ -84,7 +84,7 @@ class Traffic:
         """Whether the application has joined a group or asked for its offsets."""
         self._counts = Counter[str]()
         self._retries = Counter[tuple[str, str]]()
-        self._sequenced: dict[object, list[str]] = {}
+        self._names_by_sequence: dict[object, list[str]] = {}
 
     def clock(self) -> float:
         """The seconds since the trial began."""
@@ -123,7 +123,7 @@ class Traffic:
             instance.polled_at = now
         if call.api in JOINS and not body.get("member_epoch"):
             instance.must_rejoin = False
-            instance.is_ready |= instance.number > 0
+            instance.is_ready |= instance.number > 0  # a second instance may get no partition to fetch
             self.active_at = now
             self.traits |= {"group", "classic group"} if call.api == "JoinGroup" else {"group"}
         if call.api == "Fetch":
@@ -202,7 +202,7 @@ class Traffic:
                     header.producer_epoch,
                     header.base_sequence,
                 )
-                if header.producer_id >= 0 and self._sequenced.setdefault(key, names) != names:
+                if header.producer_id >= 0 and self._names_by_sequence.setdefault(key, names) != names:
                     self.traits.add("reused sequence")
 
     def note_errors(self, call: Call, response: Fields, point: Point | None) -> None:

@@ -23,7 +23,7 @@ from logproof.systems.applications.faults import (
     COMMIT_MARGIN,
     COMMITS,
     LASTING,
-    OF_ROUNDS,
+    ROUND_ACTIONS,
     SPLIT_INPUT,
     Fault,
     Point,
@@ -47,6 +47,7 @@ from logproof.systems.wire.control import Control
 
 DYING_SECONDS = 0.01
 LAG_SECONDS = 0.4
+"""If a tick is later than this, logproof was held up, and the excess does not count on the trial's clock."""
 QUIET_SECONDS: Final = 0.3
 """How long an application that has committed all must be quiet before the next round."""
 PARTITIONS_SECONDS: Final = 3.0
@@ -99,7 +100,8 @@ async def open_trial(  # noqa: PLR0913 - three are options
         if keep is None:
             directory = stack.enter_context(TemporaryDirectory(prefix="logproof-app-", ignore_cleanup_errors=True))
         else:
-            directory = mkdtemp(prefix=f"trial-{sum(1 for _ in keep.iterdir()) + 1:03}-", dir=keep)
+            number = len(list(keep.iterdir())) + 1
+            directory = mkdtemp(prefix=f"trial-{number:03}-", dir=keep)
         codec = Codec(task, application.decode, application.registry)
         topics = Topics(task, Control(script.transaction_version, is_checked=False), codec)
         trial = Trial(application, topics, habits, Path(directory).absolute(), runtime)
@@ -150,7 +152,7 @@ class Trial:
         """What the user should know although it breaks no promise."""
         self.effects_error = ""
         self._effects: list[Output] = []
-        self._effects_at = 0.0
+        self._next_effects_at = 0.0
         self._first_event = 0
         self._last_faults: tuple[int, int, Scenario] | None = None
         """The number of the last round in which faults happened, its first event, and these faults."""
@@ -174,7 +176,7 @@ class Trial:
                 f"a request: {text.partition(': ')[2]}"
             )
             await self.runtime.listen(instance.listeners, self.application.port)
-        self.traffic.zero += self.clock()
+        self.traffic.zero += self.clock()  # the clock starts now
 
     async def close(self) -> None:
         """Kill the processes, and stop the cluster."""
@@ -194,9 +196,9 @@ class Trial:
 
     def outcome(self, violation: BrokenPromise | None) -> TrialResult:
         """What came of the trial so far."""
-        last, first_event, happened = self._last_faults or (len(self.rounds) - 1, self._first_event, ())
+        last_round, first_event, happened = self._last_faults or (len(self.rounds) - 1, self._first_event, ())
         if self.injector.happened:
-            last = len(self.rounds) - 1
+            last_round = len(self.rounds) - 1
             first_event = self._first_event
             happened = tuple(self.injector.happened)
         first = self.instances[0]
@@ -208,7 +210,7 @@ class Trial:
         if symptom is not None and symptom.printed:
             printed = symptom.printed
         return TrialResult(
-            Script(tuple(self.rounds[: last + 1]), self.transaction_version),
+            Script(tuple(self.rounds[: last_round + 1]), self.transaction_version),
             happened,
             violation,
             len(self.ledger.due),
@@ -231,7 +233,7 @@ class Trial:
             return False
         place, offset = self.topics.offsets[due.message]
         return any(
-            resumed_at > self.injector.latest_fault_at and resumed_place == place and resumed_offset <= offset
+            resumed_at > self.injector.fault_began_at and resumed_place == place and resumed_offset <= offset
             for resumed_at, resumed_place, resumed_offset in self.traffic.resumptions
         )
 
@@ -303,7 +305,7 @@ class Trial:
         hold_seconds = 2 + 2 * habits.startup if "add instance" in actions else 0.7 + COMMIT_MARGIN * habits.commit
         injector.begin(scenario, hold_seconds)
         for fault in scenario:
-            if fault.action in OF_ROUNDS and fault.action not in SPLIT_INPUT:
+            if fault.action in ROUND_ACTIONS and fault.action not in SPLIT_INPUT:
                 injector.happen(fault, self.instances[0])
         self.instances[0].exits = 0
         self.output_times = []
@@ -314,11 +316,11 @@ class Trial:
         self.fed_at = self.clock()
         self.patience.renew()
 
-    def due_for(self, messages: Sequence[Message], number: int) -> Sequence[Due]:
+    def due_for(self, messages: Sequence[Message], round_number: int) -> Sequence[Due]:
         """The outputs for the messages of a round, as far as they are known."""
         if self.task.expect == "input":
             return due_like_input(self.task, messages, self.topics.codec)
-        return self.habits.due[number] if number < len(self.habits.due) else ()
+        return self.habits.due[round_number] if round_number < len(self.habits.due) else ()
 
     async def _give_in_two_parts(self, messages: Sequence[Message], fault: Fault) -> None:
         injector = self.injector
@@ -328,7 +330,8 @@ class Trial:
         self.patience.renew()
 
         def is_time() -> bool:
-            if fault.action == "late input" and len(injector.happened) == len(injector.scenario) - 1:
+            is_last_fault = len(injector.happened) == len(injector.scenario) - 1
+            if fault.action == "late input" and is_last_fault:
                 return True
             return self.is_quiet(self.habits.idle) and not self._awaits_commit
 
@@ -344,7 +347,7 @@ class Trial:
         first.is_wanted = True
 
     def violation(self) -> BrokenPromise | None:
-        """What nothing can make up for. A commit counts if the application would go on from it."""
+        """The violation that no later output can undo. A wrong commit counts if the application would go on from it."""
         commits_matter = self.task.forbids("lost") and self.traffic.has_offsets
         return self.ledger.violation() or (self.injector.commits.violation if commits_matter else None)
 
@@ -406,8 +409,10 @@ class Trial:
         await self.tick()
         is_retrying = self.task.is_fed and not self.is_idle
         has_settled = self.input.is_taken and not is_retrying
-        if has_settled and self.task.forbids("lost") and (lost := self.input.passed()):
-            return self.ledger.loss_of(lost)
+        if has_settled and self.task.forbids("lost"):
+            lost = self.input.passed()
+            if lost:
+                return self.ledger.loss_of(lost)
         if self.ledger.missing and (self.task.forbids("lost") or not has_settled):
             stuck = stuck or self._stuck()
         return self.violation() or stuck
@@ -434,9 +439,9 @@ class Trial:
 
     # -- time
 
-    async def wait(self, is_so: Callable[[], bool]) -> None:
+    async def wait(self, condition: Callable[[], bool]) -> None:
         """Wait for something, or until the patience ends."""
-        while not is_so() and not self.patience.is_over:
+        while not condition() and not self.patience.is_over:
             await self.tick()
 
     async def tick(self) -> None:
@@ -449,20 +454,20 @@ class Trial:
         await asyncio.sleep(seconds)
         self.traffic.zero += max(self.clock() - before - seconds - LAG_SECONDS, 0)
         aim = self._aim_at_effects()
-        if aim is not None or self.clock() >= self._effects_at:
+        if aim is not None or self.clock() >= self._next_effects_at:
             await self._read_effects()
-        missing = len(ledger.missing)
+        missing_before = len(ledger.missing)
         if is_changed := ledger.see([*self.topics.read(self.task.outputs), *self._effects]):
             self.traffic.active_at = self.clock()
             self.output_times.append(self.clock())
         if aim is not None:
             aim.see_effects(len(ledger.missing), len(ledger.due))
-        if missing and self.habits.written is not None:
-            others = sorted(self.traffic.written.difference(self.habits.written))
-            if letters := [output.value for output in self.topics.read(others)]:
+        if missing_before and self.habits.written is not None:
+            dead_letter_topics = sorted(self.traffic.written.difference(self.habits.written))
+            if letters := [output.value for output in self.topics.read(dead_letter_topics)]:
                 ledger.see_dead_letters(letters, self.topics.messages, self.injector.refused)
         has_committed = self.input.tend()
-        if has_committed or len(ledger.missing) < missing or (is_changed and not ledger.due):
+        if has_committed or len(ledger.missing) < missing_before or (is_changed and not ledger.due):
             self.patience.renew()
         self.patience.tend()
         self.injector.tend(is_passed=self.input.is_skipping or bool(ledger.dead_lettered))
@@ -477,11 +482,11 @@ class Trial:
             started_at = self.clock()
             try:
                 values = await self.runtime.read_effects(lambda: list(effects(self.directory / "files")))
-                self._effects = [Output("", 0, None, value) for value in values]
+                self._effects = [Output(topic="", partition=0, key=None, value=value) for value in values]
                 self.effects_error = ""
             except CommandFailed as error:
                 self.effects_error = str(error)
-            self._effects_at = started_at + self.runtime.effects_interval(
+            self._next_effects_at = started_at + self.runtime.effects_interval(
                 self.clock() - started_at, started_at - self.traffic.active_at
             )
 

@@ -11,9 +11,11 @@ if __name__ == "__main__":
     __name__ = "logproof.bootstrap"
     folder = Path(__file__).resolve().parent
     sys.path[:] = [entry for entry in sys.path if Path(entry).resolve() != folder]
+    # An empty package lets the guest be imported without the dependencies of logproof.
     package = sys.modules["logproof"] = ModuleType("logproof")
     package.__path__ = [str(folder.parents[2])]
     guest = importlib.import_module("logproof.systems.applications.simulated.guest")
+    # The application must not get that empty package if it imports logproof itself.
     for name in [name for name in sys.modules if name.partition(".")[0] == "logproof"]:
         del sys.modules[name]
     guest.serve(int(sys.argv[1]))

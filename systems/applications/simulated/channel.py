@@ -60,6 +60,7 @@ class Channel:
     def receive(self) -> tuple[float, list[tuple[int, int, bytes]]]:
         """The time and the items of the next message. Raises ConnectionError if the other end is gone."""
         message = b""
+        # The first field of the header is the size of the whole message.
         while len(message) < HEADER.size or len(message) < HEADER.unpack_from(message)[0]:
             chunk = self.connection.recv(CHUNK_BYTES)
             if not chunk:
@@ -69,7 +70,8 @@ class Channel:
         position = HEADER.size
         while position < len(message):
             kind, number, size = ITEM.unpack_from(message, position)
-            position += ITEM.size + size
-            items.append((kind, number, message[position - size : position]))
+            start = position + ITEM.size
+            position = start + size
+            items.append((kind, number, message[start:position]))
         _, seconds = HEADER.unpack_from(message)
         return seconds, items

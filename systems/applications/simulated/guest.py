@@ -34,6 +34,7 @@ PRELOAD = b"P"
 REAL_EXIT: Final = os._exit
 DELAY_MAX: Final = 0.005
 DESCRIPTORS_MAX: Final = 1024
+WAITS_BEFORE_SOCKET_CHECK: Final = 16
 LIBRARIES: Final = frozenset({
     "aiohttp", "aiokafka", "anyio", "click", "fast_depends", "fastapi", "faststream", "httpx", "pydantic",
     "pydantic_core", "rich", "sqlalchemy", "starlette", "typer", *sys.stdlib_module_names,
@@ -62,7 +63,7 @@ def serve(descriptor: int) -> None:
                     requests.close()
                     Guest(Channel(connection)).run()
             reap_children(os.WNOHANG)
-    reap_children(0)
+    reap_children(options=0)  # waits for all of them
     REAL_EXIT(0)
 
 
@@ -97,7 +98,7 @@ class Guest:
         self.waits = 0
         self.modules = set(sys.modules) if self.settings["reports_modules"] else None
         self.sockets = open_sockets()
-        self.take(items[1:])
+        self.handle_items(items[1:])
 
     def run(self) -> NoReturn:
         os.environ.update(self.settings["environment"])
@@ -133,7 +134,8 @@ class Guest:
     def wait(self, deadline: float) -> None:
         """Give way to the brokers and the other instance."""
         self.waits += 1
-        if self.waits >= 16 and self.waits.bit_count() == 1:  # only at powers of two, since the check is slow
+        # Only at powers of two, since the check is slow.
+        if self.waits >= WAITS_BEFORE_SOCKET_CHECK and self.waits.bit_count() == 1:
             refuse_new_sockets(self.world, self.sockets)
         self.report_modules()
         WATCHED.world = None  # the time that others take is no stall
@@ -145,7 +147,7 @@ class Guest:
             now, items = self.receive()
         WATCHED.world = self.world
         self.world.now = max(self.world.now, now)
-        self.take(items)
+        self.handle_items(items)
 
     def receive(self) -> tuple[float, list[tuple[int, int, bytes]]]:
         try:
@@ -153,7 +155,7 @@ class Guest:
         except ConnectionError:
             self.die()
 
-    def take(self, items: list[tuple[int, int, bytes]]) -> None:
+    def handle_items(self, items: list[tuple[int, int, bytes]]) -> None:
         for kind, number, data in items:
             if kind == Kind.DATA:
                 self.connections[number](data)

@@ -20,6 +20,7 @@ from logproof.systems.applications.simulated.guest import FORK, PRELOAD
 BOOTSTRAP: Final = Path(__file__).with_name("bootstrap.py")
 PYTHON: Final = re.compile(r"python[\d.]*")
 PLAIN_OPTION: Final = re.compile(r"-[bBOqsu]+|-[WX].+")
+OPTIONS_WITH_VALUE: Final = ("-W", "-X")
 END_SECONDS: Final = 2.0
 
 
@@ -32,15 +33,17 @@ def split_command(command: Sequence[str]) -> tuple[list[str], int]:
     if not PYTHON.fullmatch(Path(command[0]).name):
         with Path(shutil.which(command[0]) or command[0]).open("rb") as script:
             first_line = script.readline(1024).decode(errors="replace")
-        words = first_line[2:].split()
+        words = first_line.removeprefix("#!").split()
         if not first_line.startswith("#!") or not any(PYTHON.fullmatch(Path(word).name) for word in words):
             raise refusal
         return words, 0
     start = 1
-    while start < len(command) and (PLAIN_OPTION.fullmatch(command[start]) or command[start] in ("-W", "-X")):
-        start += 2 if command[start] in ("-W", "-X") else 1
+    while start < len(command) and (PLAIN_OPTION.fullmatch(command[start]) or command[start] in OPTIONS_WITH_VALUE):
+        start += 2 if command[start] in OPTIONS_WITH_VALUE else 1
     program = command[start:]
-    if not program or (program[0].startswith("-") and (program[0] != "-m" or len(program) == 1)):
+    is_file = len(program) > 0 and not program[0].startswith("-")
+    is_module = len(program) > 1 and program[0] == "-m"
+    if not (is_file or is_module):
         raise refusal
     return list(command[:start]), start
 
@@ -49,7 +52,7 @@ class Launcher:
     """The process that forks the instances. All end when their sockets close, so none outlives logproof."""
 
     def __init__(self, application: Application) -> None:
-        python, self._start = split_command(application.command)
+        python, self._program_index = split_command(application.command)
         environment = {**os.environ, **application.environment, "PYTHONUNBUFFERED": "1", "PYTHONHASHSEED": "0"}
         self.is_warm = False
         """Whether the launcher has imported the libraries of the application."""
@@ -60,9 +63,9 @@ class Launcher:
 
     def arguments_of(self, command: Sequence[str]) -> list[str]:
         """The file or `-m` and the module, and what follows."""
-        if self._start == 0:
+        if self._program_index == 0:
             return [shutil.which(command[0]) or command[0], *command[1:]]
-        return list(command[self._start :])
+        return list(command[self._program_index :])
 
     def fork(self) -> socket.socket:
         """The socket of a new process."""

@@ -27,7 +27,7 @@ LATENCIES_MAX: Final = (0.002, 0.02, 0.1)
 """A run has a fast, a usual or a slow network."""
 SECONDS_MAX: Final = 4 * 3600.0
 REAL_SECONDS_MAX: Final = 120.0
-"""A process ends itself much sooner if it does not yield, unless it is in C."""
+"""How long a process may run without yielding. It ends itself much sooner, unless it is stuck in C code."""
 STARTS_MAX: Final = 100_000
 
 
@@ -85,7 +85,7 @@ class VirtualTime:
             "output": str(output),
             "ports": [port for _, port in listeners.endpoints.addresses],
             "seed": seed,
-            "timing": seed if self.world.seed else 0,
+            "timing": seed if self.world.seed else 0,  # with 0, nothing is delayed
             "is_debugged": self.is_debugged,
             "reports_modules": not self.launcher.is_warm,
         }
@@ -127,7 +127,7 @@ class SimulatedProcess:
         self._wake()
 
     def send_signal(self, number: int) -> None:
-        """Take SIGSTOP or SIGCONT."""
+        """Pause the process at SIGSTOP, and resume it at SIGCONT."""
         self._is_paused = number == signal.SIGSTOP
         self._wake()
 
@@ -154,7 +154,7 @@ class SimulatedProcess:
             self._wake()
 
     def _run(self) -> None:
-        """Let it run until it waits."""
+        """Let the process run until it waits."""
         if self.exit_code is not None or self._is_paused:
             return
         if (down := self._listeners.endpoints.cluster.down) != self._down:
@@ -170,11 +170,11 @@ class SimulatedProcess:
         except OSError:
             self.start_killing()
             return
-        for item in items:
-            self._take(*item)
+        for kind, number, data in items:
+            self._handle_item(kind, number, data)
         self._alarm = self._loop.call_at(deadline, self._run) if deadline < inf else None
 
-    def _take(self, kind: int, number: int, data: bytes) -> None:
+    def _handle_item(self, kind: int, number: int, data: bytes) -> None:
         if kind == Kind.DATA:
             text = f"{self._name} writes {len(data)} bytes to its connection {number + 1}"
             self._runtime.trace.append(Step(self._loop.time(), text))
@@ -198,6 +198,6 @@ class SimulatedProcess:
         self.exit_code = code
         with self._channel.connection as connection, suppress(OSError):
             connection.shutdown(socket.SHUT_WR)
-            connection.recv(1)  # it has closed its files then
+            connection.recv(1)  # wait for the end of the channel, which the process closes after its files
         for send in self._connections:
             send(END)

@@ -32,9 +32,9 @@ LONG_SECONDS: Final = (50.0, 130.0, LONG_OUTAGE_SECONDS)
 AWAY_SECONDS: Final = (0.3, 3.0, 12.0, 50.0, 130.0)
 """The last three outlast the timeouts of aiokafka's sessions (10 s), requests (40 s) and transactions (60 s)."""
 WORK_SHARES: Final = (0.25, 0.5, 1.0, 1.5)
-SHARING: Final = (Fault("two instances", Point("Fetch", 1)),)
+TWO_INSTANCES: Final = (Fault("two instances", Point("Fetch", 1)),)
 KIND_SHARE_MIN: Final = 0.025
-WEIGHT: Final = 1 << 20
+WEIGHT_SCALE: Final = 1 << 20
 
 
 class Schedule(NamedTuple):
@@ -59,12 +59,12 @@ class Schedules:
         for scenarios, share in ((likeliest, 1), (usual, 6), (thorough, 2), (list(timed_scenarios(baseline)), 3)):
             for scenario in scenarios:
                 if not has_one_instance or kind_of(scenario) != "two instances":
-                    weights[scenario] += 1 + round(share * WEIGHT / len(scenarios))
+                    weights[scenario] += 1 + round(share * WEIGHT_SCALE / len(scenarios))
         raise_rare_kinds(weights)
         self.scenarios: list[Scenario] = [(), *weights]
         self._weights = list(weights.values())
-        self._rounds = max(min(ROUNDS, baseline.habits.rounds - 1), 1)
-        self._can_share = not has_one_instance and SHARING[0].is_possible(traits)
+        self._rounds = max(min(ROUNDS, baseline.habits.rounds - 1), 1)  # a last round has no faults
+        self._can_share = not has_one_instance and TWO_INSTANCES[0].is_possible(traits)
         self._versions = (2, 1) if "transactions of version 2" in traits else (2,)
 
     def draw(self, choices: Choices) -> tuple[Schedule, list[list[Scenario]]]:
@@ -94,7 +94,7 @@ class Schedules:
         if len(parts) == 2 and not go_together(*parts):
             parts.pop()
         if self._can_share and choices.happens(f"two instances in round {number}", once_in=6):
-            parts.append(SHARING)
+            parts.append(TWO_INSTANCES)
         return parts
 
 
@@ -110,15 +110,16 @@ def timed_scenarios(baseline: Baseline) -> Iterator[Scenario]:
 
 
 def some_faults(choices: Choices, scenario: Scenario, label: str) -> Scenario:
-    """A seed nearly always takes all faults of a scenario. Shrinking can leave each one out."""
+    """Draw which faults of a scenario happen: nearly always all, but shrinking can leave each one out."""
     if len(scenario) == 1:
         return scenario
+    weights = (1, WEIGHT_SCALE)  # of leaving a fault out, and of keeping it
     numbered = enumerate(scenario, 1)
-    return tuple(fault for number, fault in numbered if choices.choose(2, f"{label}, part {number}", (1, WEIGHT)))
+    return tuple(fault for number, fault in numbered if choices.choose(2, f"{label}, part {number}", weights))
 
 
 def shorten_outage(scenario: Scenario) -> Scenario:
-    """Clients retry all through an outage of minutes, which takes the CPU of many runs. So most runs have none."""
+    """Shorten the outages of minutes. Clients retry all through them, which takes the CPU of many runs."""
     return tuple(
         fault._replace(seconds=SHORT_SECONDS) if fault.seconds in LONG_SECONDS else fault for fault in scenario
     )
@@ -135,7 +136,10 @@ def raise_rare_kinds(weights: Counter[Scenario]) -> None:
 
 
 def go_together(first: Sequence[Fault], second: Sequence[Fault]) -> bool:
-    """A request gets the faults of one scenario. One fault lasts at a time, and none meets an aborted input."""
+    """Whether two scenarios can share a round.
+
+    A request gets the faults of one scenario. One fault lasts at a time, and none meets an aborted input.
+    """
     actions = [fault.action for fault in (*first, *second)]
     if "aborted input" in actions or sum(action in LASTING for action in actions) > 1:
         return False

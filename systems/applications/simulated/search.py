@@ -52,8 +52,12 @@ def simulate_application(
         raise UserError(f"seeds {seeds}: must be 1 or more, and below 2^62")
     if seed is not None and not 0 <= seed < SEED_MAX:
         raise UserError(f"seed {seed}: must be 0 or more, and below 2^62")
-    usual = DEEP_SEEDS if options.is_thorough else SEEDS
-    count = seeds or (usual if seed is None else 1)
+    if seeds is not None:
+        count = seeds
+    elif seed is not None:
+        count = 1
+    else:
+        count = DEEP_SEEDS if options.is_thorough else SEEDS
     first = seed or 0
     with open_search(application, task, options) as searcher:
         if searcher.learn():
@@ -107,7 +111,7 @@ class SimulatedSearcher:
         """Run without faults. Returns whether faults can show more."""
         search = self.search
         self.options.progress(search, "a run without faults")
-        rounds = max(ROUNDS, len(self.script.rounds) if self.script else 0) + 1
+        rounds = max(ROUNDS, len(self.script.rounds) if self.script else 0) + 1  # and a last one without faults
         baseline = search.baseline = self.trials.learn(rounds)
         search.doubt = baseline.doubt
         search.notes |= {f"without a fault, the brokers refused {refusal}": None for refusal in baseline.refusals}
@@ -115,7 +119,7 @@ class SimulatedSearcher:
             return False
         if baseline.outcome.violation is not None and self.script is None:
             self.script = baseline.outcome.script
-            if (failure := self.failure_of(0, first_alternatives())) is None:
+            if (failure := self.failure_of(seed=0, choices=first_alternatives())) is None:
                 search.doubt = "it was stuck without a fault, but not for long; raise --patience"
             else:
                 self.confirm(failure)
@@ -169,8 +173,10 @@ class SimulatedSearcher:
             self.count(seed)
             if failure is not None and self.cause(self.latest.result) not in self.causes:
                 self.examine(failure)
-            elif number % REPEATED_EVERY == 0 and (difference := self.trials.difference_from(self.latest)):
-                raise NoVerdict(f"with seed {seed}, {difference}")
+            elif number % REPEATED_EVERY == 0:
+                difference = self.trials.difference_from(self.latest)
+                if difference:
+                    raise NoVerdict(f"with seed {seed}, {difference}")
             if search.findings and not self.options.keeps_going:
                 return
         if self.script is None:

@@ -65,14 +65,14 @@ class Trials:
 
     def learn(self, rounds: int) -> Baseline:
         """Run without faults. A first start shows which libraries all later processes can share."""
-        first_start = VirtualTime(self._launcher, 0)
+        first_start = VirtualTime(self._launcher, seed=0)
         self._run(first_start, Trial.start)
         self._modules = first_start.modules
         self._launcher.preload(self._modules)
         play = partial(baseline_with_places, rounds=rounds)
-        baseline = self._run(VirtualTime(self._launcher, 0), play)
+        baseline = self._run(VirtualTime(self._launcher, seed=0), play)
         if self._task.expect != "input":  # outputs must not depend on the time, or on random numbers
-            baseline = agreed(baseline, self._run(VirtualTime(self._launcher, 1), play))
+            baseline = agreed(baseline, self._run(VirtualTime(self._launcher, seed=1), play))
         if baseline.outcome.violation is None:
             self._habits = baseline.habits
         else:
@@ -82,7 +82,9 @@ class Trials:
     def play(self, schedule: Schedule, *, is_patient: bool = True, is_debugged: bool = False) -> Run:
         """Play a schedule. A last round without faults shows that the application still works."""
         runtime = VirtualTime(self._launcher, schedule.timing, is_debugged=is_debugged)
-        rounds = schedule.script.rounds
+        rounds = list(schedule.script.rounds)
+        if len(rounds) < self._habits.rounds:
+            rounds.append(())
 
         async def play_rounds(trial: Trial) -> Run:
             if is_patient:
@@ -91,7 +93,7 @@ class Trials:
             if doubt := doubt_before_input(trial):
                 raise NoVerdict(doubt)
             happened = []
-            for scenario in (*rounds, ())[: max(self._habits.rounds, len(rounds))]:
+            for scenario in rounds:
                 violation = await trial.play(scenario)
                 happened.append(tuple(trial.injector.happened))
                 if violation is not None:
@@ -112,8 +114,9 @@ class Trials:
 
     def _run(self, runtime: VirtualTime, play: Callable[[Trial], Awaitable[T]], script: Script = NO_FAULTS) -> T:
         async def run_trial() -> T:
-            arguments = self._application, self._task, self._habits
-            async with open_trial(*arguments, script=script, keep=self._keep, runtime=runtime) as trial:
+            async with open_trial(
+                self._application, self._task, self._habits, script=script, keep=self._keep, runtime=runtime
+            ) as trial:
                 return await play(trial)
 
         return runtime.run(run_trial())

@@ -1,4 +1,4 @@
-"""Plays schedules in other processes, ahead of the search. It takes them in order, so its result stays the same."""
+"""Plays schedules in other processes, ahead of the search. The runs come in order, so the result is the same."""
 
 from __future__ import annotations
 
