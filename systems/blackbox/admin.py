@@ -109,7 +109,7 @@ class Admin:
         return f"t-0 starts at {start}"
 
     def now(self) -> str:
-        """End the old records of a script with a cleanup. The next one begins a segment, so that they can go."""
+        """Give later records the present time. The next one begins a segment, so that a cleanup can remove old ones."""
         self.stage.time_ms = epoch_ms()
         return "later records have the present time"
 
@@ -123,23 +123,23 @@ class Admin:
             write.may_be_removed |= write.record.timestamp < epoch_ms() - HOUR_MS
         return self._await_cleanup("expire", "removed by retention")
 
-    def _await_cleanup(self, cleanup: str, done: str) -> str:
+    def _await_cleanup(self, cleanup: str, participle: str) -> str:
         stage = self.stage
         old_names = {write.name for write in self.stage.oracle.writes_to(0) if write.state == "committed"}
         if stage.oracle.cleanup != cleanup or len(old_names) < 3:
-            raise Skipped(f"there is nothing to be {done}")
+            raise Skipped(f"there is nothing to be {participle}")
         self.now()
         producer = Producer(stage, "plain")
         producer.deliver(None, producer.build(None, 0, ({"key": b"last"},)))
         seconds = CLEANUP_PATIENCES * stage.settle
         for _ in stage.cluster.attempts(seconds):
-            fetched = stage.eventually(partial(self.reader.look, 0))
+            fetched = stage.eventually(partial(self.reader.check_partition, 0))
             if removed_names := old_names - set(map(name_of, fetched.records)):
                 stage.oracle.log_starts[0] = fetched.start
-                return f"{' '.join(sorted(removed_names))} {done}"
+                return f"{' '.join(sorted(removed_names))} {participle}"
         if omitted := " or ".join(stage.omitted_settings):
-            raise Unsupported(f"{omitted} in CreateTopics, without which nothing was {done}")
-        raise Skipped(f"nothing was {done} in {seconds:.0f} s; let the broker clean its logs more often")
+            raise Unsupported(f"{omitted} in CreateTopics, without which nothing was {participle}")
+        raise Skipped(f"nothing was {participle} in {seconds:.0f} s; let the broker clean its logs more often")
 
     def recreate(self) -> str:
         """Delete the topic, and create one of the same name."""
@@ -150,7 +150,8 @@ class Admin:
         fields = deletion_of([stage.topic])
         unknown = ErrorCode.unknown_topic_or_partition
         error = error_of(stage.client.send_request(CONTROLLER, "DeleteTopics", fields, final=[unknown]))
-        if error and not (error == unknown and stage.client.copies > 1):
+        is_deleted_by_earlier_copy = error == unknown and stage.client.copies > 1
+        if error and not is_deleted_by_earlier_copy:
             raise Stuck(f"DeleteTopics is refused with {error_name(error)}", error)
         stage.create_topic()
         stage.client.routes.clear()

@@ -9,20 +9,20 @@ from typing import Final
 from logproof.systems.blackbox.steps import Script, text_of
 
 RESTART: Final = "(kill|stop)"
-REAL: Final = {"a real client": "librdkafka"}
-OF_REPLICAS: Final = dict.fromkeys(("power failure", "races between nodes", "too few replicas in sync"))
+REAL_CLIENT: Final = {"a real client": "librdkafka"}
+UNTRIED_REPLICATION: Final = dict.fromkeys(("power failure", "races between nodes", "too few replicas in sync"))
 # fmt: off
 ASPECTS: Final[Mapping[str, Mapping[str, str | None]]] = {
     "LOG-1": {
         "retried writes": "-response", "concurrent producers": "race", "each version of Produce and Fetch": "versions",
-        "acks=0": "no-acks", "requests for several topics": "busy topics", **REAL, "added partitions": None,
+        "acks=0": "no-acks", "requests for several topics": "busy topics", **REAL_CLIENT, "added partitions": None,
     },
     "LOG-2": {
         "concurrent producers": "race", "requests in flight": "busy plain", "fetches with a small limit": "reread",
-        "fetches that wait, in a session": "follow", **REAL, "fetches from followers": None,
+        "fetches that wait, in a session": "follow", **REAL_CLIENT, "fetches from followers": None,
     },
     "LOG-4": {
-        "records after a restart": RESTART, "a kill during a write": "@kill", **REAL, "power failure": None,
+        "records after a restart": RESTART, "a kill during a write": "@kill", **REAL_CLIENT, "power failure": None,
         "logs of many segments": None,
     },
     "LOG-5": {
@@ -43,9 +43,12 @@ ASPECTS: Final[Mapping[str, Mapping[str, str | None]]] = {
         "batches of many records": "bulk", "wrong checksums": "corrupt", "max.message.bytes": None,
     },
     "REP-1": {
-        "failovers": "kill|pause", "leaders that are cut off": "isolate;", "diverging logs": "stall", **OF_REPLICAS,
+        "failovers": "kill|pause", "leaders that are cut off": "isolate;", "diverging logs": "stall",
+        **UNTRIED_REPLICATION,
     },
-    "REP-2": {"reads before a failover": "read.*(kill|pause)", "reads while followers lag": "stall", **OF_REPLICAS},
+    "REP-2": {
+        "reads before a failover": "read.*(kill|pause)", "reads while followers lag": "stall", **UNTRIED_REPLICATION,
+    },
     "REP-5": {
         "fetches of an old epoch": "stale-fetch", "writes to a former leader": "stale-send",
         "stale requests of nodes": None,
@@ -71,7 +74,7 @@ ASPECTS: Final[Mapping[str, Mapping[str, str | None]]] = {
         "members that join and leave": "leave", "a crashed classic member": "classic-. crash",
         "a crashed static member": "static-. crash", "a crashed member of KIP-848 (--deep)": "consumer-. crash",
         "a crash after the coordinator's restart": "stop.*crash", "a rebalance with a crashed member": "respawn",
-        "heartbeats beyond a session": "classic-. idle", "another assignor": "switch", **REAL,
+        "heartbeats beyond a session": "classic-. idle", "another assignor": "switch", **REAL_CLIENT,
         "a live member that never rejoins": None, "added partitions": None, "patterns": None,
         "subscriptions to several topics": None,
     },
@@ -80,13 +83,13 @@ ASPECTS: Final[Mapping[str, Mapping[str, str | None]]] = {
         "commits during a rebalance": "in-rebalance", "several offsets with metadata": "commit-both",
         "commits from outside a live group": "outside-commit", "several groups": "other-group",
         "several topics": "other-topic", "the list of all offsets": "all-offsets",
-        "offsets after a restart": RESTART, **REAL, "the expiry of offsets": None,
+        "offsets after a restart": RESTART, **REAL_CLIENT, "the expiry of offsets": None,
         "faults while a coordinator loads": None,
     },
     "OFF-5": {"a topic that is created anew": "recreate", "a deletion while the coordinator is down": None},
     "TXN-1": {
         "retries": "retry", "gaps": "skip", "requests in flight": "busy", "raised epochs": "bump",
-        "retries after a restart": f"{RESTART}.*retry", "new producers after a restart": "init", **REAL,
+        "retries after a restart": f"{RESTART}.*retry", "new producers after a restart": "init", **REAL_CLIENT,
         "sequences that wrap around": None,
     },
     "TXN-2": {
@@ -95,7 +98,7 @@ ASPECTS: Final[Mapping[str, Mapping[str, str | None]]] = {
     },
     "TXN-3": {
         "aborts": "abort", "several aborts in a fetch": "abort;.*abort;", "overlapping transactions": "txn2?-b",
-        "transactions across a restart": RESTART, **REAL, "races with markers": None,
+        "transactions across a restart": RESTART, **REAL_CLIENT, "races with markers": None,
     },
     "TXN-4": {
         "aborted offsets": "abort", "offsets of former owners": "stale-offsets", "offsets across a restart": RESTART,

@@ -33,7 +33,7 @@ from logproof.systems.wire.codec import (
 
 Address = tuple[str, int]
 Route = tuple[str, str, int]
-"""Who gets a request: ("leader", topic, partition), ("coordinator", key, type), ("broker", "", id), or these two."""
+"""A recipient: ("leader", topic, partition), ("coordinator", key, type), ("broker", "", id), ANY, CONTROLLER."""
 ANY: Final[Route] = "any", "", 0
 CONTROLLER: Final[Route] = "controller", "", 0
 Strike = Callable[[Callable[[], object]], None]
@@ -86,7 +86,7 @@ class WrongApiVersions(Stuck):
 
 
 class OutOfOrder(Stuck):
-    """A response on a connection is not that to the oldest request."""
+    """A response on a connection does not belong to the oldest request."""
 
 
 @dataclass(slots=True)
@@ -247,10 +247,11 @@ class Client:
         fault: str | Strike = "",
     ) -> Fields:
         """The first response that has no error, or one that is `final` or not retriable."""
-        version = self.version(api) if version is None else version
+        if version is None:
+            version = self.version(api)
         copies = 0
         if callable(fault) or (fault and self.locate(route) != self.cluster.avoided):
-            response = self._send_with_fault(route, (api, version, fields), fault)
+            response = self._send_with_fault(route, api, version, fields, fault)
             copies = 2 if fault == "delay-response" else 1  # a delayed response makes the client retry
             if response is not None and (error_of(response) not in RETRIABLE or error_of(response) in final):
                 self._note_outcome(api, version, error_of(response))
@@ -272,7 +273,7 @@ class Client:
                 if isinstance(failure, Malformed) and api == "ApiVersions":
                     raise WrongApiVersions(f"the response to ApiVersions {version} is wrong: {failure}") from None
                 if isinstance(failure, ConnectionError) and not isinstance(failure, ConnectionRefusedError):
-                    self._note_outcome(api, version, None)
+                    self._note_outcome(api, version, error=None)
                 problem = Stuck(f"{api} fails: {failure}")
                 self._failures += 1
                 self.close()
@@ -287,9 +288,9 @@ class Client:
             self.dialogue.refused[api, version] = error
 
     def pipeline(self, route: Route, requests: Sequence[tuple[str, Fields]]) -> list[Fields]:
-        """Send requests at once on one connection, without retries. Returns the responses up to its end.
+        """Send requests at once on one connection, without retries. Returns the responses until it closes.
 
-        Produce with acks=0 has none.
+        Produce with acks=0 has no response.
         """
         frames = bytearray()
         awaited = []
@@ -316,23 +317,24 @@ class Client:
             self.close()
         return responses
 
-    def _send_with_fault(self, route: Route, request: tuple[str, int, Fields], fault: str | Strike) -> Fields | None:
+    def _send_with_fault(
+        self, route: Route, api: str, version: int, fields: Fields, fault: str | Strike
+    ) -> Fields | None:
         """Send a request on a connection of its own. Returns the response that the client gets, if there is one."""
         address = self.locate(route)
         headers = []
         with suppress(OSError, Malformed), self.cluster.connect(address, self.cluster.response_seconds) as connection:
             if callable(fault):
-                fault(lambda: headers.append(send(connection, *request)))
+                fault(lambda: headers.append(send(connection, api, version, fields)))
                 return receive(connection, headers[0]) if headers else None
-            header = send(connection, *request)
+            header = send(connection, api, version, fields)
             response = None
             if fault == "delay-response":
-                response = receive(self.connection(address), send(self.connection(address), *request))
+                response = receive(self.connection(address), send(self.connection(address), api, version, fields))
             receive(connection, header)
             return response
         self.close()
         if not callable(fault):
-            api, _, _ = request
             raise Stuck(f"{api} gets no response that could be lost or delayed")
         return None
 

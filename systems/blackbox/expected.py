@@ -51,7 +51,7 @@ class Entry(NamedTuple):
         return not self.steps and self.guarantee in VISIBLE
 
     def is_about(self, script: Script) -> bool:
-        """Whether a script has its steps, in their order. A fault alone also stands for one at a request."""
+        """Whether a script has the entry's steps in order. A fault alone also stands for one at a request."""
         rest = iter(script)  # shared by all steps, so each search continues after the previous match
         return all(any(wanted in (step, Step(fault=step.fault)) for step in rest) for wanted in self.steps)
 
@@ -98,7 +98,8 @@ def read_entry(line: str, place: str) -> Entry:
     is_rare = len(all_words) > 1 and all_words[-1] == "sometimes"
     head, _, steps = (text.removesuffix("sometimes") if is_rare else text).partition(" in ")
     name, *words = words_of(head)
-    name = name if name in (RANDOM, PROTOCOL) else name.upper()
+    if name not in (RANDOM, PROTOCOL):
+        name = name.upper()
     if name not in (*VISIBLE, RANDOM, PROTOCOL):
         names = ", ".join((*VISIBLE, RANDOM, PROTOCOL))
         raise UserError(f"{place}: {printable(line.strip()[:60])!r} must begin with one of {names}")

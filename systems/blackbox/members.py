@@ -49,6 +49,7 @@ class Group:
         return self.protocol
 
     def _member(self, name: str) -> Member:
+        """The member of a name, after a heartbeat has shown that the group is still stable."""
         self.heartbeat(name)
         return self.members[name]
 
@@ -89,7 +90,9 @@ class Group:
             while self.protocol is not None and not is_over.wait(SILENCE_SECONDS / 6):
                 for member in self.members.values():
                     with suppress(Stuck, Violated):
-                        member.heard = member.heard if self.protocol.beat(member) else now()
+                        error = self.protocol.beat(member)
+                        if not error:
+                            member.heard = now()
 
         with ThreadPoolExecutor(1) as pool:
             pool.submit(beat)
@@ -139,7 +142,8 @@ class Group:
         generation = survivor.generation
         seconds = protocol.session_ms / 1000 + self.stage.settle
         for _ in self.stage.cluster.attempts(seconds):
-            if protocol.beat(survivor) or survivor.generation != generation:
+            error = protocol.beat(survivor)
+            if error or survivor.generation != generation:
                 return self._change(name, None)
         problem = f"{name} is still a member after {seconds:.0f} s, and its session was {protocol.session_ms // 1000} s"
         raise Violated("never_expired", problem, GROUP)
@@ -265,7 +269,8 @@ class Group:
         response = stage.client.send_request(stage.coordinator(), "OffsetCommit", stage.offset_fields(0, offset))
         if error := error_of(response):
             return f"refused with {error_name(error)}"
-        if self._protocol_of(name).beat(member):
+        heartbeat_error = self._protocol_of(name).beat(member)
+        if heartbeat_error:
             stage.oracle.commit(0, offset, is_certain=True)
             raise Skipped(f"{name} may have expired before the commit")
         problem = f"a commit without a generation is accepted while {name} is a member"

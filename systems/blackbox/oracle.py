@@ -106,7 +106,7 @@ class Transaction:
     offsets: dict[int, tuple[int, int]] = field(default_factory=dict)
     """For each partition, the offset, and how many commits had taken effect before it was sent."""
     passed_over: str = ""
-    """A record that a reader went past while it was open. That is right if the broker has aborted it."""
+    """A record that a reader went past while the transaction was open. That is right only if it was aborted."""
 
 
 @dataclass(eq=False, slots=True)
@@ -150,12 +150,13 @@ class Register:
     allowed: set[int] = field(default_factory=lambda: {NO_OFFSET})
     commits: int = 0
     faults: int = 0
+    """The number of faults before the last commit."""
     rule: str = "wrong_offset"
     """The property that another value violates."""
 
 
 def name_of(record: Record) -> str:
-    """The first word of its value, or else of its first header. It is different for each write."""
+    """The first word of a record's value, or else of its first header. It is different for each write."""
     text = record.value or next((value for _, value in record.headers if value), b"")
     return text[:20].decode(errors="replace").partition(" ")[0]
 
@@ -257,8 +258,9 @@ class Oracle:
             raise Violated("read_beyond_high_watermark", problem, place)
         for write in filter(self.must_stay, self.writes_to(partition)):
             offsets = [offset for offset, name in stored.items() if name == write.name]
-            is_passed = not is_whole and (write.offset is None or write.offset < fetched.start)
-            if not (is_passed or write.offset in offsets or (write.offset is None and offsets)):
+            is_before_start = not is_whole and (write.offset is None or write.offset < fetched.start)
+            is_in_place = bool(offsets) if write.offset is None else write.offset in offsets
+            if not (is_before_start or is_in_place):
                 description = (
                     f"{write.name} was {'acknowledged' if write.is_acknowledged else 'read'} at {write.offset}"
                 )
@@ -273,7 +275,8 @@ class Oracle:
         for offset, name in stored.items():
             write = self.writes[name]
             write.is_read = True
-            write.offset = offset if write.offset is None else write.offset
+            if write.offset is None:
+                write.offset = offset
 
     def check_committed(self, partition: int, fetched: Fetched) -> None:
         """Check what read_committed returns, after `check_log` has passed."""
@@ -339,15 +342,20 @@ class Oracle:
         allowed = {offset} if is_certain else {offset, *old.allowed}
         self.registers[partition] = Register(allowed, old.commits + 1, len(self.faults), rule)
 
+    def _transactions_by_offset(self, partition: int) -> dict[int, Transaction]:
+        """The transactions that have sent an offset of a partition, by that offset."""
+        by_offset = {}
+        for transaction in self.transactions:
+            if partition in transaction.offsets:
+                offset, _ = transaction.offsets[partition]
+                by_offset[offset] = transaction
+        return by_offset
+
     def check_offset(self, partition: int, reported: int | None, *, is_stable: bool) -> None:
         """Check a response to OffsetFetch, which may ask for stable offsets. None is UNSTABLE_OFFSET_COMMIT."""
         register = self.registers[partition]
         place = Place("t", partition, "g")
-        staged = {
-            transaction.offsets[partition][0]: transaction
-            for transaction in self.transactions
-            if partition in transaction.offsets
-        }
+        staged = self._transactions_by_offset(partition)
         pending = [transaction for transaction in staged.values() if transaction.state == "open"]
         if reported is None:
             if not any(transaction.offsets and transaction.state == "open" for transaction in self.transactions):

@@ -9,9 +9,9 @@ from collections.abc import Sequence
 from typing import Final
 
 from logproof.systems.blackbox.client import RETRIABLE, OutOfOrder, Stuck, error_name, error_of, first
-from logproof.systems.blackbox.oracle import Violated
+from logproof.systems.blackbox.oracle import NO_OFFSET, Violated
 from logproof.systems.blackbox.producers import FORGOTTEN, LARGE_BYTES, Producer, Sent
-from logproof.systems.blackbox.readers import LATEST, Reader
+from logproof.systems.blackbox.readers import LATEST, UNCOMMITTED, Reader
 from logproof.systems.blackbox.stage import Skipped, Stage, Unsupported
 from logproof.systems.wire.codec import Fields
 
@@ -81,13 +81,13 @@ class BusyClient:
         """Write to t-0 with acks=0, and then with acks=all. A broker that refuses the first closes the connection."""
         producer = self._plain
         producer.send(0)
-        silent = producer.build(None, 0)
-        last = producer.build(None, 0)
+        silent = producer.build(session=None, partition=0)
+        last = producer.build(session=None, partition=0)
         requests = [("Produce", producer.request_of([silent], acks=0)), ("Produce", producer.request_of([last]))]
         (response,) = self._pipeline(requests)
         if error := error_of(response):
             raise Skipped(f"Produce is refused with {error_name(error)}")
-        producer.acknowledge(silent.writes, -1)
+        producer.acknowledge(silent.writes, NO_OFFSET)
         producer.acknowledge(last.writes, first(response, "responses", "partition_responses")["base_offset"])
         return f"{silent} with acks=0, and then {last}"
 
@@ -111,12 +111,12 @@ class BusyClient:
         producers = self._plain, Producer(other, "plain")
         for producer in producers:
             producer.send(0)
-        batches = {producer: producer.build(None, 0) for producer in producers}
+        batches = {producer: producer.build(session=None, partition=0) for producer in producers}
         one, two = (producer.request_of([sent]) for producer, sent in batches.items())
         stage.client.require(route, "Produce", one | {"topic_data": one["topic_data"] + two["topic_data"]})
         for producer, sent in batches.items():
             sent.writes[0].copies = stage.client.copies
-            producer.acknowledge(sent.writes, -1)
+            producer.acknowledge(sent.writes, NO_OFFSET)
         for producer in producers:
             Reader(producer.stage).read()
         stage.eventually(lambda: self._fetch_together(Reader(stage), Reader(other)))
@@ -132,5 +132,5 @@ class BusyClient:
             part = parts.get(reader.stage.topic) or parts.get(reader.stage.described.get("topic_id"))
             if part is None:
                 raise Violated("fetch_stalls", "a fetch of two topics leaves one out", may_pass=True)
-            records, _ = reader.records_in(first(part, "partitions"), 0, 0)
+            records, _ = reader.records_in(first(part, "partitions"), position=0, isolation=UNCOMMITTED)
             reader.stage.oracle.check_records(0, records)

@@ -17,24 +17,26 @@ from logproof.checkers.host.clock import epoch_ms
 from logproof.model.log.records import batch
 from logproof.model.log.records.record import Record
 from logproof.systems.blackbox.client import ANY, RETRIABLE, Client, Stuck, error_name, error_of, first
-from logproof.systems.blackbox.oracle import Transaction, Violated, Write
+from logproof.systems.blackbox.oracle import NO_OFFSET, Transaction, Violated, Write
 from logproof.systems.blackbox.readers import UNCOMMITTED, Reader
 from logproof.systems.blackbox.stage import Skipped, Stage, Unsupported
 from logproof.systems.wire.codec import ErrorCode, Fields
 
 TIMEOUTS_MS: Final = 300_000, 60_000
 """The transaction timeout, and the fallback for a broker that refuses it."""
+ACKS_ALL: Final = -1
 RACE_PRODUCERS = 5
 RACE_BATCHES = 30
 LARGE_BYTES: Final = 100_000
 BULK_RECORDS: Final = 300
 """Enough records that their offset deltas and their count need more than one byte."""
-ODD: Final[Sequence[Mapping[str, Any]]] = (
+ODD_RECORDS: Final[Sequence[Mapping[str, Any]]] = (
     {"value": b""}, {"value": None}, {"key": b""}, {"key": None}, {"headers": ()}, {"key": bytes(range(256))},
     {"headers": (("h", None), ("h", b""), ("", b"v"), ("\xe9", b"\xff"))},
 )  # fmt: skip
 """How records differ from the usual one, in ways that brokers confuse."""
 FORGOTTEN: Final = ErrorCode.out_of_order_sequence_number, ErrorCode.unknown_producer_id
+"""The errors of a broker that has lost track of a producer's sequence numbers."""
 
 
 class Sent(NamedTuple):
@@ -62,7 +64,7 @@ class Session:
 
 
 class Producer:
-    """One of the kind `plain` or `idempotent`, or the part of a transactional one that sends batches."""
+    """A producer of the kind `plain` or `idempotent`, or the part of a transactional one that sends batches."""
 
     def __init__(self, stage: Stage, kind: str, transactional_id: str | None = None) -> None:
         self.stage = stage
@@ -102,12 +104,12 @@ class Producer:
         return Sent(writes, batch.encode(replace(whole, is_transactional=self.transactional_id is not None)))
 
     def produce(
-        self, sent: Sent, other: Client | None = None, final: Collection[int] = (), acks: int = -1
+        self, sent: Sent, other: Client | None = None, final: Collection[int] = (), acks: int = ACKS_ALL
     ) -> tuple[int, int]:
         """Send a batch, and return its error and offset. An `other` client, of another thread, meets no fault."""
         return self._produce([sent], other, final, acks)[0]
 
-    def request_of(self, batches: Sequence[Sent], acks: int = -1) -> Fields:
+    def request_of(self, batches: Sequence[Sent], acks: int = ACKS_ALL) -> Fields:
         """The fields of Produce."""
         data = [{"index": sent.writes[0].partition, "records": sent.data} for sent in batches]
         topics = [self.stage.topic_fields() | {"partition_data": data}]
@@ -118,11 +120,11 @@ class Producer:
         try:
             self.stage.oracle.acknowledge(writes, offset)
         except Violated:
-            self.stage.eventually(partial(Reader(self.stage).look, writes[0].partition))
+            self.stage.eventually(partial(Reader(self.stage).check_partition, writes[0].partition))
             raise
 
     def _produce(
-        self, batches: Sequence[Sent], other: Client | None = None, final: Collection[int] = (), acks: int = -1
+        self, batches: Sequence[Sent], other: Client | None = None, final: Collection[int] = (), acks: int = ACKS_ALL
     ) -> list[tuple[int, int]]:
         stage = self.stage
         client = other or self.stage.client
@@ -141,7 +143,8 @@ class Producer:
                 write.copies += client.copies - 1
             error = error_of(parts[index])
             is_recognized_retry = error == ErrorCode.duplicate_sequence_number and sent.writes[0].copies > 1
-            results.append((0 if is_recognized_retry else error, -1 if error else parts[index]["base_offset"]))
+            offset = NO_OFFSET if error else parts[index]["base_offset"]
+            results.append((0 if is_recognized_retry else error, offset))
         return results
 
     def deliver(self, session: Session | None, *batches: Sent) -> str:
@@ -235,7 +238,7 @@ class Producer:
     def odd(self) -> str:
         """Write records to t-0 whose parts are empty, null, repeated, binary or large."""
         large = f"r{len(self.stage.oracle.writes) + 1} ".encode().ljust(LARGE_BYTES, b"\xff")
-        return self.deliver(None, self.build(None, 0, ({"value": large}, *ODD)))
+        return self.deliver(None, self.build(None, 0, ({"value": large}, *ODD_RECORDS)))
 
     def versions(self) -> str:
         """Write a batch to t-1 with each version of Produce."""
@@ -260,7 +263,7 @@ class Producer:
 
     def acks(self, count: int) -> str:
         """Send a batch to t-0 with acks=1. It may be lost until somebody has read it."""
-        sent = self.build(None, 0)
+        sent = self.build(session=None, partition=0)
         error, offset = self.produce(sent, acks=count)
         if error:
             raise Skipped(f"Produce is refused with {error_name(error)}")
@@ -279,7 +282,7 @@ class Producer:
         stage.client.routes.clear()
         if stage.cluster.brokers.get(node) == stage.client.locate(stage.leader(0)):
             return f"broker {node} leads"
-        sent = self.build(None, 0)
+        sent = self.build(session=None, partition=0)
         response = stage.client.send_request(
             ("broker", "", node), "Produce", self.request_of([sent], acks=1), final=RETRIABLE
         )
@@ -287,7 +290,7 @@ class Producer:
         if error := error_of(response):
             return f"broker {node} refuses with {error_name(error)}"
         for _ in stage.cluster.attempts(stage.settle / 3):
-            Reader(stage).look(0)
+            Reader(stage).check_partition(0)
             if sent.writes[0].is_read:
                 return f"broker {node} passes {sent} on"
         problem = f"broker {node} acknowledges {sent}, which the leader does not have"
@@ -301,8 +304,8 @@ class Producer:
         """Several producers write to t-0 at once, while a consumer follows the end of the log."""
         stage = self.stage
         reader = Reader(self.stage)
-        start = position = stage.eventually(partial(reader.look, 0)).start
-        shares = [[self.build(None, 0) for _ in range(RACE_BATCHES)] for _ in range(RACE_PRODUCERS)]
+        start = position = stage.eventually(partial(reader.check_partition, 0)).start
+        shares = [[self.build(session=None, partition=0) for _ in range(RACE_BATCHES)] for _ in range(RACE_PRODUCERS)]
         fetched_offsets = set[int]()
         with ThreadPoolExecutor(RACE_PRODUCERS) as pool:
             runs = [pool.submit(self._write_all, share) for share in shares]
@@ -323,14 +326,16 @@ class Producer:
                 error, offset = self.produce(sent, client)
                 if error:
                     raise Stuck(f"Produce is refused with {error_name(error)}", error)
-                if acknowledged and offset <= acknowledged[-1][0]:
-                    raise Violated("nonmonotonic_send", f"{sent} gets offset {offset} after {acknowledged[-1][0]}")
+                if acknowledged:
+                    previous_offset, _ = acknowledged[-1]
+                    if offset <= previous_offset:
+                        raise Violated("nonmonotonic_send", f"{sent} gets offset {offset} after {previous_offset}")
                 acknowledged.append((offset, sent))
         return acknowledged
 
     def corrupt(self) -> str:
         """Send a batch in which a bit of the last header has flipped."""
-        writes, data = self.build(None, 0)
+        writes, data = self.build(session=None, partition=0)
         return self.expect_refusal(Sent(writes, data[:-1] + bytes([data[-1] ^ 1])), "corrupt_accepted")
 
     def skip(self, partition: int) -> str:
@@ -353,15 +358,16 @@ class Producer:
             write.copies += 1
         error, offset = self.produce(sent)
         write = sent.writes[0]
-        is_disturbed = self.stage.oracle.is_disturbed(sent.writes[0].faults)
+        is_disturbed = self.stage.oracle.is_disturbed(write.faults)
         if error in FORGOTTEN and write.is_acknowledged and not (write.transaction and is_disturbed):
             raise Violated("retry_not_recognized", f"the batch with {sent} is refused with {error_name(error)}")
         if error:
             raise Skipped(f"Produce is refused with {error_name(error)}")
         if offset >= 0 and write.offset not in (None, offset):
-            self.stage.eventually(partial(Reader(self.stage).look, write.partition))
+            self.stage.eventually(partial(Reader(self.stage).check_partition, write.partition))
             raise Violated("retry_not_recognized", f"{sent} had offset {write.offset}, and now gets {offset}")
         if not write.is_acknowledged:
             write.is_acknowledged = True
-            write.offset = offset if offset >= 0 else write.offset
+            if offset >= 0:
+                write.offset = offset
         return f"{sent} again, at offset {offset}"

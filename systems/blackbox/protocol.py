@@ -21,6 +21,7 @@ from kio.schema.errors import ErrorCode
 from logproof.checkers.host.clock import now
 from logproof.model.log.records.batch import CorruptBatch
 from logproof.systems.blackbox.client import ANY, CONTROLLER, Client, Route, Stuck, error_of
+from logproof.systems.blackbox.readers import LATEST
 from logproof.systems.blackbox.rebalances import SILENCE_SECONDS
 from logproof.systems.blackbox.runner import Runner
 from logproof.systems.blackbox.sequences import (
@@ -38,11 +39,11 @@ from logproof.systems.wire.codec import Fields, Malformed
 ERROR_CODE_OR_WHOLE: Final = re.compile(r"[^:]*error_code: |: ")
 """Matches a difference in an error code, or in the response as a whole."""
 READS: Final = re.compile("Describe|^List|Fetch|Metadata|FindCoordinator|OffsetForLeaderEpoch")
-OF_PARTITIONS: Final = re.compile("Produce|Fetch|ListOffsets|OffsetForLeaderEpoch")
+PARTITION_APIS: Final = re.compile("Produce|Fetch|ListOffsets|OffsetForLeaderEpoch")
 ABOUT_THE_CLUSTER: Final = re.compile("Sasl|DescribeCluster|DescribeLogDirs|ListConfigResources|Reassignments")
 LISTS: Final = {"ListGroups": "groups", "ListTransactions": "transaction_states", "Metadata": "topics"}
 """The responses that may have what others have created."""
-BY_SETTINGS: Final = re.compile(
+DEPENDS_ON_SETTINGS: Final = re.compile(
     r"[^:]*(error_message|\.brokers|_nodes|replication_factor|heartbeat_interval|throttle_time|synonyms|config_source"
     r"|\[(min.insync.replicas|segment.bytes)\].*)(\.\w+)*: .*",
     re.DOTALL,
@@ -108,14 +109,15 @@ class Replay:
         try:
             player = Player(self.prefix, self._create(has_records=any(api == "Produce" for api, _, _ in sequence)))
             for (api, version, template), expected in zip(sequence, responses, strict=False):
+                # An empty name has no prefix, so in a cluster that we have not started, it may be somebody else's.
                 is_foreign = not self.runner.is_started and EMPTY_NAME.search(json.dumps(template))
                 is_offered = version in self.runner.cluster.versions.get(api, ())
                 if ABOUT_THE_CLUSTER.search(api) or (is_foreign and error_of(expected)):
                     continue
-                is_offered &= len(self.runner.cluster.brokers) == 1 or not TWO_GROUPS.search(json.dumps(template))
-                if is_offered and not is_foreign and expected.get("connection") != "silent":
+                has_one_recipient = len(self.runner.cluster.brokers) == 1 or not TWO_GROUPS.search(json.dumps(template))
+                if is_offered and has_one_recipient and not is_foreign and expected.get("connection") != "silent":
                     sent_at = now()
-                    lines = self._compare(player, (api, version, template), expected)
+                    lines = self._compare(player, api, version, template, expected)
                     if now() > joined_at + SILENCE_SECONDS:
                         break
                     if api in ("JoinGroup", "ConsumerGroupHeartbeat"):
@@ -123,7 +125,7 @@ class Replay:
                     compared.append((api, lines))
                     if not any(map(ERROR_CODE_OR_WHOLE.match, lines)):
                         continue
-                if not READS.search(api):
+                if not READS.search(api):  # a change was left out or has ended differently
                     break
         except (Stuck, CorruptBatch) as error:
             self.problem = str(error)
@@ -132,10 +134,10 @@ class Replay:
         return compared
 
     def _create(self, *, has_records: bool) -> Any:
-        """The id of a new $t. The records are of 1970, so retention would remove them."""
+        """Create the topic $t of a sequence, and return its id. The records are of 1970, so retention is off."""
         self.runner.topics |= {self.prefix + name for name in ("t", "u", "n", "a b")}
-        self.runner.groups |= {self.prefix + name for name in "gn"}
-        stage = Stage(self.runner.cluster, (), f"{self.prefix}t", None, 0)
+        self.runner.groups |= {self.prefix + name for name in ("g", "n")}
+        stage = Stage(self.runner.cluster, script=(), name=f"{self.prefix}t", home=None, settle=0)
         is_created = False
         stage.client = self.client
         placed = [{"partition_index": index, "broker_ids": [min(stage.cluster.brokers)]} for index in (0, 1)]
@@ -150,34 +152,35 @@ class Replay:
         if len(stage.partitions) < 2:
             raise Stuck("a new topic does not get two partitions")
         for partition in (0, 1):
-            requested = [{"name": stage.topic, "partitions": [{"partition_index": partition, "timestamp": -1}]}]
+            requested = [{"name": stage.topic, "partitions": [{"partition_index": partition, "timestamp": LATEST}]}]
             self.client.send_request(stage.leader(partition), "ListOffsets", {"replica_id": -1, "topics": requested})
         return stage.described.get("topic_id")
 
-    def _compare(self, player: Player, step: tuple[str, int, Fields], there: Fields) -> list[str]:
-        api, version, template = step
+    def _compare(self, player: Player, api: str, version: int, template: Fields, there: Fields) -> list[str]:
+        """Send a request, and list how the response differs from `there`, the stored one of Apache Kafka."""
         share = CHANGE_PATIENCE if self._may_lag else LATE_PATIENCE
         for _ in self.runner.cluster.attempts(share * self.runner.cluster.patience):
             here = player.take_step(api, template, partial(self._send_request, api, version, set(errors_in(there))))
-            lines = [line for line in differences(there, here) if not BY_SETTINGS.fullmatch(line)]
+            lines = [line for line in differences(there, here) if not DEPENDS_ON_SETTINGS.fullmatch(line)]
             if not (lines and READS.search(api)):
                 break
         self._differs |= bool(lines)
         self._may_lag = not self._differs and (self._may_lag or bool(OF_THE_CONTROLLER.search(api)))
         return lines
 
-    def _own(self, value: Any, name: str = "") -> Any:
+    def _translate(self, value: Any, name: str = "") -> Any:
         """Translate between a stored sequence and this cluster.
 
         Broker indexes become ids. The invalid name "a b" gets our prefix in a request, and loses it in a response.
         """
         if name == "broker_ids" and value:
             ids = list(self.runner.cluster.brokers)
+            # Indexes from 3 on stand for brokers that do not exist.
             return [ids[index % len(ids)] if index < 3 else max(ids) + index for index in value]
         if isinstance(value, dict):
-            return {key: self._own(item, key) for key, item in value.items()}
+            return {key: self._translate(item, key) for key, item in value.items()}
         if isinstance(value, list):
-            return [self._own(item) for item in value]
+            return [self._translate(item) for item in value]
         return {"a b": f"{self.prefix}a b", f"{self.prefix}a b": "a b"}.get(value, value)
 
     def _route(self, api: str, fields: Fields) -> Route:
@@ -190,19 +193,19 @@ class Replay:
             names = [fields.get(f"{prefix}transactional_id") for prefix in ("", "v3_and_below_")]
             name = next(filter(None, names + fields.get("transactional_ids", [])), f"{self.prefix}x")
             return "coordinator", name, TRANSACTION
-        if OF_PARTITIONS.search(api):
+        if PARTITION_APIS.search(api):
             return "leader", f"{self.prefix}t", 0
         return CONTROLLER if OF_THE_CONTROLLER.search(api) else ANY
 
     def _send_request(self, api: str, version: int, expected: set[int], fields: Fields) -> Fields:
         cluster = self.runner.cluster
-        fields = {"timeout": 20_000} | self._own(fields)
+        fields = {"timeout": 20_000} | self._translate(fields)
         if api == "OffsetFetch" and version < 8:  # from version 8 on, a request has a list of groups
             del fields["groups"]
         route = self._route(api, fields)
-        transient = (
-            TRANSIENT | UNVERIFIED if api in ("Produce", "TxnOffsetCommit") and expected & UNVERIFIED else TRANSIENT
-        )
+        transient = TRANSIENT
+        if api in ("Produce", "TxnOffsetCommit") and expected & UNVERIFIED:
+            transient = TRANSIENT | UNVERIFIED
         for _ in cluster.attempts(cluster.patience / 3):
             address = self.client.locate(route)
             try:
@@ -220,7 +223,7 @@ class Replay:
             response[LISTS[api]] = [entry for entry in response[LISTS[api]] or () if self.prefix in repr(entry)]
         if response.get("member_id"):
             self.members.add(response["member_id"])
-        return dict(self._own(response))
+        return dict(self._translate(response))
 
     def _await_topics(self, names: list[str]) -> None:
         """A broker learns of a new topic some time after the controller's response."""
@@ -261,7 +264,7 @@ def compare_protocol(runner: Runner, *, is_strict: bool = False) -> Comparison:
     by_place = dict[tuple[str, str], Difference]()
     stored = sum(len(responses) for _, responses in sequences)
     if problem := runner.make_ready():
-        return Comparison(stored, 0, [], problem)
+        return Comparison(stored, compared=0, differences=[], problem=problem)
 
     def play(sequence: list[tuple[str, int, Fields]], responses: list[Fields]) -> tuple[str, Compared]:
         for _ in range(2 if is_strict else 1):
@@ -274,9 +277,10 @@ def compare_protocol(runner: Runner, *, is_strict: bool = False) -> Comparison:
     problems, runs = zip(*runner.at_once([partial(play, *sequence) for sequence in sequences]), strict=True)
     compared = [step for run in runs for step in run]
     for api, lines in compared:
+        # A line is "path: example". The elements of an array count as one field, whose first line is kept.
         line_by_field = {re.sub(r"\[.*\]", "[]", line.partition(": ")[0]).lstrip("."): line for line in reversed(lines)}
         for name, line in line_by_field.items():
-            old = by_place.get((api, name), Difference(api, name, line.partition(": ")[2], 0))
+            old = by_place.get((api, name), Difference(api, name, line.partition(": ")[2], responses=0))
             by_place[api, name] = old._replace(responses=old.responses + 1)
     problem = runner.target.failure() or next(filter(None, problems), "")
     return Comparison(stored, len(compared), sorted(by_place.values()), problem)

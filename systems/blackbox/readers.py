@@ -33,6 +33,7 @@ OFFSETS_BY_ID: Final = 10
 """From this version on, OffsetFetch names a topic by its id."""
 UNKNOWN_TOPIC: Final = ErrorCode.unknown_topic_or_partition, ErrorCode.unknown_topic_id
 ABORT_MARKER: Final = bytes(4)
+"""The key of the control record that aborts a transaction: version 0, type 0."""
 
 
 def names_of(records: Sequence[Record]) -> str:
@@ -60,7 +61,7 @@ class Reader:
         """Read both partitions from their start, at both isolation levels."""
         shown = []
         for partition in self.stage.partitions:
-            records = self.stage.eventually(partial(self.look, partition)).records
+            records = self.stage.eventually(partial(self.check_partition, partition)).records
             if records:
                 shown.append(f"t-{partition}: {names_of(records)}")
         return "; ".join(shown) or "nothing"
@@ -94,8 +95,9 @@ class Reader:
             start, _, expected = alone[index]
             given, _ = self.records_in(data, start, isolation)
             if given != expected[: len(given)]:
-                names = (" ".join(map(name_of, records)) or "nothing" for records in (given, expected))
-                problem = "a fetch of both partitions returns {}, and a fetch of this one {}".format(*names)
+                given_names = " ".join(map(name_of, given)) or "nothing"
+                expected_names = " ".join(map(name_of, expected)) or "nothing"
+                problem = f"a fetch of both partitions returns {given_names}, and a fetch of this one {expected_names}"
                 raise Violated("phantom_read", problem, Place("t", index), may_pass=True)
 
     def seek(self, number: int) -> str:
@@ -103,10 +105,10 @@ class Reader:
         write = self.stage.oracle.writes.get(f"r{number}")
         if write is None or write.offset is None or self.stage.oracle.cleanup or write.state == "open":
             raise Skipped(f"r{number} has no offset to begin at")
-        fetched = self.stage.eventually(partial(self.look, write.partition, write.offset))
+        fetched = self.stage.eventually(partial(self.check_partition, write.partition, write.offset))
         return f"t-{write.partition} from {write.offset}: {' '.join(map(name_of, fetched.records)) or 'nothing'}"
 
-    def look(self, partition: int, start: int | None = None) -> Fetched:
+    def check_partition(self, partition: int, start: int | None = None) -> Fetched:
         """Have the oracle check a partition. Returns what read_committed gets, if the script has transactions."""
         oracle = self.stage.oracle
         offset = self.log_start(partition) if start is None else start
@@ -177,14 +179,15 @@ class Reader:
                 return Fetched(start, position, records)
             new_records, next_position = self.records_in(data, position, isolation)
             records += new_records
-            end = data["last_stable_offset" if isolation else "high_watermark"]
+            end = data["last_stable_offset" if isolation == COMMITTED else "high_watermark"]
             if isolation == UNCOMMITTED and next_position > max(end, position):
                 # Apache Kafka notes the high watermark before it reads, so it may have moved within the fetch.
                 end = (self._fetch_once(partition, position, isolation, self.fetch_bytes) or data)["high_watermark"]
             if next_position == position < end:
                 self._check_limit(partition, position, isolation)
             if next_position >= end or next_position == position:
-                return Fetched(start, max(next_position, start) if isolation else min(end, next_position), records)
+                reached = max(next_position, start) if isolation == COMMITTED else min(end, next_position)
+                return Fetched(start, reached, records)
             position = next_position
         raise Stuck(f"the log has no end after {FETCHES_MAX} fetches")
 
@@ -235,7 +238,7 @@ class Reader:
             if header.is_control:
                 if records and records[0].key == ABORT_MARKER:
                     aborted_producers.discard(header.producer_id)
-            elif not (isolation and header.is_transactional and header.producer_id in aborted_producers):
+            elif not (isolation == COMMITTED and header.is_transactional and header.producer_id in aborted_producers):
                 visible_records += (record for record in records if record.offset >= position)
             next_position = max(next_position, header.last_offset + 1)
         return visible_records, next_position
@@ -246,7 +249,7 @@ class Reader:
         place = Place("t", 0)
         if oracle.cleanup or not (writes := oracle.writes_to(0)):
             raise Skipped("t-0 has no records, or some may be removed")
-        records = self.stage.eventually(partial(self.look, 0)).records
+        records = self.stage.eventually(partial(self.check_partition, 0)).records
         if records and (reported := self.list_offset(0, LATEST)) <= records[-1].offset:
             raise Violated(
                 "wrong_lookup", f"{reported} is reported as the end, and {records[-1].offset} was read", place
@@ -304,7 +307,8 @@ class Reader:
 
     def _offset(self, partition: int) -> int | None:
         reported = self.committed_offset(partition)
-        self.stage.oracle.check_offset(partition, reported, is_stable=self.stage.client.version("OffsetFetch") >= 7)
+        is_stable = self.stage.client.version("OffsetFetch") >= 7  # the first version that has require_stable
+        self.stage.oracle.check_offset(partition, reported, is_stable=is_stable)
         return reported
 
     def committed_offset(self, partition: int) -> int | None:
@@ -336,16 +340,16 @@ class Reader:
         if faults[-1:] == ["isolate"]:
             raise Skipped("a broker is cut off")
 
-        def look() -> None:
+        def check_in_sync() -> None:
             topic, _ = self.stage.client.describe(self.stage.topic)
-            for partition in topic["partitions"] or [{}]:
+            for partition in topic["partitions"] or [{}]:  # a topic without partitions is not in sync either
                 if not partition or set(partition["isr_nodes"]) != set(partition["replica_nodes"]):
                     problem = f"{partition.get('isr_nodes')} of {partition.get('replica_nodes')} are in sync"
                     raise Violated(
                         "isr_stays_small", problem, Place("t", partition.get("partition_index")), may_pass=True
                     )
 
-        self.stage.eventually(look, 4 * self.stage.settle)
+        self.stage.eventually(check_in_sync, 4 * self.stage.settle)
         return "all are in sync"
 
     def stale_fetch(self) -> str:

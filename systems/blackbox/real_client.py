@@ -15,7 +15,7 @@ from typing import Final
 from logproof.checkers.results.violation import Place
 from logproof.model.log.records.record import Record
 from logproof.systems.blackbox.client import Cluster, Stuck
-from logproof.systems.blackbox.oracle import Transaction, Violated, Write, name_of
+from logproof.systems.blackbox.oracle import NO_OFFSET, Transaction, Violated, Write, name_of
 from logproof.systems.blackbox.producers import Producer
 from logproof.systems.blackbox.readers import LATEST, Reader, names_of
 from logproof.systems.blackbox.scripts import CLASSIC_APIS, LOG_APIS, TRANSACTION_APIS
@@ -26,10 +26,12 @@ from logproof.systems.wire.codec import versions_of
 
 RECORDS: Final = 20
 """How many records are written to each partition at a time, in five batches."""
+POLL_RECORDS_MAX: Final = 1000
+POLL_SECONDS: Final = 0.1
 USED_APIS: Final = {**LOG_APIS, **CLASSIC_APIS, **TRANSACTION_APIS}
-OF_ALL: Final = {"enable.metrics.push": False, "reconnect.backoff.max.ms": 500}
-OF_PRODUCERS: Final = {"batch.num.messages": RECORDS // 5, "compression.type": "lz4"}
-OF_CONSUMERS: Final = {"enable.auto.commit": False, "auto.offset.reset": "earliest", "fetch.wait.max.ms": 100}
+COMMON_CONFIG: Final = {"enable.metrics.push": False, "reconnect.backoff.max.ms": 500}
+PRODUCER_CONFIG: Final = {"batch.num.messages": RECORDS // 5, "compression.type": "lz4"}
+CONSUMER_CONFIG: Final = {"enable.auto.commit": False, "auto.offset.reset": "earliest", "fetch.wait.max.ms": 100}
 
 
 def real_client_obstacle(cluster: Cluster, *, is_started: bool) -> str:
@@ -54,7 +56,7 @@ def explains_errors(step: Callable[[RealClient], str]) -> Callable[[RealClient],
     """Let a step raise Stuck for an error of the library, and Unsupported if the broker's versions explain it."""
 
     @wraps(step)
-    def take(client: RealClient) -> str:
+    def run_step(client: RealClient) -> str:
         try:
             return step(client)
         except library().KafkaException as failure:
@@ -67,7 +69,7 @@ def explains_errors(step: Callable[[RealClient], str]) -> Callable[[RealClient],
             raise Unsupported(f"{dropped} ({problem})")
         raise problem
 
-    return take
+    return run_step
 
 
 class NoProgress(Stuck):
@@ -81,7 +83,7 @@ class RealClient:
         self.stage = stage
         self.name = name
         bootstrap = ",".join(f"{host}:{port}" for host, port in stage.cluster.brokers.values())
-        self._config = Endpoint(bootstrap, security).config() | OF_ALL
+        self._config = Endpoint(bootstrap, security).config() | COMMON_CONFIG
         self._seconds = 2 * stage.cluster.patience
         self._producer: Foreign = None
         self._transactional: Foreign = None
@@ -103,8 +105,8 @@ class RealClient:
                 self._is_idempotent = False
                 self.stage.untried.add("librdkafka with idempotence")
             order = {"enable.idempotence": True} if self._is_idempotent else {"max.in.flight": 1}
-            self._producer = library().Producer(self._config | OF_PRODUCERS | order)
-        return self._write(self._producer, None)
+            self._producer = library().Producer(self._config | PRODUCER_CONFIG | order)
+        return self._write(self._producer, transaction=None)
 
     @explains_errors
     def transact(self) -> str:
@@ -112,7 +114,7 @@ class RealClient:
         if self._transactional is None:
             _, transactional_id, _ = self.stage.coordinator(self.name, TRANSACTION)
             self._transactional = library().Producer(
-                self._config | OF_PRODUCERS | {"transactional.id": transactional_id}
+                self._config | PRODUCER_CONFIG | {"transactional.id": transactional_id}
             )
             self._transactional.init_transactions(self._seconds)
         producer = self._transactional
@@ -153,7 +155,8 @@ class RealClient:
                 headers=list(record.headers),
                 on_delivery=lambda _, message, write=write: reports.update({write: message}),
             )
-        if all(producer.flush(0.1) for _ in stage.cluster.attempts(self._seconds)):
+        undelivered_counts = (producer.flush(POLL_SECONDS) for _ in stage.cluster.attempts(self._seconds))
+        if all(undelivered_counts):
             raise NoProgress(
                 f"librdkafka has delivered {len(reports)} of {len(writes)} records in {self._seconds:.0f} s"
             )
@@ -161,17 +164,17 @@ class RealClient:
             if error := reports[write].error():
                 raise library().KafkaException(error)
             offset = reports[write].offset()
-            scripted.acknowledge([write], -1 if offset is None else offset)
+            scripted.acknowledge([write], NO_OFFSET if offset is None else offset)
         return f"{writes[0].name} to {writes[-1].name}"
 
     # -- reading
 
     def _consumer(self, group: str) -> Foreign:
         isolation = "read_committed" if self.stage.oracle.transactions else "read_uncommitted"
-        return library().Consumer(self._config | OF_CONSUMERS | {"group.id": group, "isolation.level": isolation})
+        return library().Consumer(self._config | CONSUMER_CONFIG | {"group.id": group, "isolation.level": isolation})
 
     def _log_of(self, partition: int) -> list[Record]:
-        return self.stage.eventually(partial(Reader(self.stage).look, partition)).records
+        return self.stage.eventually(partial(Reader(self.stage).check_partition, partition)).records
 
     @explains_errors
     def consume(self) -> str:
@@ -206,7 +209,7 @@ class RealClient:
         unread = {number: list(records) for number, records in due.items()}
         last_error = "no error"
         for _ in self.stage.cluster.attempts(self._seconds):
-            for message in consumer.consume(1000, 0.1):
+            for message in consumer.consume(POLL_RECORDS_MAX, POLL_SECONDS):
                 if message.error():
                     last_error = message.error().str()
                 else:
@@ -222,10 +225,10 @@ class RealClient:
         raise Violated("client_misreads", problem)
 
 
-def check_next(message: Foreign, left: list[Record]) -> None:
+def check_next(message: Foreign, unread: list[Record]) -> None:
     """Remove the first of the unread records, and raise Violated unless the message is that record."""
-    due = left.pop(0) if left else None
+    due = unread.pop(0) if unread else None
     if due is None or (message.offset(), message.key(), message.value()) != (due.offset, due.key, due.value):
-        right = "nothing" if due is None else f"{name_of(due)} at {due.offset}"
-        problem = f"librdkafka gets {message.value()!r:.40} at offset {message.offset()}, and {right} is next"
+        expected = "nothing" if due is None else f"{name_of(due)} at {due.offset}"
+        problem = f"librdkafka gets {message.value()!r:.40} at offset {message.offset()}, and {expected} is next"
         raise Violated("client_misreads", problem, Place("t", message.partition()))

@@ -35,8 +35,11 @@ REBALANCE_MS = 10_000
 SESSION_MS = 120_000
 """The session must outlast the wait for a fault. Without faults, the patience is enough: Tansu holds up each JoinGroup
 for half of the session."""
-SHORT_SESSIONS_MS: Final = 10_000, 45_000
-"""The session in a script that waits for its end, and the one for a broker that refuses that."""
+SHORT_SESSION_MS: Final = 10_000
+"""The session in a script that waits for its end."""
+FALLBACK_SESSION_MS: Final = 45_000
+"""The session after a broker has refused another one."""
+LEAVE_EPOCH: Final = -1
 CONSUMER_SESSION_MS_MAX: Final = 60_000
 """With KIP-848, no response reports the session. This is the default of group.consumer.max.session.timeout.ms."""
 SILENCE_SECONDS: Final = 30.0
@@ -67,6 +70,7 @@ class Member:
     """With KIP-848, the last assignment from the coordinator."""
     revoked: set[int] = field(default_factory=set)
     heard: float = 0.0
+    """The time of its last heartbeat."""
     faults: int = 0
     """The number of faults before its last heartbeat."""
     assignors: tuple[str, ...] = ("range", "roundrobin")
@@ -116,7 +120,7 @@ class ClassicProtocol:
         patience_ms = min(max(round(1000 * group.stage.cluster.patience), REBALANCE_MS), SESSION_MS)
         self.session_ms = SESSION_MS if faults_of(group.stage.script) else patience_ms
         if any(step.action in ("crash", "respawn", "idle") for step in group.stage.script):
-            self.session_ms = SHORT_SESSIONS_MS[0]
+            self.session_ms = SHORT_SESSION_MS
 
     def idle(self) -> None:
         """Send heartbeats for longer than a session."""
@@ -159,7 +163,7 @@ class ClassicProtocol:
         route = self.group.stage.coordinator()
         _, group_id, _ = route
         fields = member.fields(group_id) | self._join_fields(member)
-        is_refused = True
+        is_refused = True  # so that the first attempt sends
         for _ in client.cluster.attempts():
             with suppress(OSError, Malformed):
                 if is_refused:
@@ -235,8 +239,8 @@ class ClassicProtocol:
         joined = self.group.send_request(member, "JoinGroup", fields)
         if (error := error_of(joined)) in (0, ErrorCode.member_id_required, ErrorCode.unknown_member_id):
             member.id = "" if error == ErrorCode.unknown_member_id else joined["member_id"]
-        elif error == ErrorCode.invalid_session_timeout and fields["session_timeout"] != SHORT_SESSIONS_MS[-1]:
-            self.session_ms = SHORT_SESSIONS_MS[-1]
+        elif error == ErrorCode.invalid_session_timeout and fields["session_timeout"] != FALLBACK_SESSION_MS:
+            self.session_ms = FALLBACK_SESSION_MS
         elif error != ErrorCode.rebalance_in_progress:
             raise Stuck(f"JoinGroup is refused with {error_name(error)}", error)
         if not error:
@@ -263,7 +267,9 @@ class ClassicProtocol:
         topics = decode_for_consumers(ASSIGNMENT, synced["assignment"]).get("assigned_partitions", ())
         owned = frozenset(partition for topic in topics for partition in topic["partitions"])
         for other in self.group.members.values():
-            if other is not member and other.generation == generation and (both := other.owned & owned):
+            if other is member or other.generation != generation:
+                continue
+            if both := other.owned & owned:
                 problem = f"{member.name} and {other.name} get t-{min(both)} in generation {generation}"
                 raise Violated("two_owners", problem, GROUP)
         listed_count = len(self._listed.get(generation, ()))
@@ -315,13 +321,13 @@ class ConsumerProtocol:
                 response = self.group.send_request(member, "ConsumerGroupHeartbeat", fields)
                 if error := error_of(response):
                     raise Violated("live_member_expired", f"{member.name} gets {error_name(error)}", GROUP)
-                self._take(member, response)
+                self._apply_response(member, response)
                 if lost := member.owned - member.assigned:
                     raise Violated("live_member_expired", f"{member.name} loses t-{min(lost)}", GROUP)
 
     def _send(self, member: Member, epoch: int) -> Fields:
         stage = self.group.stage
-        if not member.id and member.client.version("ConsumerGroupHeartbeat"):
+        if not member.id and member.client.version("ConsumerGroupHeartbeat") >= 1:  # then the client picks the id
             member.id = uuid4().hex
         owned = [{"topic_id": stage.described["topic_id"], "partitions": sorted(member.owned)}] if member.owned else []
         fields = {"member_epoch": epoch, "rebalance_timeout": SESSION_MS, "subscribed_topic_names": [stage.topic]}
@@ -336,16 +342,17 @@ class ConsumerProtocol:
             copies = member.client.copies
             response = self._send(member, member.generation or 0)
             error = error_of(response)
-            has_missed_one = copies + member.client.copies == 2 and not self.group.stage.oracle.faults
+            is_each_sent_once = copies + member.client.copies == 2
+            has_missed_one = is_each_sent_once and not self.group.stage.oracle.faults
             if error == ErrorCode.fenced_member_epoch and has_missed_one:
                 problem = f"{member.name} is fenced because it has missed the response with its next epoch"
                 raise Violated("lost_response_fences", problem, GROUP)
         if error:
             return error
-        self._take(member, response)
+        self._apply_response(member, response)
         return 0
 
-    def _take(self, member: Member, response: Fields) -> None:
+    def _apply_response(self, member: Member, response: Fields) -> None:
         member.id = response["member_id"] or member.id
         member.generation = response["member_epoch"]
         if response["assignment"] is not None:
@@ -353,14 +360,16 @@ class ConsumerProtocol:
             member.assigned = frozenset(index for topic in topics for index in topic["partitions"])
         is_member = self.group.members.get(member.name) is member
         for other in self.group.members.values():
-            if is_member and other is not member and (both := other.owned & member.assigned):
+            if not is_member or other is member:
+                continue
+            if both := other.owned & member.assigned:
                 problem = f"{member.name} gets t-{min(both)}, which {other.name} has not given up"
                 raise Violated("two_owners", problem, GROUP)
         member.owned |= member.assigned
 
     def leave(self, member: Member) -> int:
         """The error of leaving."""
-        return error_of(self._send(member, -1))
+        return error_of(self._send(member, LEAVE_EPOCH))
 
     def _is_stable(self, members: list[Member]) -> bool:
         stage = self.group.stage
@@ -382,7 +391,7 @@ class ConsumerProtocol:
         seconds = REBALANCE_MS / 1000 + stage.settle
         for _ in stage.cluster.attempts(seconds):
             revocations = {member.name: member.owned - member.assigned for member in members}
-            for member in (*members, *members):
+            for member in (*members, *members):  # two heartbeats each
                 if error := self.beat(member):
                     raise Stuck(f"ConsumerGroupHeartbeat is refused with {error_name(error)}", error)
             if self._is_stable(members):

@@ -92,7 +92,7 @@ CLIENTS: Final[Mapping[str, Callable[[Stage], object]]] = {
     "busy": BusyClient,
     "tail": Tail,
 }
-REPORTED: Final = {
+FAULT_SUMMARIES: Final = {
     "kill": "SIGKILL, and a restart",
     "stop": "SIGTERM, and a restart",
     "pause": "SIGSTOP, and SIGCONT",
@@ -159,7 +159,8 @@ class Faults:
         self.left = list(faults)
         self.problem = ""
         self.victim: Arrival | None = None
-        self.has_failed_over = self._is_leader_isolated = False
+        self.has_failed_over = False
+        self._is_leader_isolated = False
         self._lagging = set[Address]()
         self._isolated = set[Address]()
         self._arrivals: list[Arrival] = []
@@ -229,8 +230,11 @@ class Faults:
         address = leader or cluster.bootstrap[0]
         self._is_leader_isolated = fault == "isolate"
         actions: list[Callable[[], object]] = [arrival.send for arrival in arrivals]
-        if fault != "isolate":
-            actions.insert(0 if fault == "pause" else len(actions), partial(target.inject, fault, address))
+        inject = partial(target.inject, fault, address)
+        if fault == "pause":  # the requests arrive during the pause
+            actions.insert(0, inject)
+        elif fault != "isolate":  # the broker ends while it works on them
+            actions.append(inject)
         for action in actions:
             with suppress(OSError):
                 action()
@@ -277,7 +281,7 @@ class Performance:
                 if now() > self._began + RUN_PATIENCES * self.stage.cluster.patience:
                     played.skipped = played.skipped or f"`{step}`: the steps before it have taken too long"
                     break
-                played.story.append(self._take(step))
+                played.story.append(self._play_step(step))
         except Violated as violated:
             played.story.append(violated.violation.found)
             played.violation = replace(violated.violation, event=len(played.story), step=str(step))
@@ -315,15 +319,17 @@ class Performance:
                 close()
         self.stage.client.close()
 
-    def _take(self, step: Step) -> str:
+    def _play_step(self, step: Step) -> str:
         stage = self.stage
-        summary = REPORTED.get(step.fault, "")
+        summary = FAULT_SUMMARIES.get(step.fault, "")
         stage.client.dialogue.refused.clear()
-        stage.fault = partial(self._suffer, step.fault) if step.fault in BROKER_FAULTS else step.fault
+        stage.fault = partial(self._await_fault, step.fault) if step.fault in BROKER_FAULTS else step.fault
         try:
             if stage.is_cut and step.client and step.action not in WITHOUT_FOLLOWERS:
                 raise Skipped("it would wait for a replica that is cut off")
-            summary = self._action(step)(*self._arguments(step)) if step.client else summary
+            if step.client:
+                action = self._action(step)
+                summary = action(*self._arguments(step))
         except Skipped as skipped:
             self._note_cause(skipped)
             self.played.skipped = self.played.skipped or f"`{step}`: {skipped}"
@@ -332,7 +338,7 @@ class Performance:
             if stuck.code in UNKNOWN_TOPIC:
                 Reader(stage).check_topic_exists()
             raise
-        if callable(fault := stage.take_fault()):
+        if callable(fault := stage.take_fault()):  # no request has met the fault, so it strikes alone
             fault(lambda: None)
         return summary
 
@@ -358,7 +364,7 @@ class Performance:
         action: Callable[..., str] = getattr(self._clients[step.client], name)
         return action
 
-    def _suffer(self, fault: str, send: Callable[[], object]) -> None:
+    def _await_fault(self, fault: str, send: Callable[[], object]) -> None:
         """Wait for a fault. In a cluster, the first must depose the script's leader and its group's coordinator."""
         stage = self.stage
         faults = self.faults
@@ -400,7 +406,8 @@ class Runner:
         self.prefix = f"logproof-{os.urandom(4).hex()}-"
         self._given_patience = patience
         self.cluster = Cluster([], target.connect, patience or PATIENCE_SECONDS, now() + (seconds_max or math.inf))
-        self.topics, self.groups = set[str](), set[str]()
+        self.topics = set[str]()
+        self.groups = set[str]()
         """The topics and groups that may exist."""
         self.left: list[str] = []
         """The topics and groups that could not be removed, each with the reason."""
@@ -476,8 +483,10 @@ class Runner:
         raise Stuck(f"the broker {waited}: {problem}")
 
     def _view(self, addresses: list[Address] | None) -> Cluster:
+        """The cluster as the brokers at some addresses describe it, or with None, any bootstrap broker."""
         view = replace(self.cluster, bootstrap=addresses or self.cluster.bootstrap, brokers={})
-        view.patience = min(view.patience, PAUSE_SECONDS * 3) if addresses else view.patience
+        if addresses:
+            view.patience = min(view.patience, PAUSE_SECONDS * 3)
         client = Client(view)
         try:
             client.learn()
@@ -526,18 +535,20 @@ class Runner:
         for stage in stages:
             stage.groups = self.groups
             stage.topics = self.topics
-        runs = [Performance(*pair, faults).run for pair in zip(stages, scripts, strict=True)]
+        runs = [Performance(stage, script, faults).run for stage, script in zip(stages, scripts, strict=True)]
         results = self.at_once(runs, faults.abort)
         if failure := self.target.failure():
             for played in results:
                 played.refused.clear()
-                played.stuck = played.stuck and f"{played.stuck.partition(': ')[0]}: {failure}"
+                if played.stuck:
+                    step, _, _ = played.stuck.partition(": ")
+                    played.stuck = f"{step}: {failure}"
         elif not self.is_started or self.target.nodes > 1:
             self.remove()
         return results
 
     def at_once(self, functions: Sequence[Callable[[], T]], abort: Callable[[], None] = lambda: None) -> list[T]:
-        """Call each in a thread. An error or Ctrl-C ends all, since their time is up; `abort` wakes those that wait."""
+        """Call each function in a thread. An error or Ctrl-C ends all by the deadline; `abort` wakes waiting ones."""
         with ThreadPoolExecutor(len(functions)) as pool:
             try:
                 return [run.result() for run in list(map(pool.submit, functions))]
@@ -549,7 +560,8 @@ class Runner:
     def make_ready(self, home: int = GROUP) -> str:
         """End the faults that earlier scripts have left. Returns why no more can run, or nothing.
 
-        The next scripts gather at a coordinator of the kind `home`. `lag-0` is there to hold back markers.
+        The next scripts gather at a coordinator of the kind `home`. Scripts with `lag-0` need the transaction
+        coordinator there, since that fault is meant to hold back its markers.
         """
         client = Client(self.cluster)
         try:

@@ -185,13 +185,19 @@ WRITTEN: Final[Sequence[tuple[str, str]]] = (
 )
 # fmt: on
 SEQUENCES: Final = (
-    *(("kill", "kill"), ("stop", "kill"), ("pause", "pause")),
-    *(("isolate", "heal", "pause"), ("lag-2", "lag-1", "stall", "heal")),
+    ("kill", "kill"),
+    ("stop", "kill"),
+    ("pause", "pause"),
+    ("isolate", "heal", "pause"),
+    ("lag-2", "lag-1", "stall", "heal"),
 )
 """The faults of the random scripts of a default run. Written scripts need no further restarts."""
 MORE_SEQUENCES: Final = (
-    *(("stop", "stop"), ("kill", "stop", "kill"), ("pause", "kill")),
-    *(("isolate", "heal") * 2, ("stall", "lag-1", "stall", "heal")),
+    ("stop", "stop"),
+    ("kill", "stop", "kill"),
+    ("pause", "kill"),
+    ("isolate", "heal") * 2,
+    ("stall", "lag-1", "stall", "heal"),
 )
 
 LOG_APIS: Final = {"Metadata": 0, "Produce": 3, "Fetch": 4, "ListOffsets": 1}
@@ -228,13 +234,13 @@ APIS: Final[Mapping[str, Mapping[str, int]]] = {
 }
 """The least versions that a kind of client, an action or a step needs."""
 WEIGHTS: Final = {"send": 6, "commit": 3, "join": 4, "abort": 2, "offsets": 2, "retry": 2}
-RARE: Final = {
-    *("abandon", "compact", "expire", "recreate", "replicas", "stale-fetch", "corrupt", "lookup", "race", "attempt"),
-    *("acks", "elect", "repeat", "abort-empty", "restart-in-join", "restart-in-sync", "abandon-offsets"),
-    *("reread", "versions", "odd", "both", "now", "bulk", "stale-send", "overshoot", "bump", "newest", "commit-both"),
-    *("crash", "respawn", "idle", "rejoin", "switch", "commit-in-rebalance"),
-    *("outside-commit", "commit-other-group", "commit-other-topic", "all-offsets"),
-}
+NOT_IN_MENU: Final = {
+    "abandon", "compact", "expire", "recreate", "replicas", "stale-fetch", "corrupt", "lookup", "race", "attempt",
+    "acks", "elect", "repeat", "abort-empty", "restart-in-join", "restart-in-sync", "abandon-offsets",
+    "reread", "versions", "odd", "both", "now", "bulk", "stale-send", "overshoot", "bump", "newest", "commit-both",
+    "crash", "respawn", "idle", "rejoin", "switch", "commit-in-rebalance",
+    "outside-commit", "commit-other-group", "commit-other-topic", "all-offsets",
+}  # fmt: skip
 """Random scripts of all clients lack these: they wait long, depend on nothing before them, or need a certain state."""
 WHILE_LAGGING: Final = parse_script("plain acks 1; " * 4 + "admin elect 0; admin elect 1; admin elect 2; reader read")
 CASTS: Final = (
@@ -254,7 +260,8 @@ def written_scripts() -> Iterator[tuple[frozenset[str], Script]]:
     for guarantees, text in WRITTEN:
         letters = [letter for letter in VARIANTS if letter in text]
         for values in product(*(VARIANTS[letter] for letter in letters)):
-            script = parse_script(text.translate(str.maketrans(dict(zip(letters, values, strict=True)))))
+            replacements = str.maketrans(dict(zip(letters, values, strict=True)))
+            script = parse_script(text.translate(replacements))
             if "pause" not in values or all(step.fault != "kill" for step in script):
                 yield frozenset(guarantees.split()), script
 
@@ -301,7 +308,7 @@ def random_menu(choices: Choices, cast: Sequence[str]) -> list[Step]:
     menu = []
     for client in cast:
         for action, numbers in ACTIONS[Step(client).kind].items():
-            if action not in RARE and (action in WEIGHTS or choices.flag("has an action")):
+            if action not in NOT_IN_MENU and (action in WEIGHTS or choices.flag("has an action")):
                 for _ in range(WEIGHTS.get(action, 1)):
                     number = choices.pick(numbers[:3], "number") if numbers else None
                     menu.append(Step(client, action, number))
@@ -316,8 +323,10 @@ def random_script(choices: Choices, cluster: Cluster, faults: Sequence[str]) -> 
     cast = (*choices.pick(supported_casts or CASTS, "clients"), "reader")
     menu = [step for step in random_menu(choices, cast) if not lacking(cluster, (step,))] or [Step("plain", "send", 0)]
     steps: list[Step] = []
+    stretch_max = 14 // (1 + len(faults)) + 2  # the more faults, the fewer steps between two of them
     for fault in (*faults, ""):
-        for _ in range(choices.between(0 if steps else 3, 14 // (1 + len(faults)) + 2, "steps")):
+        stretch_min = 0 if steps else 3
+        for _ in range(choices.between(stretch_min, stretch_max, "steps")):
             step = choices.pick(menu, "step")
             is_hit = step.action in ("send", "commit", "offsets") and choices.happens("lost response", once_in=8)
             steps.append(step._replace(fault=choices.pick(RESPONSE_FAULTS, "fault")) if is_hit else step)

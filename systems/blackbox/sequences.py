@@ -24,17 +24,22 @@ from logproof.systems.wire.codec import ErrorCode, Fields
 
 RECORDED = Path(__file__).with_name("apache_kafka_sequences.jsonl.zst")
 OF_GROUPS = re.compile("Group|^Heartbeat|^Offset(Commit|Fetch|Delete)|TxnOffsetCommit")
+"""Matches the APIs that a group coordinator serves."""
 OF_TRANSACTIONS = re.compile("ToTxn|EndTxn|InitProducerId|Transactions")
+"""Matches the APIs that a transaction coordinator serves."""
 OF_THE_CONTROLLER = re.compile("Create|DeleteTopics|AlterConfigs")
+"""Matches the APIs that the controller serves."""
 LOCAL = {"host", "port", "cluster_id", "controller_id", "node_id", "log_dir", "total_bytes", "usable_bytes"}
 """The fields that have other values on each cluster."""
 FOREIGN = re.compile(r"'(s\d+-\w+|barrier|x|__\w+)'")
 """The names of other sequences, and of the cluster's own."""
 PLACED = {"replica_nodes", "isr_nodes"}
+"""The fields that list brokers. Only their lengths are compared."""
 IDENTIFYING = (
-    *("name", "topic", "group_id", "transactional_id", "resource_name", "resource_type", "key", "member_id"),
-    *("broker_id", "index", "partition", "partition_index", "user", "mechanism"),
-)
+    "name", "topic", "group_id", "transactional_id", "resource_name", "resource_type", "key", "member_id",
+    "broker_id", "index", "partition", "partition_index", "user", "mechanism",
+)  # fmt: skip
+"""The fields by which the elements of an array are sorted."""
 
 
 def recorded_sequences() -> list[tuple[list[tuple[str, int, Fields]], list[Fields]]]:
@@ -48,10 +53,13 @@ class Player:
     def __init__(self, prefix: str, topic_id: UUID | None) -> None:
         self.prefix = prefix
         self.sent = Counter[int]()
+        """The next sequence number for each partition."""
         self.index = 0
+        """The partition that the current request writes to."""
         self.count = 0
+        """How many records with sequence numbers the current request has."""
         self.seen: dict[str, dict[object, int]] = {}
-        self.known: Fields = {f"${letter}": prefix + letter for letter in "tungx"} | {
+        self.known: Fields = {f"${letter}": prefix + letter for letter in ("t", "u", "n", "g", "x")} | {
             "$other": "other",
             "$long": "m" * 5000,
         }
@@ -74,7 +82,8 @@ class Player:
         if "connection" in response:
             pass
         elif api == "JoinGroup" and errors <= {ErrorCode.member_id_required}:
-            known["$member"], known["$generation"] = response["member_id"], response["generation_id"]
+            known["$member"] = response["member_id"]
+            known["$generation"] = response["generation_id"]
         elif api == "JoinGroup" and errors == {ErrorCode.unknown_member_id} and fields["member_id"] == known["$member"]:
             known["$member"] = ""
         elif errors:
@@ -82,7 +91,8 @@ class Player:
         elif api == "ConsumerGroupHeartbeat" and fields["member_id"] == known["$member"]:
             known["$generation"] = max(response["member_epoch"], 0)
         elif api in ("InitProducerId", "EndTxn") and response.get("producer_id", -1) >= 0:
-            known["$producer"], known["$epoch"] = response["producer_id"], response["producer_epoch"]
+            known["$producer"] = response["producer_id"]
+            known["$epoch"] = response["producer_epoch"]
             self.sent.clear()
         elif api == "Produce":
             self.sent[self.index] += self.count
@@ -110,7 +120,8 @@ class Player:
         records = [Record(number, time + number, b"k", b"v") for number in range(count)]
         self.count = count if stamp else 0
         is_transactional = bool(stamp.get("is_transactional"))
-        data = encode(Batch(0, records, -1, producer, Compression(codec), is_transactional=is_transactional))
+        batch = Batch(0, records, producer=producer, compression=Compression(codec), is_transactional=is_transactional)
+        data = encode(batch)
         return {"crc": data[:-1] + bytes([data[-1] ^ 1]), "cut": data[:-3], "twice": data * 2}.get(damage, data)
 
     def _numbered_id(self, kind: str, value: object) -> str:
@@ -123,7 +134,7 @@ class Player:
         values = [item.get(key) for key in IDENTIFYING] if isinstance(item, dict) else item
         return repr(values).replace(self.prefix, "$")
 
-    def normal(self, value: Any, name: str = "") -> Any:  # noqa: PLR0911
+    def normal(self, value: Any, name: str = "") -> Any:  # noqa: C901, PLR0911 - a case for each kind of field
         """A response without what differs between clusters."""
         if isinstance(value, dict):
             return {key: self.normal(item, key) for key, item in value.items() if key not in LOCAL}
@@ -138,12 +149,14 @@ class Player:
             return [
                 [header.base_offset, header.record_count, header.attributes, header.leader_epoch] for header in headers
             ]
-        if name in PLACED or name.endswith("error_message"):
-            return len(value) if name in PLACED else bool(value)
+        if name in PLACED:
+            return len(value)
+        if name.endswith("error_message"):
+            return bool(value)
         if name == "topic_id" and value not in self.known.values():
             return value and "another"
         if name == "leader_id":
-            return min(value, 0)
+            return min(value, 0)  # any leader becomes 0, and none stays -1
         if (
             isinstance(value, UUID)
             or (name in ("member_id", "leader") and value)

@@ -25,15 +25,15 @@ from logproof.systems.wire.codec import ErrorCode, Fields
 T = TypeVar("T")
 HOUR_MS = 3_600_000
 DAY_MS = 86_400_000
-ROLLED: Final = {"segment.ms": HOUR_MS, "message.timestamp.type": "CreateTime"}
+HOURLY_SEGMENTS: Final = {"segment.ms": HOUR_MS, "message.timestamp.type": "CreateTime"}
 CLEANUPS: Final[Mapping[str, Mapping[str, object]]] = {
     "compact": {
-        **ROLLED,
+        **HOURLY_SEGMENTS,
         "cleanup.policy": "compact",
         "min.cleanable.dirty.ratio": 0.01,
         "delete.retention.ms": DAY_MS,
     },
-    "expire": {**ROLLED, "cleanup.policy": "delete", "retention.ms": HOUR_MS},
+    "expire": {**HOURLY_SEGMENTS, "cleanup.policy": "delete", "retention.ms": HOUR_MS},
     "trim": {},
 }
 """The settings of the topic if the script has such a step. Records before `compact` or `expire` are two hours old."""
@@ -56,7 +56,10 @@ class Unsupported(Stuck):
 
 
 class Stage:
-    """All names begin with `name`. With a `home`, that broker leads and coordinates, as far as that can be arranged."""
+    """The topic, the group and the oracle of one script.
+
+    All names begin with `name`. With a `home`, that broker leads and coordinates, as far as that can be arranged.
+    """
 
     def __init__(self, cluster: Cluster, script: Script, name: str, home: Address | None, settle: float) -> None:
         self.cluster = cluster
@@ -78,6 +81,7 @@ class Stage:
         self.is_cut = False
         """Whether a replica is cut off, so that the high watermark may stay behind."""
         self.keys: dict[tuple[str, int], str] = {}
+        """The group id or transactional id that was chosen for each client and kind of coordinator."""
         self.groups: set[str] = set()
         """Gets the name of the group, so that it can be removed."""
         self.topics: set[str] = set()
@@ -177,13 +181,13 @@ class Stage:
             raise Skipped(f"OffsetCommit is refused with {error_name(error)}")
         return f"offset {offset} of t-{partition} is committed"
 
-    def eventually(self, look: Callable[[], T], seconds: float | None = None) -> T:
-        """Call `look` until it raises no violation. Only a violation that `may_pass` is retried."""
+    def eventually(self, check: Callable[[], T], seconds: float | None = None) -> T:
+        """Call `check` until it raises no violation. Only a violation that `may_pass` is retried."""
         if seconds is None:
             seconds = self.settle
         for _ in self.cluster.attempts(seconds):
             try:
-                return look()
+                return check()
             except Violated as violated:
                 if not violated.may_pass:
                     raise
@@ -213,6 +217,7 @@ class Stage:
         return len(self.partitions) == 2 and (self.home is None or self.replicas == self._wanted_replicas())
 
     def _wanted_replicas(self) -> list[int]:
+        """Up to three brokers. `home` comes first, so that it leads."""
         return sorted(self.cluster.brokers, key=lambda node: self.cluster.brokers[node] != self.home)[:3]
 
     def create_topic(self, *, is_created: bool = False) -> None:
@@ -260,6 +265,6 @@ class Stage:
             error = error_of(self.client.send_request(CONTROLLER, "CreateTopics", {"topics": [topic]}))
             if error != ErrorCode.topic_already_exists:
                 return error
-            if self.client.copies > 1:
+            if self.client.copies > 1:  # an earlier copy of the request has created it
                 return 0
         raise Stuck(f"CreateTopics is refused with {error_name(error)}", error)

@@ -33,6 +33,7 @@ REQUEST_FAULTS: Final = (*RESTARTS, "pause", *RESPONSE_FAULTS)
 """The faults that strike while the last request of a step is under way."""
 
 NONE = range(0)
+"""The numbers of an action that takes none."""
 PARTITION = range(2)
 TRANSACTIONS: Final = {
     **dict.fromkeys(("send", "offsets", "abandon", "late-send", "zombie-send"), PARTITION),

@@ -35,7 +35,8 @@ SHRINK_PATIENCES: Final = 2
 SHRINK_SETTLE: Final = 0.15
 """While shrinking, a broker gets only this part of the patience for what it does late. The result gets all of it."""
 REPEATS: Final = 3
-WAITING: Final = "never_stable", "never_loaded", "never_expired", "live_member_expired"
+NOT_REPEATED: Final = -1
+TIMEOUT_PROPERTIES: Final = "never_stable", "never_loaded", "never_expired", "live_member_expired"
 """The properties whose violations show only after a timeout."""
 PLAIN_FORMS: Final = {
     **dict.fromkeys(("lost_in_restart", "lost_in_failover", "lost_in_compaction", "lost_in_retention"), "lost_write"),
@@ -52,6 +53,7 @@ class Failure(NamedTuple):
     script: Script
     story: Sequence[str]
     repeated: int
+    """NOT_REPEATED if the script was not played again."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,10 +67,11 @@ class Verdict:
     is_skipped: bool = False
     """Whether the guarantee was not checked because of the user's options, a missing feature, or another violation."""
     entries: tuple[Entry, ...] = ()
-    """One for each script that has violated it, or is stuck."""
+    """An entry for each script that has violated the guarantee, or is stuck."""
     passed: tuple[Script, ...] = ()
+    """All written scripts of the run that have passed."""
     undecided: tuple[Script, ...] = ()
-    """The written scripts of the run that have passed, and its own that have ended at something else."""
+    """The guarantee's scripts that have neither passed nor violated it."""
 
 
 class Report(NamedTuple):
@@ -110,7 +113,7 @@ def verify(  # noqa: PLR0913
     *,
     expected: Expected = (),
 ) -> Report:
-    """Check some guarantees. Random scripts are only played for all. Expected violations aren't shrunk."""
+    """Check some guarantees. Random scripts run only if all are wanted. Expected violations aren't shrunk."""
     is_all = set(VISIBLE) <= set(wanted)
     written = [
         (names, script)
@@ -206,7 +209,7 @@ def shrink(
         same = [result for result in repeats if result.violation and result.violation.property == name]
         best = min(same, key=size_of, default=played)
         assert best.violation is not None
-        failures.append(Failure(best.violation, best.cut_short, best.story, len(same) if repeats else -1))
+        failures.append(Failure(best.violation, best.cut_short, best.story, len(same) if repeats else NOT_REPEATED))
     return failures
 
 
@@ -221,7 +224,7 @@ def shortest_of(results: Iterable[Played]) -> dict[str, Played]:
 
 def is_slow(played: Played) -> bool:
     """Whether a script has waited for a timer of the broker. Those are written, and short already."""
-    is_waiting = played.violation is not None and played.violation.property in WAITING
+    is_waiting = played.violation is not None and played.violation.property in TIMEOUT_PROPERTIES
     return (
         is_waiting
         or has_real_client(played.script)
@@ -231,10 +234,11 @@ def is_slow(played: Played) -> bool:
 
 def fault_kinds(scripts: Iterable[Script]) -> list[str]:
     """The faults of some scripts, and elections, each once."""
-    faults = (step.fault or (step.action if step.action == "elect" else "") for script in scripts for step in script)
+    steps = (step for script in scripts for step in script if step.fault or step.action == "elect")
+    faults = (step.fault or step.action for step in steps)
     kind_of_cut = dict.fromkeys(REPLICA_CUTS, "isolate") | dict.fromkeys(LAGS, "lag")
     kinds = (kind_of_cut.get(fault, fault) for fault in faults)
-    return [kind for kind in dict.fromkeys(kinds) if kind not in ("", "heal")]
+    return [kind for kind in dict.fromkeys(kinds) if kind != "heal"]
 
 
 def lack_of(runner: Runner, played: Played) -> str:
@@ -255,8 +259,8 @@ def verdict_of(runner: Runner, name: str, scripts: Sequence[Played | Script]) ->
     unplayed = [script for script in scripts if not isinstance(script, Played)]
     passed = [result for result in played if result.has_passed]
     unfinished = [result for result in played if not (result.has_passed or result.violation)]
-    others = [result for result in played if result.violation and result.violation.guarantee != name]
-    undecided = tuple(result.script for result in (*unfinished, *others))
+    violating_others = [result for result in played if result.violation and result.violation.guarantee != name]
+    undecided = tuple(result.script for result in (*unfinished, *violating_others))
     # Without a script that has passed, only the broker's own word tells a missing feature from a broken one.
     stuck = [result for result in unfinished if not (lack_of(runner, result) if passed else result.lacks)]
     if stuck:
@@ -265,15 +269,15 @@ def verdict_of(runner: Runner, name: str, scripts: Sequence[Played | Script]) ->
         return Verdict(name, NOT_CHECKED, reason, entries=entries, undecided=undecided)
     obstacles = [hindrance for script in unplayed if (hindrance := obstacle(runner, script))]
     obstacles += (("not supported", lack_of(runner, result)) for result in unfinished)
-    violated = ", ".join(sorted({result.violation.guarantee for result in others if result.violation}))
-    ended = f"{quantity(len(others), 'script')} ended at the violation of {violated}"
+    violated = ", ".join(sorted({result.violation.guarantee for result in violating_others if result.violation}))
+    ended = f"{quantity(len(violating_others), 'script')} ended at the violation of {violated}"
     if not passed:
-        status, reason = min(obstacles) if obstacles and not others else (NOT_CHECKED, ended)
+        status, reason = min(obstacles) if obstacles and not violating_others else (NOT_CHECKED, ended)
         return Verdict(name, status, reason, is_skipped=True, undecided=undecided)
     notes = scope_of(name, passed, [*unplayed, *undecided])
     if lacks := [text.removeprefix("the broker lacks ") for kind, text in obstacles if kind == "not supported"]:
         notes.append(f"not supported: {', '.join(dict.fromkeys(lacks))}")
-    if others:
+    if violating_others:
         notes.append(ended)
     return Verdict(name, "holds", "; ".join(notes), undecided=undecided)
 

@@ -23,7 +23,7 @@ from logproof.systems.blackbox.stage import Stage
 from logproof.systems.wire.codec import ErrorCode, Fields
 
 WAIT_MS: Final = 300
-NEW_SESSION: Final = RETRIABLE | {ErrorCode.fetch_session_id_not_found, ErrorCode.invalid_fetch_session_epoch}
+SESSION_ENDING_ERRORS: Final = RETRIABLE | {ErrorCode.fetch_session_id_not_found, ErrorCode.invalid_fetch_session_epoch}
 """After these errors, the consumer refreshes its metadata and sends a full request."""
 
 
@@ -36,8 +36,9 @@ class Tail:
         self.positions: dict[int, int] = {}
         self.seen: set[str] = set()
         self.last_epoch = -1
-        """The leader epoch of the last batch of t-0."""
-        self.session_id = self.session_epoch = 0
+        """The leader epoch of the last batch of t-0, or -1 before the first."""
+        self.session_id = 0
+        self.session_epoch = 0
         self.in_session: dict[int, int] = {}
         """The positions that the broker remembers. A request leaves out those that have not changed."""
 
@@ -95,9 +96,11 @@ class Tail:
         return fields | {"max_wait": WAIT_MS, "session_id": self.session_id, "session_epoch": self.session_epoch}
 
     def _fetch(self, client: Client) -> None:
-        response = client.send_request(self.stage.leader(0), "Fetch", self._request(client), final=NEW_SESSION)
+        response = client.send_request(
+            self.stage.leader(0), "Fetch", self._request(client), final=SESSION_ENDING_ERRORS
+        )
         error = error_of(response)
-        if error and error not in NEW_SESSION:
+        if error and error not in SESSION_ENDING_ERRORS:
             raise Violated("fetch_stalls", f"a consumer at {self.positions} gets {error_name(error)}")
         self.session_id = 0 if error else response.get("session_id", 0)
         self.session_epoch = self.session_epoch + 1 if self.session_id else 0
@@ -107,9 +110,9 @@ class Tail:
         for topic in response["responses"] or ():
             for data in topic["partitions"] or ():
                 if data["partition_index"] in self.positions:
-                    self._take(data["partition_index"], data)
+                    self._consume(data["partition_index"], data)
 
-    def _take(self, partition: int, data: Fields) -> None:
+    def _consume(self, partition: int, data: Fields) -> None:
         records, self.positions[partition] = self.reader.records_in(data, self.positions[partition], UNCOMMITTED)
         self.stage.oracle.check_records(partition, records)
         self.seen.update(map(name_of, records))

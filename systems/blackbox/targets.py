@@ -36,7 +36,7 @@ class Target(Protocol):
     """What the runner needs of a system."""
 
     nodes: int
-    """How many can fail on their own."""
+    """How many nodes can fail on their own."""
     skip_reasons: Mapping[str, str]
     """The faults that it does not have, each with the reason."""
     security: Mapping[str, str]
@@ -142,10 +142,10 @@ class StartedNodes:
         self.nodes = nodes
         self._command = command
         self.security = security
-        self._first = 0
+        self._first_port = 0
         self._local = LocalNodes[Service]("broker")
         used = set(PLACEHOLDER.findall(command))
-        known = self._values(0, directory=Path(), hosts=Path())
+        known = self._placeholder_values(0, directory=Path(), hosts=Path())
         if unknown := sorted(used - set(known)):
             names = ", ".join(f"{{{name}}}" for name in known if not name[-1].isdigit() or name.endswith("_0"))
             raise UserError(f"--start: {{{unknown[0]}}} is no placeholder for --nodes {nodes}; there are {names}")
@@ -161,9 +161,9 @@ class StartedNodes:
         self.skip_reasons: Mapping[str, str] = skip_reasons
 
     def _port(self, node: int, name: str) -> int:
-        return self._first + BLOCK * node + PORTS[name]
+        return self._first_port + BLOCK * node + PORTS[name]
 
-    def _values(self, node: int, directory: Path, hosts: Path) -> dict[str, object]:
+    def _placeholder_values(self, node: int, directory: Path, hosts: Path) -> dict[str, object]:
         peers = range(self.nodes)
         return {
             "directory": directory,
@@ -176,7 +176,7 @@ class StartedNodes:
         }
 
     def _prepare(self) -> None:
-        self._first = free_block(BLOCK * self.nodes)
+        self._first_port = free_block(BLOCK * self.nodes)
         nodes = range(self.nodes)
         if self._can_cut:
             listeners = ("peer_port", "controller_port")
@@ -187,7 +187,7 @@ class StartedNodes:
     def _create_service(self, node: int) -> Service:
         directory = self._local.folder / f"data-{node}"
         directory.mkdir()
-        values = self._values(node, directory, self._local.write_hosts_file(node, range(self.nodes)))
+        values = self._placeholder_values(node, directory, self._local.write_hosts_file(node, range(self.nodes)))
         command = PLACEHOLDER.sub(lambda match: shlex.quote(str(values[match[1]])), self._command)
         log = self._local.folder / f"node-{node}.log"
         return Service(f"node {node}", ["sh", "-c", command], [self._port(node, "port")], log)
@@ -202,15 +202,16 @@ class StartedNodes:
 
     def _node_of(self, address: Address) -> int:
         host, port = address
-        node = (port - self._first) // BLOCK
+        node = (port - self._first_port) // BLOCK
         if not 0 <= node < self.nodes:
             raise UserError(f"--start: the broker advertises {host}:{port}; let it advertise {{port}}")
         return node
 
     def connect(self, address: Address, seconds: float) -> socket.socket:
         """Connect only to this machine, and to the ports of the nodes: any other one may belong to another cluster."""
-        self._node_of(address)
-        return open_connection((LOOPBACK, address[1]), self.security, seconds)
+        self._node_of(address)  # raises UserError for any other port
+        _, port = address
+        return open_connection((LOOPBACK, port), self.security, seconds)
 
     def inject(self, fault: str, address: Address) -> None:
         """Inject a fault by a signal."""

@@ -18,7 +18,7 @@ from logproof.systems.blackbox.stage import TRANSACTION, Skipped, Stage, Unsuppo
 from logproof.systems.wire.codec import ErrorCode, Fields
 
 SHORT_SECONDS_MAX: Final = 10
-"""A transaction that is to time out gets a third of the patience, or this."""
+"""A transaction that is to time out gets a third of the patience, but at most this."""
 FENCED: Final = ErrorCode.producer_fenced, ErrorCode.invalid_producer_epoch
 
 
@@ -52,6 +52,7 @@ class TransactionalProducer:
         is_main: bool = False,
         final: Collection[int] = (),
     ) -> Fields:
+        """Send a request of an instance. Only the step's main request gets its fault."""
         identity = {
             "transactional_id": self._transactional_id,
             "producer_id": session.id,
@@ -64,9 +65,10 @@ class TransactionalProducer:
         return self.stage.client.send_request(route, api, fields, version=version, fault=fault, final=final)
 
     def _start(self, timeouts_ms: tuple[int, ...] = TIMEOUTS_MS, *, is_main: bool = False) -> Session:
+        no_session = Session(id=-1, epoch=-1)
         for timeout in timeouts_ms:
             fields = {"transaction_timeout": timeout}
-            response = self._send_request(self.route, "InitProducerId", Session(-1, -1), fields, is_main=is_main)
+            response = self._send_request(self.route, "InitProducerId", no_session, fields, is_main=is_main)
             if (error := error_of(response)) != ErrorCode.invalid_transaction_timeout:
                 break
         if error:
@@ -96,7 +98,7 @@ class TransactionalProducer:
         self._successor = self.session
         return f"{refusal}; a new instance takes over"
 
-    def _add(self, session: Session, *partitions: int) -> int:
+    def _add_partitions(self, session: Session, *partitions: int) -> int:
         assert session.transaction is not None
         if self.is_version_2 or session.transaction.partitions.issuperset(partitions):
             return 0
@@ -105,11 +107,9 @@ class TransactionalProducer:
 
     def init(self) -> str:
         """A new instance takes the id."""
-        return f"epoch {self._start(is_main=not self._is_delayed()).epoch}"
-
-    def _is_delayed(self) -> bool:
-        """A copy of InitProducerId that is handled last would fence the instance that has sent it."""
-        return self.stage.fault == "delay-response"
+        # With a delay, a copy of InitProducerId that is handled last would fence the instance that has sent it.
+        gets_fault = self.stage.fault != "delay-response"
+        return f"epoch {self._start(is_main=gets_fault).epoch}"
 
     def send(self, partition: int) -> str:
         """Write a batch in the open transaction, or in a new one."""
@@ -138,7 +138,7 @@ class TransactionalProducer:
 
     def _send(self, *partitions: int) -> str:
         session, transaction = self._begin()
-        if error := self._add(session, *partitions):
+        if error := self._add_partitions(session, *partitions):
             return self._recover(transaction, f"AddPartitionsToTxn is refused with {error_name(error)}")
         transaction.partitions.update(partitions)
         try:
@@ -245,11 +245,11 @@ class TransactionalProducer:
             raise Skipped("another transaction hides the end of this one")
         last = max((write.offset for write in writes if write.offset is not None and write.transaction), default=-1)
 
-        def look() -> None:
+        def check_ended() -> None:
             if (end := Reader(self.stage).fetch(partition, 0, COMMITTED).end) <= last:
                 raise Violated(rule, f"read_committed stops at offset {end} of t-{partition}", may_pass=True)
 
-        self.stage.eventually(look, seconds)
+        self.stage.eventually(check_ended, seconds)
 
     def _start_short(self) -> tuple[Session, float]:
         """A new instance with a short timeout, and how long the broker has to abort its transaction."""
@@ -279,7 +279,7 @@ class TransactionalProducer:
         summary = self.offsets(0)
         reader = Reader(self.stage)
 
-        def look() -> None:
+        def check_stable() -> None:
             if reader.committed_offset(0) is None:
                 raise Violated("never_timed_out", "the offset of t-0 is unstable", may_pass=True)
 
@@ -287,7 +287,7 @@ class TransactionalProducer:
         if not (is_open and self._hang(session)):
             self._start()
             raise Skipped("OffsetFetch does not show that the transaction is open")
-        self.stage.eventually(look, seconds)
+        self.stage.eventually(check_stable, seconds)
         return f"{summary}, which times out"
 
     def _zombie_session(self) -> Session:
@@ -298,7 +298,7 @@ class TransactionalProducer:
     def zombie_send(self, partition: int) -> str:
         """The instance before the current one goes on with its transaction."""
         zombie = self._zombie_session()
-        if error := self._add(zombie, partition):
+        if error := self._add_partitions(zombie, partition):
             return f"refused with {error_name(error)}"
         return self.producer.expect_refusal(self.producer.build(zombie, partition), "zombie_accepted")
 
