@@ -38,7 +38,7 @@ SETTING_OF: Mapping[str, str] = {
     "committed_offsets": "position_share",
 }
 """The methods of clients that not every workload needs, each with the setting that decides it."""
-METHODS = {name for name in vars(Client) if name[0] != "_"} | {"send"}
+METHODS = {name for name in vars(Client) if name[0] != "_"} | {"send"}  # vars() lacks the inherited method
 """All methods of clients."""
 SYSTEM_METHODS = {name for name in vars(System) if name[0] != "_"}
 

@@ -80,7 +80,7 @@ class ApacheKafka:
 
     def _plan(self) -> list[Node]:
         """Start the proxies, and write the hosts file of each node."""
-        free = iter(free_ports(4 * len(NODES)))
+        free = iter(free_ports(4 * len(NODES)))  # three listeners and a proxy for each node
         nodes = list[Node]()
         ports = {node: {name: next(free) for name in ("CLIENT", *PEER_LISTENERS)} for node in NODES}
         if can_cut_links():

@@ -16,7 +16,7 @@ from logproof.systems.kafka_client.library import Endpoint, Foreign, admin_libra
 
 SECONDS: Final = 20.0
 TOPICS_AT_ONCE: Final = 500
-WANTED: Final = frozenset({MIN_ISR, UNCLEAN, "remote.storage.enable", "redpanda.remote.read"})
+AUDITED_SETTINGS: Final = frozenset({MIN_ISR, UNCLEAN, "remote.storage.enable", "redpanda.remote.read"})
 UNUSED_NAME: Final = "logproof-audit-of-settings"
 """The name of a topic that no cluster has, and for which no ACL was made."""
 DENIED: Final = "TOPIC_AUTHORIZATION_FAILED"
@@ -65,7 +65,9 @@ def read_topics(admin: Foreign, metadata: Foreign, names: Sequence[str], seconds
                     yield TopicFacts(resource.name, partitions, problem=f"the settings can't be read: {reason}")
                 else:
                     config = {
-                        name: entry.value for name, entry in future.result().items() if name in WANTED and entry.value
+                        name: entry.value
+                        for name, entry in future.result().items()
+                        if name in AUDITED_SETTINGS and entry.value
                     }
                     yield TopicFacts(resource.name, partitions, config)
         missing = (name for name in batch if name not in metadata.topics)
@@ -80,24 +82,32 @@ def hidden_topics(admin: Foreign, seconds: float, *, may_read_acls: bool) -> Ite
     """
     module = admin_library()
     advice = "name the topics with --topic, or"
-    wildcards = module.ResourcePatternType.ANY, None, None, module.AclOperation.ANY, module.AclPermissionType.ANY
-    acls = admin.describe_acls(
-        module.AclBindingFilter(module.ResourceType.TOPIC, None, *wildcards), request_timeout=seconds
+    all_topic_acls = module.AclBindingFilter(
+        module.ResourceType.TOPIC,
+        name=None,
+        resource_pattern_type=module.ResourcePatternType.ANY,
+        principal=None,
+        host=None,
+        operation=module.AclOperation.ANY,
+        permission_type=module.AclPermissionType.ANY,
     )
-    error = error_of(acls) or ("" if may_read_acls else "CLUSTER_AUTHORIZATION_FAILED")
+    acls = admin.describe_acls(all_topic_acls, request_timeout=seconds)
+    acl_error = error_of(acls)
+    if not acl_error and not may_read_acls:
+        acl_error = "CLUSTER_AUTHORIZATION_FAILED"
     names = {UNUSED_NAME}
-    if not error:
+    if not acl_error:
         for acl in acls.result():
             ending = UNUSED_NAME if acl.resource_pattern_type == module.ResourcePatternType.PREFIXED else ""
             names.add(UNUSED_NAME if acl.name == "*" else acl.name + ending)
     results: Mapping[str, Foreign] = admin.describe_topics(
         library().TopicCollection(sorted(names)), request_timeout=seconds
     )
-    errors = {error_of(future) for future in results.values()} - {"", "UNKNOWN_TOPIC_OR_PART", "TOPIC_EXCEPTION"}
-    if DENIED in errors:
+    topic_errors = {error_of(future) for future in results.values()} - {"", "UNKNOWN_TOPIC_OR_PART", "TOPIC_EXCEPTION"}
+    if DENIED in topic_errors:
         yield f"the topics that ACLs may hide from this user: {advice} allow it to describe all topics"
-    elif errors or error not in ("", "_UNSUPPORTED_FEATURE", "SECURITY_DISABLED"):
-        reason = min(errors, default=error)
+    elif topic_errors or acl_error not in ("", "_UNSUPPORTED_FEATURE", "SECURITY_DISABLED"):
+        reason = min(topic_errors, default=acl_error)
         yield f"whether ACLs hide topics from this user ({reason}): {advice} allow it to describe the cluster"
 
 

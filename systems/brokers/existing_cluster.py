@@ -38,7 +38,7 @@ class Layout(NamedTuple):
     is_in_sync: bool
 
     def changes_since(self, before: Layout) -> list[str]:
-        """The faults that it shows."""
+        """The faults that show in the differences from an earlier layout."""
         moved = [key for key, leader in self.leaders.items() if before.leaders.get(key, leader) != leader]
         changes = [f"broker {broker} is gone" for broker in sorted(before.brokers - self.brokers)]
         if moved:
@@ -103,7 +103,8 @@ class Cluster:
 
     def start(self) -> None:
         """Check that the cluster responds."""
-        self._admin = self._admin or connect_admin(self._endpoint, RESPONSE_SECONDS)[0]
+        if not self._admin:
+            self._admin, _ = connect_admin(self._endpoint, RESPONSE_SECONDS)
 
     def stop(self) -> None:
         """Remove the created topics and groups."""

@@ -143,7 +143,7 @@ class KafkaCluster:
         """Format and start the nodes of a plan, which may use `folder`. Raises UserError if that fails."""
         jars = installed_jars(self.version)
         program = java()
-        library()
+        library()  # fail now if the client library is missing
         folder = self.folder
         tool = [program, *HEAP, "-cp", f"{jars}/*", "kafka.tools.StorageTool"]
         classes = folder / "classes"
@@ -175,16 +175,20 @@ class KafkaCluster:
         self.nodes.close()
 
     def _production_nodes(self) -> list[Node]:
-        controller, *free = free_ports(1 + 2 * len(BROKERS))
+        controller_port, *free = free_ports(1 + 2 * len(BROKERS))
         ports = free[: len(BROKERS)]
-        advertised = free[len(BROKERS) :] if self._with_proxies else free
+        advertised = free[len(BROKERS) :] if self._with_proxies else ports
         if self._with_proxies:
             for number in BROKERS:
                 self.nodes.client_proxies[number] = Proxy(advertised[number], ports[number])
-        shared = {**LISTENERS, **self.settings, "controller.quorum.voters": f"{CONTROLLER}@{LOOPBACK}:{controller}"}
+        shared = {
+            **LISTENERS,
+            **self.settings,
+            "controller.quorum.voters": f"{CONTROLLER}@{LOOPBACK}:{controller_port}",
+        }
         options = (*HEAP, *(f"-Dorg.slf4j.simpleLogger.{name}={value}" for name, value in LOGGED.items()))
-        node_settings = {"process.roles": "controller", "listeners": f"CONTROLLER://{LOOPBACK}:{controller}"}
-        nodes = [Node(CONTROLLER, controller, shared | node_settings, options)]
+        node_settings = {"process.roles": "controller", "listeners": f"CONTROLLER://{LOOPBACK}:{controller_port}"}
+        nodes = [Node(CONTROLLER, controller_port, shared | node_settings, options)]
         for number in BROKERS:
             node_settings = {"process.roles": "broker", "listeners": f"PLAINTEXT://{LOOPBACK}:{ports[number]}"}
             node_settings["advertised.listeners"] = f"PLAINTEXT://{LOOPBACK}:{advertised[number]}"
@@ -262,6 +266,6 @@ def run_tool(command: list[str]) -> str:
         command, capture_output=True, text=True, check=False, timeout=TOOL_SECONDS, stdin=subprocess.DEVNULL
     )
     if process.returncode != 0:
-        main_class = command[command.index("-cp") + 2]
+        main_class = command[command.index("-cp") + 2]  # it follows the class path
         raise UserError(f"{main_class} fails: {(process.stderr or process.stdout).strip()}")
     return process.stdout

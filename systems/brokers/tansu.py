@@ -63,7 +63,7 @@ class Tansu:
 
     def start(self) -> None:
         """Start the broker and its proxy, and wait until it responds."""
-        library()
+        library()  # fail now if the client library is missing
         program = binary()
         if not os.access(program, os.X_OK):
             program = Path(shutil.copy(program, self._nodes.folder))

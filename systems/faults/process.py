@@ -28,7 +28,7 @@ SUPERVISOR = Path(__file__).with_name("supervisor.py")
 
 
 class Process:
-    """A process that starts at once, and appends its output to a file. The file keeps its last bytes, or all (0)."""
+    """A process that starts at once, and appends its output to a file. With `kept_bytes` of 0, that is never cut."""
 
     def __init__(
         self,
@@ -56,7 +56,7 @@ class Process:
 
     @property
     def exit_code(self) -> int | None:
-        """None while it runs."""
+        """The exit code, or None while the process runs."""
         return self._supervisor.poll()
 
     @cached_property
@@ -71,24 +71,24 @@ class Process:
                 os.killpg(self.pid, number)
 
     def terminate(self) -> None:
-        """Send SIGTERM. It has an exit code when all that it has started has ended."""
+        """Send SIGTERM. The process has an exit code when all that it has started has ended."""
         with suppress(OSError):
             self._control.send(b"T")
 
     def start_killing(self) -> None:
-        """Kill it and all that it has started. That is done when it has an exit code."""
+        """Kill the process and all that it has started. That is done when it has an exit code."""
         with self._control, suppress(OSError):
-            self._control.send(b"K")  # a forked process may have the socket, too
+            self._control.send(b"K")  # closing is not enough: a forked process may have the socket, too
         if self.input is not None:
             self.input.close()
 
     def kill(self) -> None:
-        """Kill it and all that it has started, and wait for its end."""
+        """Kill the process and all that it has started, and wait for its end."""
         self.start_killing()
         self.wait()
 
     def wait(self, seconds: float | None = None) -> None:
-        """Wait until it has ended, or the time is up."""
+        """Wait until the process has ended, or the time is up."""
         with suppress(subprocess.TimeoutExpired):
             self._supervisor.wait(seconds)
 
@@ -128,7 +128,9 @@ class Service:
             reason = os.strerror(errno.EACCES if Path(program).exists() else errno.ENOENT)
             raise UserError(f"{self.name}: {program} can't be run: {reason}")
         self.kill()
-        self._child = Process(self._command, self.environment, self.log.path, 0, takes_input=self._takes_input)
+        self._child = Process(
+            self._command, self.environment, self.log.path, kept_bytes=0, takes_input=self._takes_input
+        )
         if not self._child.pid:
             raise UserError(f"{self.name}: {program} can't be run: no process can be started")
         atexit.register(self.kill)

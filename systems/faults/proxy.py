@@ -39,15 +39,16 @@ class Proxy:
         self.port = port
         self._target = target
         self._is_kafka = is_kafka
-        self._wanted: int | None = None
+        self._api_key_to_hold: int | None = None
         self._held: tuple[asyncio.StreamWriter, bytes] | None = None
         self._has_held = Event()
         self._is_refusing = False
-        self._awaiting_response: int | None = None
-        self._deaf: set[asyncio.StreamWriter] = set()
+        self._api_key_to_mute: int | None = None
+        """After a request with this API key, its sender gets no more responses."""
+        self._muted_senders: set[asyncio.StreamWriter] = set()
         self._senders: dict[asyncio.Task[None], asyncio.StreamWriter] = {}
-        self._is_whole = asyncio.Event()
-        self._is_whole.set()
+        self._is_uncut = asyncio.Event()
+        self._is_uncut.set()
         self._loop = asyncio.new_event_loop()
         self._thread = Thread(target=self._loop.run_forever, name=f"proxy {port}", daemon=True)
         self._thread.start()
@@ -55,21 +56,21 @@ class Proxy:
 
     def cut(self) -> None:
         """Hold back all data, in both directions."""
-        self._call(self._is_whole.clear)
+        self._call(self._is_uncut.clear)
 
     def heal(self) -> None:
         """Forward data again, beginning with what was held back."""
-        self._call(self._is_whole.set)
+        self._call(self._is_uncut.set)
 
     def hold_next(self, api_key: int) -> None:
         """Hold back the next request with this API key."""
         self._has_held.clear()
-        self._wanted = api_key
+        self._api_key_to_hold = api_key
 
     def wait_until_held(self, seconds: float) -> None:
         """Wait until such a request was held back. Raises TimeoutError if none comes."""
         if not self._has_held.wait(seconds):
-            raise TimeoutError(f"no request with the API key {self._wanted} in {seconds:.0f} s")
+            raise TimeoutError(f"no request with the API key {self._api_key_to_hold} in {seconds:.0f} s")
 
     def deliver(self) -> None:
         """Deliver the request that was held back."""
@@ -95,7 +96,7 @@ class Proxy:
 
         The requests arrive, and the connection stays open, as if only one direction of the network were cut.
         """
-        self._awaiting_response = api_key
+        self._api_key_to_mute = api_key
 
     def close(self) -> None:
         """Close all connections and stop listening. Further calls do nothing."""
@@ -130,7 +131,7 @@ class Proxy:
         task.add_done_callback(self._senders.pop)
 
     async def _relay(self, reader: asyncio.StreamReader, sender: asyncio.StreamWriter) -> None:
-        await self._is_whole.wait()
+        await self._is_uncut.wait()
         if self._is_refusing:
             return
         with suppress(OSError):
@@ -138,15 +139,15 @@ class Proxy:
             responses = asyncio.ensure_future(self._carry_responses(far_reader, sender))
             try:
                 await self._carry_requests(reader, far_writer, sender)
-                if self._held is not None and self._held[0] is far_writer:
+                if self._held is not None and self._held[0] is far_writer:  # stay open for the held request
                     await responses
-                await self._is_whole.wait()
+                await self._is_uncut.wait()
                 far_writer.close()
                 await far_writer.wait_closed()
             finally:
                 responses.cancel()
                 far_writer.transport.abort()
-                self._deaf.discard(sender)
+                self._muted_senders.discard(sender)
 
     async def _carry_requests(
         self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, sender: asyncio.StreamWriter
@@ -158,10 +159,10 @@ class Proxy:
                 size = await reader.readexactly(SIZE_BYTES)
                 request = size + await reader.readexactly(int.from_bytes(size))
                 api_key = int.from_bytes(request[API_KEY])
-                if api_key == self._awaiting_response:
-                    self._deaf.add(sender)
-                if api_key == self._wanted:
-                    self._wanted = None
+                if api_key == self._api_key_to_mute:
+                    self._muted_senders.add(sender)
+                if api_key == self._api_key_to_hold:
+                    self._api_key_to_hold = None
                     self._held = writer, request
                     self._has_held.set()
                 else:
@@ -171,14 +172,14 @@ class Proxy:
         """Forward the responses of a broker, even if nobody reads them. When it closes its connection, so does this."""
         with suppress(OSError):
             while data := await reader.read(CHUNK_BYTES):
-                if sender not in self._deaf:
+                if sender not in self._muted_senders:
                     with suppress(OSError):
                         await self._forward(sender, data)
-        await self._is_whole.wait()
+        await self._is_uncut.wait()
         sender.close()
 
     async def _forward(self, writer: asyncio.StreamWriter, data: bytes) -> None:
-        await self._is_whole.wait()
+        await self._is_uncut.wait()
         writer.write(data)
         await writer.drain()
 

@@ -22,7 +22,7 @@ POLL_SECONDS = 0.05
 
 
 def keep(output: int, kept_bytes: int, data: bytes) -> None:
-    """Append to a file, as far as the disk has room."""
+    """Append to a file, as far as the disk has room. Beyond twice `kept_bytes`, cut it to its last `kept_bytes`."""
     with suppress(OSError):
         os.write(output, data)
         if (size := os.fstat(output).st_size) > 2 * kept_bytes:
@@ -32,7 +32,7 @@ def keep(output: int, kept_bytes: int, data: bytes) -> None:
 
 
 def children() -> list[int]:
-    """The processes whose parent this is, if the system reports."""
+    """The processes whose parent this is, on Linux. Elsewhere, none are found."""
     pids = []
     for name in filter(str.isdigit, os.listdir("/proc") if sys.platform == "linux" else ()):
         with suppress(OSError, IndexError), open(f"/proc/{name}/stat", "rb") as file:
@@ -66,7 +66,8 @@ def watch(child: int, control: int, pipe: int, output: int, kept_bytes: int) -> 
             pid, status = os.waitpid(-1, os.WNOHANG)
         except ChildProcessError:
             break
-        code = os.waitstatus_to_exitcode(status) if pid == child else code
+        if pid == child:
+            code = os.waitstatus_to_exitcode(status)
     # As in a shell, a process that a signal has ended has the exit code 128 plus the number of the signal.
     if code is None:
         return 128 + signal.SIGKILL
@@ -78,13 +79,13 @@ def supervise(control: int, kept_bytes: int, path: str, command: list[str]) -> i
     if sys.platform == "linux":
         ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
     output = os.open(path, os.O_RDWR | os.O_APPEND)
-    pipe, end = os.pipe()
+    pipe, write_end = os.pipe()
     os.set_inheritable(control, False)  # noqa: FBT003 - it takes no keyword
     child = os.posix_spawn(
         "/bin/sh",
         ["sh", "-c", 'exec "$@"', "logproof", *command],
         os.environ,
-        file_actions=[(os.POSIX_SPAWN_DUP2, end if kept_bytes else output, stream) for stream in (1, 2)],
+        file_actions=[(os.POSIX_SPAWN_DUP2, write_end if kept_bytes else output, stream) for stream in (1, 2)],
         setpgroup=0,
         setsigdef=(signal.SIGPIPE, signal.SIGXFSZ, signal.SIGINT, signal.SIGTERM),
     )
