@@ -16,7 +16,10 @@ from logproof.checkers.history.history import Json
 from logproof.checkers.history.labels import format_name, format_value
 from logproof.checkers.results.quantity import quantity
 
-ROWS_MAX, JUMPS_MAX = 12, 3
+OPTION_WORDS_MAX = 12
+PLACES_MAX = 3
+ROWS_MAX = 12
+JUMPS_MAX = 3
 """The numbers of rows and of jumps that are shown without --verbose."""
 COLUMNS = {
     "acknowledged": "acknowledged",
@@ -70,8 +73,9 @@ def _describe_group(group: str) -> str:
 def suggestions(result: CheckResult) -> Iterator[str]:
     """Yield under which options nothing would be wrong."""
     for words in result.suggested_options:
-        meaning = MEANINGS[tuple(dict.fromkeys(word for word in words if word in ("--partial", "--compacted")))]
-        options = shlex.join(words[:12]) + (" ..." if len(words) > 12 else "")
+        distinct_flags = dict.fromkeys(word for word in words if word in ("--partial", "--compacted"))
+        meaning = MEANINGS[tuple(distinct_flags)]
+        options = shlex.join(words[:OPTION_WORDS_MAX]) + (" ..." if len(words) > OPTION_WORDS_MAX else "")
         yield f"Nothing is violated if {meaning}: use {options}."
 
 
@@ -92,20 +96,21 @@ def explain_table(account: Account, *, everything: bool) -> Iterator[str]:
 
 def _describe_repeats(account: Account, shown: int | None) -> Iterator[str]:
     """Yield where groups went back, and which payloads are there twice."""
-    option = "To fail on that, use --fail-on order,"
+    advice = "To fail on that, use --fail-on"
     for evidence in account.rewinds[:shown]:
         where = f"index {evidence['reader']}" if isinstance(evidence["reader"], int) else evidence["reader"]
         name = _describe_group(str(evidence["group"]))
         yield (
             f"The {name} had committed {evidence['committed']} of {format_name(evidence['key'])}, and went on at "
-            f"{evidence['offset']} ({where}){_and_more(len(account.rewinds), shown)}. {option}offset_rewind."
+            f"{evidence['offset']} ({where}){_and_more(len(account.rewinds), shown)}. {advice} order,offset_rewind."
         )
     for evidence in account.repeated_payloads[:shown]:
-        pairs = zip(cast("list[Json]", evidence["keys"])[:3], cast("list[int]", evidence["offsets"]), strict=False)
+        keys = cast("list[Json]", evidence["keys"])[:PLACES_MAX]
+        pairs = zip(keys, cast("list[int]", evidence["offsets"]), strict=False)
         places = ", ".join(f"{offset} of {format_name(key)}" for key, offset in pairs)
         yield (
             f"The payload {format_value(evidence['value'])} is at {evidence['count']:,} offsets ({places})"
-            f"{_and_more(len(account.repeated_payloads), shown)}. {option}repeated_payload."
+            f"{_and_more(len(account.repeated_payloads), shown)}. {advice} order,repeated_payload."
         )
 
 
@@ -153,4 +158,5 @@ def describe_jump(jump: Evidence) -> str:
 def describe_sources(account: Account) -> Iterator[str]:
     """Yield how each file was read."""
     for source in account.sources:
-        yield "; ".join((f"{source.name}: {', '.join(filter(None, (source.format, source.contents)))}", *source.notes))
+        description = ", ".join(filter(None, (source.format, source.contents)))
+        yield "; ".join((f"{source.name}: {description}", *source.notes))

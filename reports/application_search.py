@@ -15,12 +15,15 @@ from logproof.systems.applications.trial import TrialResult
 
 SHOWN_MAX: Final = 3
 EVENTS_SHOWN: Final = 16
+EVENTS_BEFORE_FAULT: Final = 4
+EVENTS_AT_END: Final = 4
+NAME_LENGTH_MAX: Final = 60
 
 
 def first_few(names: Sequence[str]) -> str:
     """The first few names, each shortened, and how many more there are."""
     more = f" and {len(names) - SHOWN_MAX} more" if len(names) > SHOWN_MAX else ""
-    return ", ".join(name[:60] for name in names[:SHOWN_MAX]) + more
+    return ", ".join(name[:NAME_LENGTH_MAX] for name in names[:SHOWN_MAX]) + more
 
 
 def describe(task: Task, outcome: TrialResult) -> str:
@@ -30,7 +33,8 @@ def describe(task: Task, outcome: TrialResult) -> str:
     noun = "message" if task.expect == "input" else "output"
     count = f"{len(names)} of {max(outcome.messages, len(names))} {noun}s"
     if kind == "reordered":
-        return f"{names[1][:60]} came out before {names[0][:60]}, which has the same key and was sent first"
+        earlier, later = (name[:NAME_LENGTH_MAX] for name in names[:2])
+        return f"{later} came out before {earlier}, which has the same key and was sent first"
     if kind == "skipped":
         return f"the application commits {detail[0]}; after a restart, the messages in between are lost"
     if kind == "stuck":
@@ -73,7 +77,7 @@ def repetition(finding: FoundViolation) -> str:
 
 
 def marked_in(event: Event, outcome: TrialResult) -> str:
-    """The messages of the violation that a write has."""
+    """The first few messages that both an event and the violation name."""
     return first_few(
         [name for name in event.names if outcome.violation is not None and name in outcome.violation.names]
     )
@@ -82,12 +86,11 @@ def marked_in(event: Event, outcome: TrialResult) -> str:
 def shown_events(outcome: TrialResult) -> Iterator[str]:
     """The events around the first fault, and the last ones."""
     events = outcome.events
-    half = EVENTS_SHOWN // 2
     fault = next((number for number, event in enumerate(events) if event.lane == "fault"), 0)
-    first = max(min(fault - half // 2, len(events) - EVENTS_SHOWN), 0)
+    first = max(min(fault - EVENTS_BEFORE_FAULT, len(events) - EVENTS_SHOWN), 0)
     lines = [f"  {event.seconds:5.2f} s  {printable(event.text)}" for event in events[first:]]
     if (left_out := len(lines) - EVENTS_SHOWN) > 1:
-        lines[-left_out - half // 2 : -half // 2] = [f"           ({left_out} more events)"]
+        lines[-left_out - EVENTS_AT_END : -EVENTS_AT_END] = [f"           ({left_out} more events)"]
     yield from lines
 
 
@@ -152,6 +155,7 @@ def shown_outcome(search: Search) -> TrialResult | None:
 def as_json(search: Search) -> dict[str, Any]:
     violations = [finding_as_json(search.task, finding) for finding in list(search.findings)]
     ran = dict(sorted(search.ran.items()))
+    shown = shown_outcome(search)
     return {
         "verdict": search.verdict,
         **search.scope.as_json(),
@@ -161,7 +165,7 @@ def as_json(search: Search) -> dict[str, Any]:
         "violation": violations[0] if violations else None,
         "other_violations": violations[1:],
         "notes": list(search.notes),
-        "output": shown.printed if (shown := shown_outcome(search)) else "",
+        "output": shown.printed if shown else "",
     }
 
 

@@ -16,6 +16,7 @@ from logproof.checkers.results.quantity import quantity
 from logproof.model.group.assignors.assignment import Group, TopicPartition
 
 ROWS_MAX: Final = 20
+ROUNDS_MAX: Final = 4
 Row = Sequence[str]
 
 
@@ -106,7 +107,7 @@ class AssignorReport:
             elif name != decisive:
                 detail = f"as {decisive}" if rule.verdict == "holds" else "in each of the three senses"
             elif rule.smallest is not None:
-                detail = shorten(rule.smallest.what, 90) + ("" if rule.reached else " (no history found)")
+                detail = shorten(rule.smallest.what, width=90) + ("" if rule.reached else " (no history found)")
             else:
                 detail = f"{', '.join(self._methods(name))} ({quantity(rule.groups, 'group')})"
             words = {} if name in self.result.required else {"holds": "kept", "violated": "not kept"}
@@ -128,11 +129,13 @@ class AssignorReport:
         notes = list(self.result.notes)
         if self.result.is_cooperative:
             notes.append("It is checked as a cooperative assignor: it may withhold partitions for a later round.")
-        if {"ends", "valid"} & set(self.result.failed_rules) and len(self.result.rules) > 2:
+        basic_rules = {"ends", "valid"}
+        if basic_rules & set(self.result.failed_rules) and len(self.result.rules) > len(basic_rules):
             notes.append("The other promises were checked only where it returned a valid assignment.")
         return notes
 
     def _exhibits(self) -> Iterator[Exhibit]:
+        """The refutations to show. A group that is unbalanced in several senses is shown once."""
         unbalanced: list[Group] = []
         for name in self.result.rules if self.verbose else self.result.failed_rules:
             rule = self.result.rules[name]
@@ -153,7 +156,7 @@ class AssignorReport:
             origin = "No history that was tried produces these claims, but one leads to the larger group below."
         else:
             origin = "No history that was tried produces these claims."
-        title = f"{refutation.rule}: {shorten(refutation.what, 600)}"
+        title = f"{refutation.rule}: {shorten(refutation.what, width=600)}"
         statement = statement_of(RULES[refutation.rule])
         topics = describe_topics(refutation.group)
         return Exhibit(title, statement, origin, refutation.story, topics, table_of(refutation), self._test(refutation))
@@ -210,10 +213,11 @@ def table_of(refutation: Refutation) -> list[Row]:
         "generation": [str(member.generation or "") for member in members],
         "before": [list_partitions(member.owned) for member in members],
     }
-    for number, assignment in enumerate(refutation.rounds[:4], 1):
+    for number, assignment in enumerate(refutation.rounds[:ROUNDS_MAX], 1):
         heading = "after" if len(refutation.rounds) == 1 else f"after round {number}"
         columns[heading] = [list_partitions(assignment.by_member().get(member.id, ())) for member in members]
-    rows: list[Row] = list(zip(*([heading, *cells] for heading, cells in columns.items() if any(cells)), strict=True))
+    filled_columns = [[heading, *cells] for heading, cells in columns.items() if any(cells)]
+    rows: list[Row] = list(zip(*filled_columns, strict=True))
     if hidden := len(refutation.group.members) - len(members):
         rows.append([f"{hidden:,} more", *[""] * (len(rows[0]) - 1)])
     return rows
@@ -221,7 +225,7 @@ def table_of(refutation: Refutation) -> list[Row]:
 
 def list_partitions(partitions: Iterable[TopicPartition]) -> str:
     """Partitions in a cell of a table."""
-    return shorten(" ".join(map(format_partition, partitions)), 80, break_on_hyphens=False) or "-"
+    return shorten(" ".join(map(format_partition, partitions)), width=80, break_on_hyphens=False) or "-"
 
 
 def table_lines(rows: Sequence[Row]) -> list[str]:

@@ -18,7 +18,7 @@ from logproof.systems.blackbox.expected import NOT_CHECKED, PROTOCOL, RANDOM, En
 from logproof.systems.blackbox.protocol import Comparison
 from logproof.systems.blackbox.runner import Played
 from logproof.systems.blackbox.steps import Script
-from logproof.systems.blackbox.suite import REPEATS, Failure, Verdict
+from logproof.systems.blackbox.suite import NOT_REPEATED, REPEATS, Failure, Verdict
 from logproof.systems.blackbox.targets import HAS_ENDED
 
 TITLES: Final = {
@@ -48,30 +48,28 @@ def failure_lines(failure: Failure) -> Iterator[str]:
     yield str(violation)
     yield f"  expected: {violation.expected}"
     yield from story_lines(failure.script, failure.story)
-    if failure.repeated >= 0:
+    if failure.repeated != NOT_REPEATED:
         yield f"  it happened again in {failure.repeated} of {REPEATS} runs"
 
 
 def random_verdict(played: Sequence[Played]) -> Verdict:
-    """What random scripts violate is reported with its guarantee. One that is stuck has no verdict."""
+    """The verdict on the random scripts. Their violations are reported under the guarantees that they break."""
     stuck = [result.stuck for result in played if result.stuck]
     failed = sum(result.violation is not None for result in played)
     if stuck:
         return Verdict(RANDOM, NOT_CHECKED, f"{len(stuck)} of {len(played)} are stuck, the first at {stuck[0]}")
     if failed:
         return Verdict(RANDOM, NOT_CHECKED, f"{failed} of {len(played)} end at a violation above", is_skipped=True)
-    return Verdict(
-        RANDOM, "holds", quantity(sum(len(result.script) for result in played), "step") + f" in {len(played)} scripts"
-    )
+    steps = quantity(sum(len(result.script) for result in played), "step")
+    return Verdict(RANDOM, "holds", f"{steps} in {len(played)} scripts")
 
 
 def protocol_verdict(comparison: Comparison, *, is_strict: bool) -> Verdict:
-    """Differences count only if the user is strict."""
+    """The verdict on the comparison with Kafka's responses. Differences are a violation only if `is_strict`."""
     count = len(comparison.differences)
     problem = comparison.problem
-    reason = f"{comparison.compared:,} of {comparison.stored:,} were compared, and {quantity(count, 'field')} differ"
-    if count == 1:
-        reason += "s"
+    verb = "differs" if count == 1 else "differ"
+    reason = f"{comparison.compared:,} of {comparison.stored:,} were compared, and {quantity(count, 'field')} {verb}"
     if problem:
         reason += f"; {problem}"
     if count:
@@ -179,7 +177,7 @@ def coverage_of(verdict: Verdict, result: Result) -> Coverage:
 
 
 def verdict_lines(verdicts: Sequence[Verdict], expected: Expected) -> Iterator[str]:
-    """A line for each. What takes more lines, such as the last output of a broker, comes once after them."""
+    """A line for each verdict. Further lines of the reasons, such as a broker's last output, follow once."""
     for verdict in verdicts:
         note = " (expected)" if entries_of(verdict) and not unexpected(verdict, expected) else ""
         reason = verdict.reason.splitlines()[0]
@@ -189,7 +187,7 @@ def verdict_lines(verdicts: Sequence[Verdict], expected: Expected) -> Iterator[s
 
 
 def summary_lines(verdicts: Sequence[Verdict], expected: Expected) -> Iterator[str]:
-    """What is out of date, what to add to the file, and the counts. A run that broke off is nothing to add."""
+    """What is out of date, what to add to the file, and the counts. A run that broke off suggests no entry."""
     yield from (problem for verdict in verdicts for problem in outdated(verdict, expected))
     whole = (verdict for verdict in verdicts if not any(text in verdict.reason for text in (TIME_IS_UP, HAS_ENDED)))
     if missing := [f"  {entry}" for verdict in whole for entry in unexpected(verdict, expected)]:

@@ -27,6 +27,7 @@ ASSERTION, RANGE = FAULTS
 SHARED_COLUMN = 2
 """The column after the step and the action. It has the fields that belong to no replica."""
 WIDTH = 120
+WRAP_WIDTH_MIN = 20
 # ANSI codes
 BOLD = "1"
 BOLD_RED = "1;31"
@@ -65,8 +66,9 @@ def draw(instance: Instance, violated: Violated, look: Look | None = None) -> st
 def _wrap_indented(text: str, width: int) -> list[str]:
     """Wrap a text. The first line keeps its indentation, and further ones are indented a little more."""
     indent = " " * (len(text) - len(text.lstrip(" ")))
-    first, *rest = wrap(printable(text.strip()), max(width - len(indent) - 2, 20))
-    return [indent + first, *(f"{indent}  {line}" for line in rest)]
+    hanging_indent = indent + "  "
+    first, *rest = wrap(printable(text.strip()), max(width - len(hanging_indent), WRAP_WIDTH_MIN))
+    return [indent + first, *(hanging_indent + line for line in rest)]
 
 
 def _style(code: str, look: Look) -> Style:
@@ -117,7 +119,7 @@ def ending(instance: Instance, violated: Violated) -> list[str]:
         return [f"{who} {problem}" + (f": {words}" if words else "")]
     if promise is not None and promise.kind == "refinement":
         return [
-            *_both_sides(instance, promise, trace),
+            *_describe_abstract_states(instance, promise, trace),
             _with_detail(f"step {trace.depth} breaks {promise.name}", violated),
         ]
     if violated.broken == DEADLOCK:
@@ -151,7 +153,7 @@ def _liveness_sentence(promise: Property) -> str:
     return f"{promise.name} is broken: {source.goal.__name__} must hold {when}."
 
 
-def _both_sides(instance: Instance, promise: Property, trace: Trace) -> list[str]:
+def _describe_abstract_states(instance: Instance, promise: Property, trace: Trace) -> list[str]:
     refinement = cast("Refinement", promise.source)
     check = RefinementCheck(instance, refinement)
     name = refinement.upper.name
@@ -165,7 +167,7 @@ def _both_sides(instance: Instance, promise: Property, trace: Trace) -> list[str
 
 
 def _format_mapped_state(check: RefinementCheck, state: Record) -> str:
-    step = check.check_step(state, state)
+    step = check.check_step(state, state)  # a stutter, only to have the state mapped
     return str(step.before) if step.before is not None else f"nothing, since the mapping fails: {step.fault}"
 
 
@@ -175,7 +177,7 @@ def _format_mapped_state(check: RefinementCheck, state: Record) -> str:
 def _table(instance: Instance, trace: Trace, look: Look) -> list[str]:
     columns = columns_of(instance)
     margin = 0 if trace.loop is None else len(LOOP_MARGIN)
-    if narrowest_table(2 + len(columns.titles), margin + STEP_WIDTH) > look.width:
+    if narrowest_table(SHARED_COLUMN + len(columns.titles), margin + STEP_WIDTH) > look.width:
         columns = one_column(instance)
     cells = CellRenderer(instance, columns)
     head = ("step", "action", "state" if not columns.titles else "shared", *columns.titles)
@@ -190,7 +192,7 @@ def _table(instance: Instance, trace: Trace, look: Look) -> list[str]:
         head = _without_shared(head)
         rows = [_without_shared(row) for row in rows]
     marked = [Row(head, " " * margin, ""), *(_mark_loop(row, index, trace.loop) for index, row in enumerate(rows))]
-    styles = [_style(DIM, look), _style(CYAN, look), *(_style("", look) for _ in head[2:])]
+    styles = [_style(DIM, look), _style(CYAN, look), *(_style("", look) for _ in head[SHARED_COLUMN:])]
     lines = lines_of(marked, widths_of(marked, look.width), styles)
     return lines if trace.loop is None else [*lines, _loop_end(trace)]
 

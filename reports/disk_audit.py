@@ -25,7 +25,7 @@ def summary(result: DiskAudit) -> str:
 
 
 def lines_of(result: DiskAudit) -> Iterator[str]:
-    """The verdict, the partitions with damage or without a verdict, what is no fault, and the account."""
+    """The verdict, the partitions with damage or without a verdict, the harmless findings, and the scope."""
     yield f"{result.verdict}: {summary(result)}"
     for findings in result.directories:
         yield from describe_findings(findings)
@@ -110,6 +110,7 @@ def as_page(result: DiskAudit) -> str:
         for finding in findings.shown
     ]
     all_findings.sort(key=lambda finding: list(KINDS).index(finding.kind))
+    problems_first = sorted(audits, key=lambda pair: pair[0].verdict == "holds")
     copies = [
         (
             partition.partition.directory,
@@ -118,7 +119,7 @@ def as_page(result: DiskAudit) -> str:
             "" if audit.high_watermark is None else f"{audit.high_watermark:,}",
             "whole" if audit.copy.path in partition.whole else ", ".join(audit.findings.counts),
         )
-        for partition, audit in sorted(audits, key=lambda pair: pair[0].verdict == "holds")
+        for partition, audit in problems_first
     ]
     findings = [
         (finding.kind + (" (no fault)" if finding.severity == "note" else ""), finding.place, finding.text)

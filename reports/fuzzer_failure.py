@@ -27,6 +27,8 @@ from logproof.reports.run_story import describe_violation, story_lines
 SHRINK_EVENTS: Final = 150_000
 EVENTS_OF_A_STEP: Final = 3
 """A step of a component takes about as long as this many events of the cluster."""
+RUN_STEPS_MIN: Final = 50
+"""A shorter run is charged to the budget as if it had this many steps."""
 EVENTS_SHOWN: Final = 40
 LINES_SHOWN: Final = 80
 
@@ -56,7 +58,8 @@ def report_failure(fuzzer: Fuzzer, run: FailingRun, budget: int = SHRINK_EVENTS)
         small = shrink_events(failure.plan, run.violation, budget, checks=BROKER_CHECKS if has_outside_client else ())
         if small is not None:
             return report_events(small)
-    run = shrink_choices(fuzzer, run, budget // (EVENTS_OF_A_STEP * max(run.outcome.size, 50)))
+    events_per_run = EVENTS_OF_A_STEP * max(run.outcome.size, RUN_STEPS_MIN)
+    run = shrink_choices(fuzzer, run, budget // events_per_run)
     return FailureReport(run.violation, end_of_story(run.outcome), saved_choices.to_json(fuzzer, run))
 
 

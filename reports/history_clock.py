@@ -35,7 +35,7 @@ def clock_of(history: History) -> Clock:
     """The clock of a history. Short histories are shown in milliseconds."""
     known = history.time[history.time != NIL]
     if len(known) == 0:
-        return Clock(history, NIL, 0)
+        return Clock(history, NIL, decimals=0)
     start = int(np.min(known))
-    span = (int(np.max(known)) - start) / SECOND
-    return Clock(history, start, 1 if span >= 10 else 3)
+    span_seconds = (int(np.max(known)) - start) / SECOND
+    return Clock(history, start, decimals=1 if span_seconds >= 10 else 3)

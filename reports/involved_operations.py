@@ -18,11 +18,11 @@ NEIGHBOURS_MAX = 4
 
 def references(evidence: Evidence) -> Iterator[int]:
     """The indexes of the operations that evidence refers to."""
-    if "file" not in evidence:
+    if "file" not in evidence:  # otherwise the indexes are those of the file that it names
         for name in REFERENCES:
             value = evidence.get(name)
-            references = value if isinstance(value, list) else [value]
-            yield from (int(reference) for reference in references if isinstance(reference, int))
+            places = value if isinstance(value, list) else [value]
+            yield from (int(place) for place in places if isinstance(place, int))
     edges = evidence.get("edges")
     if isinstance(edges, list):
         for edge in edges:
@@ -51,9 +51,9 @@ def involved_operations(history: History, evidence: Evidence) -> list[int]:
 
 def _first_send_and_poll(history: History, key: Json, value: Json) -> Iterator[int]:
     """Yield the operation that first sent a message, and the one that first polled it."""
-    same = (history.key == history.keys.find(key)) & (history.value == history.encode_value(value))
+    is_message = (history.key == history.keys.find(key)) & (history.value == history.encode_value(value))
     for kind in (Kind.SEND, Kind.RECORD):
-        rows = np.flatnonzero(same & (history.kind == kind))
+        rows = np.flatnonzero(is_message & (history.kind == kind))
         if len(rows):
             event = int(history.event[rows[0]])
             yield event if history.type[event] == EventType.INVOKE else int(history.partner[event])
@@ -72,8 +72,8 @@ def neighbours(history: History, operations: Sequence[int]) -> set[int]:
         overlapping = invokes[(invokes <= end) & (ends >= operation) & (invokes != operation)]
         nearest = overlapping[np.argsort(np.abs(overlapping - operation), kind="stable")]
         keys = set(_keys(history, operation).tolist())
-        same = (int(other) for other in nearest if not keys.isdisjoint(_keys(history, int(other)).tolist()))
-        nearby.update(islice(same, NEIGHBOURS_MAX))
+        sharing_a_key = (int(other) for other in nearest if not keys.isdisjoint(_keys(history, int(other)).tolist()))
+        nearby.update(islice(sharing_a_key, NEIGHBOURS_MAX))
     return nearby - set(operations)
 
 

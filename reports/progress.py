@@ -17,6 +17,7 @@ if TYPE_CHECKING:  # a search needs no checks
     from logproof.checkers.evidence.results.runner import Result
 
 SECONDS_BETWEEN_LINES = 10.0
+SECONDS_BETWEEN_REDRAWS = 0.2
 SILENCE_MAX = 6
 """How many lines are left out at most while nothing has changed."""
 
@@ -29,12 +30,13 @@ def progress_line() -> tuple[Callable[[Progress], None], Callable[[], None]]:
 
     status = Console(stderr=True).status("searching")
     status.start()
-    first: list[float] = []
+    started: float | None = None
 
     def show(progress: Progress) -> None:
-        if not first:
-            first.append(progress.seconds)
-        status.update(describe_progress(progress, first[0]))
+        nonlocal started
+        if started is None:
+            started = progress.seconds
+        status.update(describe_progress(progress, started))
 
     return show, status.stop
 
@@ -73,7 +75,8 @@ class CheckProgress:
         self._show = show
         self._started = now()
         self._done = self._failed = self._unknown = self._kept = 0
-        self._last = self._printed = ""
+        self._last_check = ""
+        self._printed = ""
         self._silence = 0
         self._violated = set[str]()
 
@@ -82,7 +85,7 @@ class CheckProgress:
         self._done += 1
         if result.is_kept:
             self._kept += 1
-        self._last = result.check.name
+        self._last_check = result.check.name
         if result.outcome.problem is not None:
             if result.outcome.has_failed:
                 self._failed += 1
@@ -96,12 +99,12 @@ class CheckProgress:
 
     def __str__(self) -> str:
         kept = f", {self._kept} unchanged" if self._kept else ""
-        last = f"; last {self._last}" if self._last else ""
+        last = f"; last {self._last_check}" if self._last_check else ""
         unknown = f", {self._unknown} unknown" if self._unknown else ""
         return f"{self._done} of {self._total} checks done{kept}, {self._failed} failed{unknown}{last}"
 
     def print_counts(self) -> None:
-        """Print a line with the counts, most times only if they have changed."""
+        """Print a line with the counts if they have changed, or after a long silence."""
         text = str(self)
         self._silence += 1
         if text != self._printed or self._silence >= SILENCE_MAX:
@@ -123,7 +126,7 @@ def check_progress(total: int) -> Iterator[CheckProgress]:
         console = Console(stderr=True)
         with console.status("starting") as status:
             progress = CheckProgress(total, console.out)
-            with repeated(lambda: status.update(str(progress)), 0.2):
+            with repeated(lambda: status.update(str(progress)), SECONDS_BETWEEN_REDRAWS):
                 yield progress
         return
     progress = CheckProgress(total, lambda line: print(line, file=sys.stderr, flush=True))
@@ -156,7 +159,7 @@ def text_progress() -> Iterator[tuple[Callable[[str], None], Callable[[], str]]]
     with status_line() as show:
         is_terminal = sys.stderr.isatty()
         report = show if is_terminal else partial(print, file=sys.stderr, flush=True)
-        with repeated(lambda: report(latest), 0.2 if is_terminal else SECONDS_BETWEEN_LINES):
+        with repeated(lambda: report(latest), SECONDS_BETWEEN_REDRAWS if is_terminal else SECONDS_BETWEEN_LINES):
             yield update, lambda: latest
 
 

@@ -39,6 +39,7 @@ def changes_of(story: Story, line: Line) -> Iterator[tuple[str, str]]:
     for node, text in line.changes:
         nodes.setdefault(text, []).append(node)
     for text, numbers in nodes.items():
+        # The name of a node is its kind and its number, such as "broker 1".
         for kind, same in groupby(numbers, lambda number: story.nodes[number].rpartition(" ")[0]):
             named = list(map(str, same))
             noun = f"{kind}s" if len(named) > 1 else kind
@@ -51,17 +52,17 @@ def story_lines(story: Story, last: int | None = None) -> Iterator[str]:
     if any(later.at < earlier.at for earlier, later in pairwise(story.lines)):
         yield "     (times go back and forth, since each is by the clock of its node)"
     skipped = 0 if last is None else max(story.steps - last, 0)
+    lines = iter(story.lines)
     if skipped:
         yield f"     (--verbose shows the first {skipped:,}, too)"
-    for line in dropwhile(lambda line: (line.number or 0) <= skipped and skipped > 0, story.lines):
+        lines = dropwhile(lambda line: (line.number or 0) <= skipped, lines)
+    for line in lines:
         start = "" if line.number is None else f"{line.number:>4} {line.at:>6} ms"
         yield from wrap(
             printable(story.headline_of(line)), WIDTH, initial_indent=f"{start:<16}", subsequent_indent=" " * 18
         )
         for nodes, text in changes_of(story, line):
-            yield from wrap(
-                printable(f"{nodes}, {text}"), WIDTH, initial_indent=f"{'':<20}", subsequent_indent=" " * 22
-            )
+            yield from wrap(printable(f"{nodes}, {text}"), WIDTH, initial_indent=" " * 20, subsequent_indent=" " * 22)
     for text in story.calls:
         yield from wrap(printable(text), WIDTH, subsequent_indent=" " * 8, break_long_words=False)
 
@@ -95,4 +96,4 @@ def lay_out_story(story: Story) -> SpaceTime:
         rows.append(
             Row(text, tuple(sorted(discs)), rings, arrow, bool(arrow), tuple(changes_of(story, line)), tuple(states))
         )
-    return SpaceTime(tuple(story.nodes.values()), tuple(rows), None)
+    return SpaceTime(tuple(story.nodes.values()), tuple(rows), loop=None)

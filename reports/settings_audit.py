@@ -74,7 +74,8 @@ def survival_of(assessment: Assessment) -> str:
     if not assessment.is_topic_known:
         return "unknown"
     now = f" ({assessment.brokers_now} now)" if assessment.brokers_now < assessment.brokers else ""
-    now = " (refused now)" if assessment.brokers_now < 0 else now
+    if assessment.brokers_now < 0:
+        now = " (refused now)"
     racks = "" if assessment.racks is None else f", {quantity(assessment.racks, 'rack')}"
     return f"{quantity(assessment.brokers, 'broker')}{now}{racks}"
 
@@ -113,7 +114,8 @@ def title_of(section: Section) -> str:
         return "What the brokers write themselves, such as committed offsets"
     assumed = ", assumed" if client.is_library_assumed else ""
     library = f" ({client.library}{assumed})" if client.properties else ""
-    library = f" ({client.framework}, {client.library})" if client.framework else library
+    if client.framework:
+        library = f" ({client.framework}, {client.library})"
     return f"With {client.name}{library}: {describe_producer(client.producer)}"
 
 
@@ -130,13 +132,14 @@ def summary(result: SettingsAudit) -> tuple[str, str]:
     )
     lacking_elr = len(result.topics_where("lost") - harmed["lost"])
     verbs = [VERBS[harm] for harm in HARMS if result.fails_on(harm)]
-    harms = " or ".join(", ".join(verbs).rsplit(", ", 1))
+    harms = " or ".join(", ".join(verbs).rsplit(", ", 1))  # "lose, repeat or reorder"
     others = f"{lacking_elr:,} more" if counts else f"{lacking_elr:,}"
     caveat = f"; {others} can lose some only for lack of eligible leader replicas" if lacking_elr else ""
-    subject = "no setting" if lacking_elr or (cluster.has_elr is None and "lost" not in result.fail_on) else "none"
+    may_lack_elr = cluster.has_elr is None and "lost" not in result.fail_on
+    subject = "no setting" if lacking_elr or may_lack_elr else "none"
+    violation = f"of {total}, {counts} acknowledged messages" if counts else f"the settings of {total} are right"
     summaries = {
-        "violated": (f"of {total}, {counts} acknowledged messages" if counts else f"the settings of {total} are right")
-        + caveat,
+        "violated": violation + caveat,
         "holds": f"{subject} of {total} can {harms} acknowledged messages{caveat}",
         "unknown": "no risk was found, but not everything could be read" if cluster.topics else "no topic was found",
     }
@@ -167,17 +170,16 @@ def assumptions_of(result: SettingsAudit) -> list[str]:
 
 
 def lines_of(result: SettingsAudit, width: int) -> Iterator[str]:
-    """The verdict, the fixes, a table for each producer with the details of its lines, findings, and the account."""
+    """The verdict, the fixes, a table for each producer with the details of its lines, findings, and the scope."""
     verdict, cluster = summary(result)
     yield from (f"{result.verdict}: {verdict}", cluster)
     for text in (*result.cluster.commits_beyond_end, *fixes_of(result), *assumptions_of(result)):
         yield from indented(printable(text), 0, width)
     for section in result.sections:
-        rows = [
-            text_table.Row(cells) for cells in (HEADINGS, *(row_of(*line, result) for line in section.topics.items()))
-        ]
+        body = [row_of(assessment, topics, result) for assessment, topics in section.topics.items()]
+        rows = [text_table.Row(cells) for cells in (HEADINGS, *body)]
         yield from ("", printable(title_of(section)))
-        yield from text_table.lines_of(rows, text_table.widths_of(rows, width), [str] * len(HEADINGS))
+        yield from text_table.lines_of(rows, text_table.widths_of(rows, width), styles=[str] * len(HEADINGS))
         for assessment, topics in section.topics.items():
             yield from details_of(assessment, topics, section.client, width)
     if result.findings:
@@ -255,7 +257,7 @@ def as_page(result: SettingsAudit) -> str:
     sections = [
         (
             title_of(section),
-            [row_of(*line, result) for line in section.topics.items()],
+            [row_of(assessment, names, result) for assessment, names in section.topics.items()],
             [
                 (names, risks_of(assessment), list(notes_on(assessment, section.client)))
                 for assessment, names in section.topics.items()

@@ -31,7 +31,8 @@ def advice_for(assessment: Assessment, client: Client | None) -> dict[str, list[
         if name == IDEMPOTENCE and client is not None and client.resends:
             name = RETRIES
             value = RETRIES_MAX
-        name = client.own_name(name) if client and remedy.owner == "producer" else name
+        if client and remedy.owner == "producer":
+            name = client.own_name(name)
         advice.setdefault(remedy.owner, []).append(f"{name}={value}")
     if client is not None and client.has_no_retries and assessment.setup.producer.does_retry:
         advice.setdefault("producer", []).append(f"{client.own_name(RETRIES)}={RETRIES_MAX}")
@@ -101,7 +102,7 @@ def _topic_changes(topic: TopicFacts, advice: list[str]) -> Iterator[Change]:
         name, _, value = text.partition("=")
         if setting := topic.declared.get(name):
             condition = f", in {MORE_BROKERS}" if MORE_BROKERS in advice else ""
-            if setting.name.startswith("KAFKA_") and not condition:
+            if setting.name.startswith("KAFKA_") and not condition:  # an environment variable of a broker
                 condition = " on each node"
             yield Change(*split_place(setting.place), f"set {setting.name} to {value}{condition}")
 
@@ -109,9 +110,11 @@ def _topic_changes(topic: TopicFacts, advice: list[str]) -> Iterator[Change]:
 def _client_change(client: Client, text: str) -> Change:
     name, _, value = text.partition("=")
     setting = client.properties.get(name.removeprefix(client.prefix))
-    if setting is not None and split_place(setting.place)[1]:
-        return Change(*split_place(setting.place), f"set {setting.name} to {value}")
-    return Change(client.file, 1, f"add {text}" if value else f"use {text}")
+    if setting is not None:
+        file, line = split_place(setting.place)
+        if line:
+            return Change(file, line, f"set {setting.name} to {value}")
+    return Change(client.file, line=1, text=f"add {text}" if value else f"use {text}")
 
 
 def annotations_of(result: SettingsAudit) -> Iterator[str]:

@@ -63,14 +63,14 @@ class _Heights:
         self.columns = columns
         self.cache: dict[tuple[int, int], list[int]] = {}
 
-    def of(self, column: int, width: int) -> list[int]:
+    def line_counts(self, column: int, width: int) -> list[int]:
         if (column, width) not in self.cache:
             self.cache[column, width] = [len(wrap(cell, width)) for cell in self.columns[column]]
         return self.cache[column, width]
 
     def cost(self, widths: Sequence[int]) -> int:
         """The weighted sum of the lines of the table and the lines of its cells."""
-        heights = [self.of(column, width) for column, width in enumerate(widths)]
+        heights = [self.line_counts(column, width) for column, width in enumerate(widths)]
         return sum(LINE_COST * max(row) + sum(row) for row in zip(*heights, strict=True))
 
     def widen(self, widths: Sequence[int], needs: Sequence[int], spare: int) -> list[int] | None:
@@ -89,7 +89,7 @@ class _Heights:
 
 
 def _longest_word(cells: Sequence[str]) -> int:
-    return max(1, *(min(len(word), LONGEST_WORD) for cell in cells for word in (*cell.split(" "), "")))
+    return max(1, *(min(len(word), LONGEST_WORD) for cell in cells for word in cell.split(" ")))
 
 
 def lines_of(rows: Sequence[Row], widths: Sequence[int], styles: Sequence[Style]) -> list[str]:

@@ -50,18 +50,18 @@ class Timeline:
     def bars(self) -> list[Bar]:
         """The operations in the order of their invocations, each with its begin and end."""
         instants = self.instants()
-        number = {event: position for position, event in enumerate(instants)}
-        place = {event: position for position, event in enumerate(self.order, 1)}
+        instant_of = {event: position for position, event in enumerate(instants)}
+        rank_of = {event: position for position, event in enumerate(self.order, 1)}
         bars = []
         for invoke in sorted(set(self.operations)):
             completion = int(self.history.partner[invoke])
             text = printable(label(self.history, invoke))
-            numbered = f"#{place[invoke]} {text}" if invoke in place else text
-            end = None if completion == NONE else number[completion]
+            numbered = f"#{rank_of[invoke]} {text}" if invoke in rank_of else text
+            end = None if completion == NONE else instant_of[completion]
             returned = completion != NONE and self.history.type[completion] != EventType.INFO
             lane = int(self.history.process[invoke])
             bars.append(
-                Bar(invoke, lane, number[invoke], end, numbered, has_response=returned, is_core=invoke in self.core)
+                Bar(invoke, lane, instant_of[invoke], end, numbered, has_response=returned, is_core=invoke in self.core)
             )
         return bars
 

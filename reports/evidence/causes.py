@@ -17,7 +17,7 @@ RAISED_AT = re.compile(r"\(([^()]+), line (\d+)\)$")
 
 
 def cause_of(result: Result) -> str:
-    """A text that checks share if they have no verdict for one reason, or that fail on one spec or system."""
+    """A key that groups the checks that have no verdict for one reason, or that fail on one spec or system."""
     if result.outcome.failing_seed is not None:
         return f"{result.outcome.breaks} {result.outcome.failing_seed.broken}"
     if result.outcome.is_unknown or not result.check.evidence:

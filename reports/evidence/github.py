@@ -11,6 +11,7 @@ import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+from logproof.checkers.evidence.check import FAILED, UNKNOWN
 from logproof.checkers.evidence.results.coverage import Coverage
 from logproof.checkers.evidence.results.runner import Result
 from logproof.checkers.results.printable import printable_lines
@@ -28,10 +29,10 @@ MARKUP = re.compile(r"[\\`*\[\]<>|~&$]|(?<![^\W_])_|_(?![^\W_])")
 
 def annotate(results: Sequence[Result]) -> Iterator[str]:
     """An error for each cause of failed checks, then a warning for each cause of checks without a verdict."""
-    for code, level in ((1, "error"), (2, "warning")):
+    for exit_code, level in ((FAILED, "error"), (UNKNOWN, "warning")):
         causes: dict[str, list[Result]] = {}
         for result in results:
-            if result.outcome.exit_code == code:
+            if result.outcome.exit_code == exit_code:
                 causes.setdefault(cause_of(result), []).append(result)
         for first, *others in causes.values():
             file, line = place_of(first)
@@ -46,8 +47,8 @@ def annotate(results: Sequence[Result]) -> Iterator[str]:
 def in_workspace(file: Path) -> str:
     """The path of a file from the root of the checkout, if it is below that."""
     root = Path(os.environ.get("GITHUB_WORKSPACE", ".")).resolve()
-    whole = file.resolve()
-    return (whole.relative_to(root) if whole.is_relative_to(root) else whole).as_posix()
+    absolute = file.resolve()
+    return (absolute.relative_to(root) if absolute.is_relative_to(root) else absolute).as_posix()
 
 
 def escape(text: str, replacements: dict[str, str]) -> str:

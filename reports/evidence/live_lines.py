@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
 
-from logproof.checkers.evidence.check import GuaranteeCheck
+from logproof.checkers.evidence.check import FAILED, GuaranteeCheck
 from logproof.checkers.evidence.results.coverage import Coverage
 from logproof.checkers.evidence.results.runner import Result
 from logproof.reports.evidence.text import legend, line_of
@@ -36,7 +36,7 @@ class LiveLines:
         for name, waiting in self._waiting.items():
             waiting.discard(result.check.name)
             if name in result.check.guarantees or result.concerns(name):
-                has_failed = result.outcome.exit_code_for(name) == 1 and name not in self._failed
+                has_failed = result.outcome.exit_code_for(name) == FAILED and name not in self._failed
                 if has_failed:
                     self._failed.add(name)
                 if has_failed or not waiting:

@@ -19,27 +19,29 @@ NOT_IN_XML = re.compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]"
 """The characters that XML 1.0 does not allow, not even as references."""
 
 
-def as_json(one: Coverage, results: Sequence[Result]) -> dict[str, Any]:
+def as_json(coverage: Coverage, results: Sequence[Result]) -> dict[str, Any]:
     """What --json prints for a guarantee."""
     return {
-        "id": one.guarantee.id,
-        "statement": one.guarantee.statement,
-        "verdict": verdict_of(one, results),
-        "needed": [kind for kind in KINDS if kind in one.guarantee.needed],
-        "missing": list(one.missing),
-        "broken_by": [result.check.name for result in results if result.outcome.breaks == one.guarantee.id],
+        "id": coverage.guarantee.id,
+        "statement": coverage.guarantee.statement,
+        "verdict": verdict_of(coverage, results),
+        "needed": [kind for kind in KINDS if kind in coverage.guarantee.needed],
+        "missing": list(coverage.missing),
+        "broken_by": [result.check.name for result in results if result.outcome.breaks == coverage.guarantee.id],
         "not_passed": [
-            check_as_json(result) for result in results if result.outcome.problem and result.concerns(one.guarantee.id)
+            check_as_json(result)
+            for result in results
+            if result.outcome.problem and result.concerns(coverage.guarantee.id)
         ],
         "evidence": [
-            evidence_as_json(evidence, results, counts=evidence in one.evidence)
-            for evidence in (*one.evidence, *one.refuted)
+            evidence_as_json(evidence, results, counts=evidence in coverage.evidence)
+            for evidence in (*coverage.evidence, *coverage.refuted)
         ],
     }
 
 
 def evidence_as_json(evidence: Evidence, results: Sequence[Result], *, counts: bool) -> dict[str, Any]:
-    """A piece of evidence with its checks."""
+    """A piece of evidence with its checks. `counts` is false if the evidence is refuted."""
     return {
         "kind": evidence.kind,
         "subject": evidence.subject,

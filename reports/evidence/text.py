@@ -57,7 +57,8 @@ def describe_failures(results: Sequence[Result], width: int) -> Iterator[str]:
             causes.setdefault(cause_of(result), []).append(result)
         elif (problem := result.outcome.problem) is not None:
             is_consequence = has_story and result.outcome.caught is not None
-            causes.setdefault("" if is_consequence else result.outcome.breaks or problem, []).append(result)
+            cause = result.outcome.breaks or problem
+            causes.setdefault("" if is_consequence else cause, []).append(result)
     for first, *others in sorted(causes.values(), key=lambda same: bool(same[0].outcome.story)):
         yield ""
         if first.outcome.story:
@@ -117,20 +118,20 @@ def paragraphs(coverage: Coverage, results: Sequence[Result]) -> Iterator[tuple[
 
 def summarise(evidence: Evidence, results: Sequence[Result]) -> str:
     """The results of the checks that provide a piece of evidence."""
-    behind = [result for result in results if evidence in result.evidence]
-    fixed = [
+    providers = [result for result in results if evidence in result.evidence]
+    summaries = [
         result.outcome.summary if result.outcome.problem is None else verdict_on(result)
-        for result in behind
+        for result in providers
         if evidence not in result.cases and (result.outcome.caught is None or result.outcome.problem is not None)
     ]
-    if cases := sum(result.cases.get(evidence, 0) for result in behind):
-        fixed.insert(0, f"examined {quantity(cases, 'time')}")
+    if cases := sum(result.cases.get(evidence, 0) for result in providers):
+        summaries.insert(0, f"examined {quantity(cases, 'time')}")
     caught = [
         result.outcome.caught
-        for result in behind
+        for result in providers
         if result.outcome.caught is not None and result.outcome.problem is None
     ]
-    return "; ".join([*fixed, f"catches {', '.join(caught)}"] if caught else fixed)
+    return "; ".join([*summaries, f"catches {', '.join(caught)}"] if caught else summaries)
 
 
 def failures(results: Sequence[Result]) -> list[str]:
@@ -159,7 +160,8 @@ def describe(check: GuaranteeCheck, outcome: CheckOutcome) -> str:
 
 def count_problems(results: Sequence[Result]) -> str:
     """How many checks have failed, and how many have no verdict."""
-    failed, unknown = (sum(result.outcome.exit_code == code for result in results) for code in (1, 2))
+    failed = sum(result.outcome.has_failed for result in results)
+    unknown = sum(result.outcome.is_unknown for result in results)
     return f"{failed} failed, {unknown} unknown" if unknown else f"{failed} failed"
 
 

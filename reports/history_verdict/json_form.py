@@ -16,7 +16,7 @@ from logproof.checkers.history.findings.losses import Losses, LostMessage, losse
 from logproof.checkers.history.history import History
 from logproof.checkers.history.labels import label
 from logproof.checkers.history.linearizability.all_cores import Cores
-from logproof.checkers.history.linearizability.check import Linearizability
+from logproof.checkers.history.linearizability.check import Linearizability, NotLinearizable
 from logproof.reports.loss_story import follow
 
 SHOWN_JSON = 32
@@ -29,42 +29,42 @@ def doubts(result: CheckResult) -> Iterator[str]:
 
 
 def as_json(
-    history: History | None, found: CheckResult, assessment: Assessment, losses: Losses | None, arguments: Namespace
+    history: History | None, result: CheckResult, assessment: Assessment, losses: Losses | None, arguments: Namespace
 ) -> dict[str, Any]:
     """What --json prints. There is no history for several files, or for the output of tools."""
     shown = None if arguments.verbose else SHOWN_JSON
-    result: dict[str, Any] = {
+    output: dict[str, Any] = {
         "verdict": assessment.verdict,
-        **assessment.scope(found).as_json(),
+        **assessment.scope(result).as_json(),
         "fail_on": str(assessment.rule),
         "failures": [asdict(finding) for finding in assessment.failures],
         "tolerated": [asdict(finding) for finding in assessment.tolerated],
         "acknowledged": losses_as_json(history, losses),
-        "account": account_as_json(found.account, shown),
-        "partial": found.settings.partial,
-        "model": found.model,
-        "operations": found.operations,
-        "anomalies": {name: list(evidence[:shown]) for name, evidence in found.anomalies.items()},
-        "counts": {name: len(evidence) for name, evidence in found.anomalies.items()},
-        "allowed": dict(found.allowed),
-        "linearizability": None if history is None else linearizability(history, found, found.linearizability),
-        "not_judged": dict(found.uncovered_functions),
-        "doubts": list(doubts(found)),
-        "would_hold_with_initial": dict(found.suggested_initial_values),
-        "would_hold_as": dict(found.weaker_models),
-        "would_hold_with_options": [list(words) for words in found.suggested_options],
+        "account": account_as_json(result.account, shown),
+        "partial": result.settings.partial,
+        "model": result.model,
+        "operations": result.operations,
+        "anomalies": {name: list(evidence[:shown]) for name, evidence in result.anomalies.items()},
+        "counts": {name: len(evidence) for name, evidence in result.anomalies.items()},
+        "allowed": dict(result.allowed),
+        "linearizability": None if history is None else linearizability(history, result, result.linearizability),
+        "not_judged": dict(result.uncovered_functions),
+        "doubts": list(doubts(result)),
+        "would_hold_with_initial": dict(result.suggested_initial_values),
+        "would_hold_as": dict(result.weaker_models),
+        "would_hold_with_options": [list(words) for words in result.suggested_options],
     }
     if history is None:
-        return result
-    if found.final_reads is not None:
-        result["final_reads"] = asdict(found.final_reads)
-    if found.others:
-        result["others"] = {other.model: linearizability(history, found, other) for other in found.others}
-    if found.level is not None:
-        result["consistency"] = consistency(history, found, shown)
+        return output
+    if result.final_reads is not None:
+        output["final_reads"] = asdict(result.final_reads)
+    if result.others:
+        output["others"] = {other.model: linearizability(history, result, other) for other in result.others}
+    if result.level is not None:
+        output["consistency"] = consistency(history, result, shown)
     if arguments.verbose:
-        result["figures"] = figures(found.analysis or analyse(history, found.settings))
-    return result
+        output["figures"] = figures(result.analysis or analyse(history, result.settings))
+    return output
 
 
 def consistency(history: History, result: CheckResult, shown: int | None) -> dict[str, Any]:
@@ -161,19 +161,22 @@ def linearizability(history: History, outcome: CheckResult, result: Linearizabil
         "objects": len(result.partitions),
         "steps": result.steps,
         "unplaced_sends": result.sends_without_offset,
-        "failure": failure
-        and {
-            "key": failure.key,
-            "prefix": failure.prefix_events,
-            "prefix_is_longest": failure.prefix_is_longest,
-            "cannot_be_placed": [
-                {"event": int(history.index[event]), "operation": label(history, event), "why": sentence}
-                for event, sentence in failure.unplaceable
-            ],
-            "core": indexes(history, failure.core),
-            "core_is_minimal": failure.is_minimal,
-            "without_end_offsets": cores.without_ends,
-        },
+        "failure": failure and _failure_as_json(history, failure, cores),
+    }
+
+
+def _failure_as_json(history: History, failure: NotLinearizable, cores: Cores) -> dict[str, Any]:
+    return {
+        "key": failure.key,
+        "prefix": failure.prefix_events,
+        "prefix_is_longest": failure.prefix_is_longest,
+        "cannot_be_placed": [
+            {"event": int(history.index[event]), "operation": label(history, event), "why": sentence}
+            for event, sentence in failure.unplaceable
+        ],
+        "core": indexes(history, failure.core),
+        "core_is_minimal": failure.is_minimal,
+        "without_end_offsets": cores.without_ends,
     }
 
 

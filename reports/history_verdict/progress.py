@@ -20,12 +20,14 @@ NAME_MAX = 50
 def read_progress() -> Iterator[Progress]:
     """A function that is called with how far a file is read. A short read prints nothing."""
     is_terminal = sys.stderr.isatty()
+    interval = SECONDS_ON_TERMINAL if is_terminal else SECONDS_ELSEWHERE
     started = shown_at = now()
 
     def show(name: str, share: float | None) -> None:
         nonlocal shown_at
-        is_done = share == 1 and is_terminal and shown_at > started
-        if is_done or now() - shown_at >= (SECONDS_ON_TERMINAL if is_terminal else SECONDS_ELSEWHERE):
+        has_printed = shown_at > started
+        is_done = share == 1 and is_terminal and has_printed
+        if is_done or now() - shown_at >= interval:
             shown_at = now()
             text = f"reading {printable(name[-NAME_MAX:])}"
             if share is not None:

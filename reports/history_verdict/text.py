@@ -36,11 +36,14 @@ from logproof.reports.text_table import wrap
 
 SHOWN = 5
 """The number of pieces of evidence that are shown for each anomaly without --verbose."""
+NAME_COLUMNS = 2
+"""The table of an account begins with the topic and the group. The other columns are numbers."""
+WRAP_WIDTH_MIN = 40
 LIST_MAX = 8
 """The number of values of a list that are shown."""
 LOST = frozenset({"lost_write", "unseen", "inconsistent_offsets"})
 """The findings that the headline about acknowledged messages sums up."""
-OF_STORY = LOST | {"not_linearizable", "poll_skip", "int_poll_skip"}
+LOSS_SYMPTOMS = LOST | {"not_linearizable", "poll_skip", "int_poll_skip"}
 """The findings that a loss brings with it. Beside its story, they are only named."""
 LEVEL_REMARK = (
     "linearizability checks each record and each end offset on its own; --level also checks the order within an event "
@@ -57,7 +60,7 @@ def report(history: History | None, result: CheckResult, assessment: Assessment,
     losses = losses_in(result)
     has_story = losses is not None and losses.example is not None and reports_losses(assessment, losses)
     if has_story and not everything:
-        names = [title(finding) for finding in assessment.failures if finding.name in OF_STORY]
+        names = [title(finding) for finding in assessment.failures if finding.name in LOSS_SYMPTOMS]
         yield from ("", f"Found as {', '.join(dict.fromkeys(names))}; --verbose shows the evidence.")
         result = replace(
             result,
@@ -86,8 +89,8 @@ def summary(history: History | None, result: CheckResult, assessment: Assessment
     yield from suggestions(result)
     if account is not None:
         yield from describe_account(account, everything=everything)
-    is_open = result.shortened_logs or (account is not None and account.doubts)
-    if losses is not None and (losses.gone or losses.never_polled or not is_open):
+    is_in_doubt = result.shortened_logs or (account is not None and account.doubts)
+    if losses is not None and (losses.gone or losses.never_polled or not is_in_doubt):
         yield from describe_losses(history, losses, is_headline=not reports_losses(assessment, losses))
     yield from remarks(history, result)
 
@@ -102,7 +105,8 @@ def describe_account(account: Account, *, everything: bool) -> Iterator[str]:
         for row in rows:
             cells = zip(row, widths, strict=True)
             yield "  " + "  ".join(
-                cell.ljust(width) if column < 2 else cell.rjust(width) for column, (cell, width) in enumerate(cells)
+                cell.ljust(width) if column < NAME_COLUMNS else cell.rjust(width)
+                for column, (cell, width) in enumerate(cells)
             )
         if table.more:
             yield f"  and {quantity(table.more, 'more row')} (--verbose shows them)"
@@ -116,9 +120,10 @@ def verdict_line(result: CheckResult, assessment: Assessment, losses: Losses | N
     verdict = f"{assessment.verdict}, tolerating {tolerated}" if tolerated else assessment.verdict
     if assessment.verdict == "holds" and result.account is not None and len(result.account.jumps):
         verdict += f", with {quantity(len(result.account.jumps), 'jump')} in the offsets of a reader"
-    reasons = (
-        headline(losses) if losses and reports_losses(assessment, losses) else ", ".join(reasons_of(result, assessment))
-    )
+    if losses and reports_losses(assessment, losses):
+        reasons = headline(losses)
+    else:
+        reasons = ", ".join(reasons_of(result, assessment))
     return f"{verdict}: {reasons}" if reasons else verdict
 
 
@@ -152,7 +157,8 @@ def reasons_of(outcome: CheckResult, assessment: Assessment) -> Iterator[str]:
         )
         if (account is not None and account.doubts) or not is_reported:
             yield "the recording does not show enough"
-        if account is not None and not outcome.has_one_order and (unread := account.never_read - account.removable):
+        if account is not None and not outcome.has_one_order and account.never_read != account.removable:
+            unread = account.never_read - account.removable
             yield f"and nobody has read {quantity(unread, 'acknowledged message')}"
 
 
@@ -196,13 +202,13 @@ def describe_losses(history: History | None, losses: Losses, *, is_headline: boo
         times = [clock.format_time(step.event) for step in steps]
         margin = max(map(len, times))
         for time, step in zip(times, steps, strict=True):
-            first, *rest = indent(step.sentence, width - margin, 0)
+            first, *rest = indent(step.sentence, width - margin, further=0)
             yield from [f"  {time.rjust(margin)}{first}", *(f"  {' ' * margin}{line}" for line in rest)]
 
 
 def indent(text: str, width: int, further: int = 2) -> Iterator[str]:
     """Yield a text on indented lines. The second and all further ones are indented a little more."""
-    first, *rest = map(printable, wrap(text, max(width - 2 - further, 40)))
+    first, *rest = map(printable, wrap(text, max(width - 2 - further, WRAP_WIDTH_MIN)))
     yield f"  {first}"
     yield from (f"  {' ' * further}{line}" for line in rest)
 
@@ -287,5 +293,5 @@ def format_evidence(evidence: Evidence) -> str:
 
 def _format_field(value: Json) -> str:
     if isinstance(value, list) and len(value) > LIST_MAX:
-        return f"{json.dumps(value[:LIST_MAX])[:-1]}, and {len(value) - LIST_MAX} more]"
+        return f"{json.dumps(value[:LIST_MAX]).removesuffix(']')}, and {len(value) - LIST_MAX} more]"
     return json.dumps(value)

@@ -45,7 +45,9 @@ def last_changes(cells: CellRenderer, trace: Trace) -> list[tuple[str, str, str]
         return []
     *_, before, after = trace.states
     nodes = (SHARED if cells.columns.titles else "state", *cells.columns.titles)
-    rows = zip(nodes, cells.changes(after, before), cells.changes(before, after), strict=True)
+    old_values = cells.changes(after, before)  # the step backwards
+    new_values = cells.changes(before, after)
+    rows = zip(nodes, old_values, new_values, strict=True)
     return [(node, old, new) for node, old, new in rows if new]
 
 

@@ -74,7 +74,7 @@ def recording_of(finding: BugReport) -> Recorded | None:
             for number, (client, *words) in enumerate(steps, 1)
         )
         return Recorded(
-            "The script that shows it, step by step.", tuple(rows), 0, (f"This violates {finding.violates}.",)
+            "The script that shows it, step by step.", tuple(rows), more=0, seen=(f"This violates {finding.violates}.",)
         )
     name = finding.name.replace("-", "_")
     index = json.loads((RECORDED / "index.json").read_text(encoding="utf-8"))
@@ -82,9 +82,11 @@ def recording_of(finding: BugReport) -> Recorded | None:
         return None
     history = read_history(RECORDED / entry["file"])
     result = check_history(history, CheckOptions(model_in(entry["settings"])))
-    showing = evidence_operations(history, result)
+    evidence = evidence_operations(history, result)
     operations = np.flatnonzero(history.type == EventType.INVOKE).tolist()
-    shown = operations if len(operations) <= SHOWN_MAX else (sorted(showing) or operations)[:SHOWN_MAX]
+    is_too_long = len(operations) > SHOWN_MAX
+    candidates = sorted(evidence) if is_too_long and evidence else operations
+    shown = candidates[:SHOWN_MAX]
     clock = clock_of(history)
     return Recorded(
         entry["about"],
@@ -93,7 +95,7 @@ def recording_of(finding: BugReport) -> Recorded | None:
                 clock.format_time(event),
                 format_name(history.processes.names[int(history.process[event])]),
                 label(history, event),
-                event in showing,
+                event in evidence,
             )
             for event in shown
         ),
@@ -110,4 +112,4 @@ def evidence_operations(history: History, result: CheckResult) -> set[int]:
     contradictions = {
         event for cores in result.cores.values() for violation in cores.violations for event in violation.core
     }
-    return contradictions | {operation for place in places if (operation := operation_at(history, place)) != NONE}
+    return contradictions | ({operation_at(history, place) for place in places} - {NONE})

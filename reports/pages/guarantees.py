@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
+from logproof.checkers.evidence.check import FAILED
 from logproof.checkers.evidence.results.coverage import Coverage, verdict_of
 from logproof.checkers.evidence.results.runner import Result
 from logproof.checkers.results.quantity import quantity
@@ -33,7 +34,7 @@ class Cell:
 
 def guarantees_page(verdict: VerdictName, covered: Sequence[Coverage], results: Sequence[Result]) -> str:
     """Render the page for some guarantees and the results of their checks."""
-    behind = {
+    results_by_guarantee = {
         coverage.guarantee.id: [result for result in results if result.concerns(coverage.guarantee.id)]
         for coverage in covered
     }
@@ -54,11 +55,11 @@ def guarantees_page(verdict: VerdictName, covered: Sequence[Coverage], results: 
             if any(coverage.guarantee.area == area for coverage in covered)
         ],
         cells={
-            (coverage.guarantee.id, kind): cell_of(coverage, kind, behind[coverage.guarantee.id])
+            (coverage.guarantee.id, kind): cell_of(coverage, kind, results_by_guarantee[coverage.guarantee.id])
             for coverage in covered
             for kind in KINDS
         },
-        checks={name: [row_of(result) for result in supporting] for name, supporting in behind.items()},
+        checks={name: [row_of(result) for result in supporting] for name, supporting in results_by_guarantee.items()},
         ladder=list(ladder(results)),
         proofs=results_of("P", results),
         simulations=results_of("S", results),
@@ -68,10 +69,11 @@ def guarantees_page(verdict: VerdictName, covered: Sequence[Coverage], results: 
 
 def headline(overall: VerdictName, covered: Sequence[Coverage], results: Sequence[Result]) -> str:
     """A sentence for the verdict on the whole run."""
-    verdicts = {one.guarantee.id: verdict_of(one, results) for one in covered}
+    verdicts = {coverage.guarantee.id: verdict_of(coverage, results) for coverage in covered}
     violated = [name for name, verdict in verdicts.items() if verdict == "violated"]
     holding = sum(verdict == "holds" for verdict in verdicts.values())
-    count = f"{holding} of {quantity(len(covered), 'guarantee')} {'holds' if 1 in (holding, len(covered)) else 'hold'}"
+    verb = "holds" if holding == 1 or len(covered) == 1 else "hold"
+    count = f"{holding} of {quantity(len(covered), 'guarantee')} {verb}"
     if violated:
         return f"{', '.join(violated)} {'is' if len(violated) == 1 else 'are'} violated; {count}"
     if overall == "violated":
@@ -92,23 +94,24 @@ def causes(covered: Sequence[Coverage], results: Sequence[Result]) -> Iterator[s
         yield from describe_lacks(covered, results)
 
 
-def cell_of(coverage: Coverage, kind: Kind, behind: Sequence[Result]) -> Cell:
+def cell_of(coverage: Coverage, kind: Kind, results: Sequence[Result]) -> Cell:
     """What the checks say on a guarantee by one kind of evidence."""
     name = coverage.guarantee.id
-    ours = [result for result in behind if kind in kinds_for(name, result)]
-    problems = tuple(describe(result.check, result.outcome) for result in ours if result.outcome.problem is not None)
-    passed = [result.outcome for result in ours if result.outcome.problem is None]
+    of_kind = [result for result in results if kind in kinds_for(name, result)]
+    problems = tuple(describe(result.check, result.outcome) for result in of_kind if result.outcome.problem is not None)
+    passed = [result.outcome for result in of_kind if result.outcome.problem is None]
     holds = tuple(outcome.summary for outcome in passed if outcome.caught is None and not outcome.examined)
-    if cases := sum(
+    cases = sum(
         examination.cases for outcome in passed for examination in outcome.examined if examination.guarantee == name
-    ):
+    )
+    if cases:
         holds = f"examined {quantity(cases, 'time')} in random runs", *holds
     if problems:
-        state = "failed" if any(result.outcome.exit_code_for(name) == 1 for result in ours) else "unknown"
+        state = "failed" if any(result.outcome.exit_code_for(name) == FAILED for result in of_kind) else "unknown"
     elif kind in coverage.missing:
         state = "left-out" if kind in coverage.untried else "missing"
     else:
-        state = "there" if ours else "not-needed"
+        state = "there" if of_kind else "not-needed"
     return Cell(state, holds, sum(outcome.caught is not None for outcome in passed), problems)
 
 
@@ -126,7 +129,8 @@ def row_of(result: Result) -> tuple[str, str, str]:
 
 def results_of(kind: Kind, results: Sequence[Result]) -> list[tuple[str, str]]:
     """The checks that are evidence of a kind, with their results."""
-    return [row_of(result)[:2] for result in results if any(evidence.kind == kind for evidence in result.evidence)]
+    of_kind = [result for result in results if any(evidence.kind == kind for evidence in result.evidence)]
+    return [(result.check.name, describe(result.check, result.outcome)) for result in of_kind]
 
 
 def ladder(results: Sequence[Result]) -> Iterator[tuple[str, str]]:

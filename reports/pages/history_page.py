@@ -82,7 +82,7 @@ def history_page(history: History | None, result: CheckResult, verdict: Verdict,
     cores: tuple[CoreView, ...] = ()
     findings = tuple(_findings(history, result, verdict, LOST if has_losses else frozenset()))
     if history is None:
-        source = ", ".join(source.name for source in account.sources) if account else ""
+        source = ", ".join(file.name for file in account.sources) if account else ""
         run = None
         about = source
         groups = []
@@ -163,6 +163,9 @@ def _findings(
         evidence = result.anomalies.get(finding.name, ())
         listed = list(evidence[:listed_max])
         headings = tuple(dict.fromkeys(name for piece in listed for name in piece))
+        drawings: tuple[Lanes, ...] = ()
+        if history is not None and finding.name not in reported:
+            drawings = tuple(_draw_evidence(history, listed[:drawn_max], drawn))
         yield FindingView(
             finding=finding,
             severity=SEVERITIES[finding.severity],
@@ -170,9 +173,7 @@ def _findings(
             headings=tuple("what happened" if name == "edges" else name for name in headings),
             rows=tuple(tuple(_format_field(piece, name) for name in headings) for piece in listed),
             more=len(evidence) - len(listed),
-            drawings=()
-            if history is None or finding.name in reported
-            else tuple(_draw_evidence(history, listed[:drawn_max], drawn)),
+            drawings=drawings,
         )
 
 

@@ -51,7 +51,7 @@ def render_page(
             **values,
         )
     )
-    return text.encode("utf-8", "replace").decode("utf-8")
+    return text.encode("utf-8", "replace").decode("utf-8")  # lone surrogates could not be saved
 
 
 @cache

@@ -1,6 +1,6 @@
 """The page of a recipe about consumer groups: for each protocol who owns which partition and when, and what it costs.
 
-A line is a partition, and a box a time in which the same happens to it, in the colour of the consumer that owns it.
+A line is a partition, and a box an interval in which nothing changes, in the colour of the consumer that owns it.
 `assets/lanes.js` shows the details of a box on a click or key.
 """
 
@@ -25,7 +25,7 @@ TICKS_MAX = 10
 
 @dataclass(frozen=True, slots=True)
 class Box:
-    """A time in which the same happens. Places are in percent of the line."""
+    """An interval in which nothing changes. Places are in percent of the line."""
 
     left: float
     width: float
@@ -74,10 +74,10 @@ def figure_of(course: RebalanceResult, window: Window) -> Figure:
         Box(
             place_of(window, disturbance.at_ms),
             width_of(window, disturbance.at_ms, disturbance.at_ms + disturbance.duration_ms),
-            "event",
-            0,
-            str(number),
-            f"at {seconds(disturbance.at_ms - window.zero)}: {disturbance.text}",
+            kind="event",
+            hue=0,
+            label=str(number),
+            details=f"at {seconds(disturbance.at_ms - window.zero)}: {disturbance.text}",
         )
         for number, disturbance in enumerate(course.disturbances, 1)
     ]
@@ -91,14 +91,15 @@ def figure_of(course: RebalanceResult, window: Window) -> Figure:
 
 
 def box_of(course: RebalanceResult, window: Window, partition: int, stretch: Stretch) -> Box:
-    """A time in which the same happens to a partition."""
-    place = place_of(window, stretch.start), width_of(window, stretch.start, stretch.end)
+    """The box for an interval in which a partition keeps its owner and state."""
+    left = place_of(window, stretch.start)
+    width = width_of(window, stretch.start, stretch.end)
     details = "\n".join(describe(course, window, partition, stretch))
     if stretch.client is None:
-        return Box(*place, "nobody", 0, "", details)
+        return Box(left, width, "nobody", hue=0, label="", details=details)
     again = repeated_in(course, partition, stretch)
     label = f"{name_of(stretch.client)} ↺{again}" if again else name_of(stretch.client)
-    return Box(*place, "read" if stretch.is_read else "idle", hue_of(stretch.client), label, details)
+    return Box(left, width, "read" if stretch.is_read else "idle", hue_of(stretch.client), label, details)
 
 
 def describe(course: RebalanceResult, window: Window, partition: int, stretch: Stretch) -> Iterator[str]:

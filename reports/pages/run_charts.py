@@ -148,7 +148,8 @@ def _functions(history: History, invokes: Ints) -> list[tuple[str, Ints]]:
     """The most frequent functions of the clients, each with its invocations."""
     functions = history.function[invokes]
     counts = np.bincount(functions, minlength=len(history.functions.names))
-    codes = [code for code in np.argsort(-counts, kind="stable").tolist() if counts[code] >= SHARE_MIN * len(invokes)]
+    most_frequent_first = np.argsort(-counts, kind="stable").tolist()
+    codes = [code for code in most_frequent_first if counts[code] >= SHARE_MIN * len(invokes)]
     return [(format_name(history.functions.names[code]), invokes[functions == code]) for code in codes[:FUNCTIONS_MAX]]
 
 
@@ -159,8 +160,8 @@ def _measure(axis: Axis, name: str, events: Ints) -> FunctionSeries:
     partner = history.partner[events]
     completed = (partner != NONE) & (history.type[partner] == EventType.OK) & (history.time[partner] != NIL)
     latency = (history.time[partner[completed]] - history.time[events[completed]]) / MILLISECOND
-    order = np.lexsort((latency, part[completed]))
-    latency = latency[order]
+    by_part_then_latency = np.lexsort((latency, part[completed]))
+    latency = latency[by_part_then_latency]
     sizes = np.bincount(part[completed], minlength=axis.count)
     return FunctionSeries(
         name=name,
@@ -176,7 +177,8 @@ def _percentile(values: Floats, sizes: Ints, share: float) -> Floats:
     percentiles = np.full(len(sizes), np.nan)
     filled = sizes > 0
     rank = np.maximum(np.ceil(share * sizes[filled]).astype(np.int64), 1) - 1
-    percentiles[filled] = values[(np.cumsum(sizes) - sizes)[filled] + rank]
+    group_starts = np.cumsum(sizes) - sizes
+    percentiles[filled] = values[group_starts[filled] + rank]
     return percentiles
 
 
@@ -203,20 +205,25 @@ def _charts(series: Sequence[FunctionSeries], gone: Ints, seconds: float) -> lis
     charts = [_linear("operations per second", [(line.name, line.rate) for line in series], styles)]
     if gone.any():
         charts.insert(0, _bars("acknowledged messages that are gone, per second", [("gone", gone / seconds)], ["lost"]))
-    known = [column for line in series for column in (line.median, line.slowest)]
-    if any(not np.isnan(column).all() for column in known):
-        charts += [_latencies(line, style, known) for line, style in zip(series, styles, strict=True)]
+    all_latencies = [column for line in series for column in (line.median, line.slowest)]
+    if any(not np.isnan(column).all() for column in all_latencies):
+        charts += [_latencies(line, style, all_latencies) for line, style in zip(series, styles, strict=True)]
     if any(line.errors.any() for line in series):
         errors = [(line.name, line.errors / seconds) for line in series]
         charts.append(_bars("failed or without a response, per second", errors, styles))
     return charts
 
 
+def _y_of(values: Floats, top: float) -> Floats:
+    """Where values are on a vertical axis from 0 to `top`. SVG counts downwards, so 0 is at y = 100."""
+    return 100 - 100 * values / top
+
+
 def _linear(title: str, columns: Sequence[tuple[str, Floats]], styles: Sequence[str]) -> Chart:
     """A chart of lines whose vertical axis begins at 0."""
     top = _round_up(max(float(column.max()) for _, column in columns) or 1, SCALES)
     lines = (
-        Line(name, f"line {style}", _line(100 - 100 * column / top))
+        Line(name, f"line {style}", _line(_y_of(column, top)))
         for (name, column), style in zip(columns, styles, strict=True)
     )
     return Chart(title, tuple(lines), ((100, f"{top:,g}"),))
@@ -229,16 +236,14 @@ def _bars(title: str, columns: Sequence[tuple[str, Floats]], styles: Sequence[st
     lines = []
     base = np.zeros(len(total))
     for (name, column), style in zip(columns, styles, strict=True):
-        lines.append(
-            Line(name, f"area {style}", _rectangles(100 - 100 * base / top, 100 - 100 * (base + column) / top))
-        )
+        lines.append(Line(name, f"area {style}", _rectangles(_y_of(base, top), _y_of(base + column, top))))
         base = base + column
     return Chart(title, tuple(line for line in lines if line.path), ((100, f"{top:,g}"),))
 
 
-def _latencies(series: FunctionSeries, style: str, known: Sequence[Floats]) -> Chart:
+def _latencies(series: FunctionSeries, style: str, all_latencies: Sequence[Floats]) -> Chart:
     """A chart of the latencies of one function, with a logarithmic axis that all functions share."""
-    values = np.concatenate(known)
+    values = np.concatenate(all_latencies)
     values = values[values > 0]
     low, high = (floor(log10(values.min())), ceil(log10(values.max()))) if len(values) else (0, 1)
     high = max(high, low + 1)
@@ -267,15 +272,15 @@ def _duration(power: int) -> str:
 
 def _line(heights: Floats) -> str:
     """A path through the middle of each part, with gaps where nothing is known. A part without neighbours is a dash."""
-    words = []
+    commands = []
     known = np.concatenate(([False], ~np.isnan(heights), [False]))
     for part, height in enumerate(heights.tolist()):
         before, is_known, after = known[part : part + 3]
         if is_known and not before and not after:
-            words.append(f"M{part} {height:.1f}h1")
+            commands.append(f"M{part} {height:.1f}h1")
         elif is_known:
-            words.append(f"{'L' if before else 'M'}{part + 0.5:g} {height:.1f}")
-    return "".join(words)
+            commands.append(f"{'L' if before else 'M'}{part + 0.5:g} {height:.1f}")
+    return "".join(commands)
 
 
 def _rectangles(bottoms: Floats, tops: Floats) -> str:

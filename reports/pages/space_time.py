@@ -69,15 +69,18 @@ def lay_out(instance: Instance, trace: Trace) -> SpaceTime:
         changes.append(cells.changes(before, state))
         states.append(cells.whole(state))
         before = state
+    # Column 0 has the fields that belong to no node, and node n is in column n + 1.
     has_shared = not columns.titles or any(row[0] for row in changes)
-    first = 0 if has_shared else 1
-    nodes = (SHARED if columns.titles else "state", *columns.titles)[first:]
+    first_column = 0 if has_shared else 1
+    nodes = (SHARED if columns.titles else "state", *columns.titles)[first_column:]
     kind = node_kind(instance)
     rows = []
     for number, (changed, whole) in enumerate(zip(changes, states, strict=True)):
         step = trace.steps[number - 1].step if number else None
-        involved = [node + 1 - first for node in nodes_in(instance, step, kind)] if step else []
-        rows.append(row_of(str(step) if step else "initially", nodes, involved, changed[first:], whole[first:]))
+        involved = [node + 1 - first_column for node in nodes_in(instance, step, kind)] if step else []
+        rows.append(
+            row_of(str(step) if step else "initially", nodes, involved, changed[first_column:], whole[first_column:])
+        )
     loop = None if trace.loop is None else trace.loop + 1
     return SpaceTime(nodes, tuple(rows), loop)
 

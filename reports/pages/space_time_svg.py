@@ -10,8 +10,11 @@ from logproof.reports.pages.page import environment
 from logproof.reports.pages.space_time import Row, SpaceTime
 
 LINE_HEIGHT = 17
+HEADER_HEIGHT = 48
+ROW_GAP = 12
+LANES_LEFT = 40
 TEXT_LEFT = 56
-"""The distance from the last node's line to the texts, and from the left edge to the first line."""
+"""Where the texts would begin if the lanes had no width."""
 CHARACTERS = 72
 """The longest line of text."""
 CHARACTER_WIDTH = 7.3
@@ -19,12 +22,12 @@ CHARACTER_WIDTH = 7.3
 
 def as_svg(diagram: SpaceTime, title: str) -> str:
     """Draw a diagram. Its height follows from the texts."""
-    top = 48
+    top = HEADER_HEIGHT
     rows = list[dict[str, object]]()
     for number, row in enumerate(diagram.rows):
         lines = list(lines_of(row, diagram))
         rows.append({"number": number, "row": row, "top": top, "lines": lines})
-        top += LINE_HEIGHT * len(lines) + 12
+        top += LINE_HEIGHT * len(lines) + ROW_GAP
     width = TEXT_LEFT + diagram.width + CHARACTERS * CHARACTER_WIDTH
     return (
         environment()
@@ -34,7 +37,7 @@ def as_svg(diagram: SpaceTime, title: str) -> str:
             title=title,
             diagram=diagram,
             rows=rows,
-            left=TEXT_LEFT - 16,
+            left=LANES_LEFT,
             text_left=TEXT_LEFT + diagram.width,
             line_height=LINE_HEIGHT,
             width=round(width),
