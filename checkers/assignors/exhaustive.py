@@ -65,8 +65,8 @@ def even_by_topic(_assignor: Assignor, group: Group, assignment: Assignment) -> 
 
 
 def even_where_equal(_assignor: Assignor, group: Group, assignment: Assignment) -> str:
-    """ASSIGN-2 for the others: if all members subscribe to the same topics, their loads differ by at most one."""
-    sizes = loads(group, assignment)
+    """ASSIGN-2, except for range: if all members subscribe to the same topics, their loads differ by at most one."""
+    sizes = loads(group, assignment)  # ascending
     uneven = has_equal_subscriptions(group) and sizes[-1] - sizes[0] > 1
     return f"loads are {sizes}" if uneven else ""
 
@@ -146,7 +146,9 @@ def next_generation(group: Group, assignment: Assignment) -> Group:
     """The group in the next generation, in which every member owns exactly its assignment."""
     owned = assignment.by_member()
     members = (
-        Member(member.id, member.topics, owned.get(member.id, ()), 1, member.instance, member.rack)
+        Member(
+            member.id, member.topics, owned.get(member.id, ()), generation=1, instance=member.instance, rack=member.rack
+        )
         for member in group.members
     )
     return Group(tuple(members), group.topics)

@@ -15,6 +15,7 @@ from dataclasses import dataclass, replace
 from logproof.model.group.assignors.assignment import Group, Member, Topic, TopicPartition
 
 LETTERS = "abcdefghijklmnopqrstuvwxyz"
+NO_OWNER = -1
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,7 +50,8 @@ def shapes_up_to(sizes: Sizes) -> list[tuple[int, tuple[int, ...]]]:
         for shape in itertools.combinations_with_replacement(range(1, sizes.partitions + 1), topics)
         if sum(shape) <= sizes.partitions
     ]
-    return sorted(shapes, key=lambda shape: (shape[0] + sum(shape[1]), shape))
+    by_size = sorted((members + sum(shape), members, shape) for members, shape in shapes)
+    return [(members, shape) for _, members, shape in by_size]
 
 
 def groups_of_shape(members: int, shape: Sequence[int]) -> Iterator[Group]:
@@ -58,7 +60,7 @@ def groups_of_shape(members: int, shape: Sequence[int]) -> Iterator[Group]:
     names = [topic.name for topic in topics]
     partitions = [partition for topic in topics for partition in topic.each_partition()]
     for wanted in itertools.product(subscriptions_to(names), repeat=members):
-        for owners in itertools.product(range(-1, members), repeat=len(partitions)):
+        for owners in itertools.product(range(NO_OWNER, members), repeat=len(partitions)):
             yield Group(tuple(members_of(wanted, owners, partitions)), topics)
 
 
@@ -92,7 +94,7 @@ def subscriptions_to(names: Sequence[str]) -> list[tuple[str, ...]]:
 def members_of(
     wanted: Sequence[tuple[str, ...]], owners: Sequence[int], partitions: Sequence[TopicPartition]
 ) -> Iterator[Member]:
-    """Members with the given subscriptions. `owners` has the former owner of each partition, or -1."""
+    """Members with the given subscriptions. `owners` has the index of each partition's former owner, or NO_OWNER."""
     for i, topics in enumerate(wanted):
         owned = tuple(partition for partition, owner in zip(partitions, owners, strict=True) if owner == i)
         yield Member(LETTERS[i], topics, owned, generation=1)
@@ -119,12 +121,14 @@ def groups_with_racks(sizes: Sizes) -> Iterator[Group]:
     """Every new group whose members are in rack x, y or none, and whose partitions are in x, y or both."""
     placements = ("x",), ("y",), ("x", "y")
     for group in new_groups(sizes):
-        members = [[replace(member, rack=rack) for rack in ("x", "y", None)] for member in group.members]
-        topics = [
+        member_options = [[replace(member, rack=rack) for rack in ("x", "y", None)] for member in group.members]
+        topic_options = [
             [replace(topic, racks=racks) for racks in itertools.product(placements, repeat=topic.partitions)]
             for topic in group.topics
         ]
-        yield from itertools.starmap(Group, itertools.product(itertools.product(*members), itertools.product(*topics)))
+        for members in itertools.product(*member_options):
+            for topics in itertools.product(*topic_options):
+                yield Group(members, topics)
 
 
 def small_groups(*, deep: bool) -> dict[str, Iterator[Group]]:
@@ -149,7 +153,10 @@ def small_groups(*, deep: bool) -> dict[str, Iterator[Group]]:
 
 
 def groups_around(numbers: Sequence[int]) -> Iterator[Group]:
-    """Two members, and a topic whose size is at one of some limits, or past it both as a count and as an index."""
+    """Groups of two members and one topic, which has n or n + 2 partitions for each n of `numbers`.
+
+    With n + 2 partitions, both their count and the last index are above n.
+    """
     members = Member("a", ("t0",)), Member("b", ("t0",))
     for count in sorted({number + beyond for number in numbers for beyond in (0, 2)}):
         yield Group(members, (Topic("t0", count),))
@@ -163,10 +170,12 @@ def typical_groups() -> Iterator[Group]:
     twins = Topic("t0", 3), Topic("t1", 3, uuid=1)
     owned = tuple(single[0].each_partition())
     yield Group((Member("a", one_topic),), (Topic("t0", 1),))
-    yield Group((Member("a", one_topic, owned, 1), Member("b", one_topic)), single)
-    yield Group((Member("a", one_topic, owned[1:], 1), Member("b", one_topic, owned[:1], 1)), single)
+    yield Group((Member("a", one_topic, owned, generation=1), Member("b", one_topic)), single)
+    swapped = Member("a", one_topic, owned[1:], generation=1), Member("b", one_topic, owned[:1], generation=1)
+    yield Group(swapped, single)
     for generation in (2, 1):
-        yield Group((Member("a", one_topic, owned[:1], 1), Member("b", one_topic, owned, generation)), single)
+        rivals = Member("a", one_topic, owned[:1], generation=1), Member("b", one_topic, owned, generation)
+        yield Group(rivals, single)
     for racks in itertools.permutations((("x",), ("y",))):
         yield Group((Member("a", one_topic, rack="x"), Member("b", one_topic, rack="y")), (Topic("t0", 2, racks),))
     yield Group((Member("a", one_topic), Member("b", one_topic, instance="i1"), Member("c", one_topic)), twins[:1])
@@ -187,14 +196,15 @@ def hard_groups() -> Iterator[Group]:
         topics = Topic("t0", count), Topic("t1", 1, uuid=1)
         everything = tuple(partition for topic in topics for partition in topic.each_partition())
         for wanted in (one_topic, both):
-            returning = Member("b", other, everything[:count], 1)
-            yield Group((Member("a", both, everything, 2), returning, Member("c", wanted)), topics)
+            returning = Member("b", other, everything[:count], generation=1)
+            yield Group((Member("a", both, everything, generation=2), returning, Member("c", wanted)), topics)
     uneven = Topic("t0", 2), Topic("t1", 2, uuid=1), Topic("t2", 6, uuid=2)
     yield Group(tuple(map(Member, LETTERS, [one_topic, other, ("t2",)] * 2)), uneven)
     topics = Topic("t0", 2), Topic("t1", 1, uuid=1)
-    of_t0, of_t1 = (tuple(topic.each_partition()) for topic in topics)
-    for wanted, owned in ((both, of_t1), (one_topic, of_t0)):
-        yield Group((Member("a", wanted, owned, 2), Member("b", other, of_t0, 1), Member("c", wanted)), topics)
+    t0_partitions, t1_partitions = (tuple(topic.each_partition()) for topic in topics)
+    for wanted, owned in ((both, t1_partitions), (one_topic, t0_partitions)):
+        returning = Member("b", other, t0_partitions, generation=1)
+        yield Group((Member("a", wanted, owned, generation=2), returning, Member("c", wanted)), topics)
     yield Group((Member("a", both), Member("b", one_topic)), (Topic("t0", 2),))
     in_racks = Member("a", both, rack="x"), Member("b", both, rack="y")
     for racks in ((), (("y",), ("x",))):
@@ -211,11 +221,13 @@ def hard_handovers() -> Iterator[Group]:
     other = ("t1",)
     in_racks = Topic("t0", 2, (("x",), ("y",)))
     owned = tuple(in_racks.each_partition())
-    yield Group((Member("a", one_topic, owned, 1, rack="x"), Member("b", one_topic, rack="y")), (in_racks,))
+    owner = Member("a", one_topic, owned, generation=1, rack="x")
+    yield Group((owner, Member("b", one_topic, rack="y")), (in_racks,))
     topics = Topic("t0", 1), Topic("t1", 1, uuid=1)
-    outdated = Member("a", one_topic, owned[:1], 1)
-    yield Group((outdated, Member("b", other, owned[:1], 2)), topics)
-    yield Group((outdated, replace(outdated, id="b"), Member("c", one_topic, owned[:1], 2)), topics[:1])
+    outdated = Member("a", one_topic, owned[:1], generation=1)
+    yield Group((outdated, Member("b", other, owned[:1], generation=2)), topics)
+    yield Group((outdated, replace(outdated, id="b"), Member("c", one_topic, owned[:1], generation=2)), topics[:1])
     topics = Topic("t0", 5), Topic("t1", 4, uuid=1)
     everything = tuple(partition for topic in topics for partition in topic.each_partition())
-    yield Group((Member("a", other), Member("b", one_topic + other, everything, 1), Member("c", one_topic)), topics)
+    owner = Member("b", one_topic + other, everything, generation=1)
+    yield Group((Member("a", other), owner, Member("c", one_topic)), topics)

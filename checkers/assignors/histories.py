@@ -24,6 +24,7 @@ from logproof.model.group.assignors.ownership import NO_GENERATION
 
 Kind = Literal["join", "leave", "drop", "return", "subscribe", "grow", "rebalance"]
 CHANGES: Final[tuple[Kind, ...]] = ("join", "join", "join", "leave", "drop", "drop", "subscribe", "subscribe", "grow")
+"""The events to draw between rebalances. A kind is repeated to make it more likely."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,6 +92,7 @@ class LivingGroup:
         )
 
     def _apply(self, event: Event) -> str:
+        """Apply an event, and return its line of the story, or "" if it is impossible."""
         name = event.name
         for topic in event.topics:
             self._partitions.setdefault(topic, 1)
@@ -135,14 +137,15 @@ def draw_history(random: np.random.Generator) -> History:
     """A history of up to 6 members and 3 topics, with up to 8 rebalances."""
     topics = [f"t{number}" for number in range(random.integers(1, 4))]
     names = LETTERS[: random.integers(2, 7)]
-    are_equal, has_static, has_racks = random.random(3) < 0.2
+    has_equal_subscriptions, has_static, has_racks = random.random(3) < 0.2
 
     def draw(kind: Kind) -> Event:
         event = draw_event(kind, names, topics, random)
-        if are_equal and event.topics:
+        if has_equal_subscriptions and event.topics:
             event = replace(event, topics=tuple(topics))
         if kind != "join":
             return event
+        # Instance ids sort in the reverse order of the member ids.
         instance = f"i{9 - names.index(event.name)}" if has_static and random.random() < 0.5 else None
         return replace(event, instance=instance, rack="xyz"[random.integers(3)] if has_racks else None)
 
@@ -162,7 +165,7 @@ def draw_history(random: np.random.Generator) -> History:
 def history_towards(group: Group) -> History:
     """A history that may lead to a group: the members of each generation own what they claim.
 
-    All but those of the latest generation then stall. These must stay, since a member may lose its claims by stalling.
+    Members of earlier generations then stall. Those of the latest stay, since a member may lose its claims by stalling.
     """
     events = [Event("grow", topic.name, partitions=topic.partitions) for topic in group.topics]
     joins = {
@@ -180,5 +183,6 @@ def history_towards(group: Group) -> History:
         if generation != generations[-1]:
             events += [Event("drop", member.id) for member in present]
     for member in group.members:
+        # Whether the member is stalled, present or new, the events that do not apply to it do nothing.
         events += [Event("return", member.id), Event("subscribe", member.id, member.topics), joins[member.id]]
     return (*events, REBALANCE)

@@ -11,7 +11,7 @@ from logproof.model.group.assignors.catalogue import Assignor
 
 
 class AssignorBug(NamedTuple):
-    """A wrapper around the assignor of a name."""
+    """A wrapper that injects a bug into the assignor named `assignor`."""
 
     wrapper: Callable[[Assignor, Group], Assignment]
     assignor: str

@@ -32,30 +32,30 @@ def optimum(group: Group) -> Optimum:
     former = former_owners(group)
     partitions = [partition for topic in group.subscribed_topics() for partition in topic.each_partition()]
     kinds = Counter((partition.topic, former.get(partition)) for partition in partitions)
-    weight = len(partitions) + 1
+    load_weight = len(partitions) + 1  # more than all moves together cost
     network: nx.DiGraph[object] = nx.DiGraph()
     network.add_node("sink", demand=len(partitions))
     for member in group.members:
         subscribed = [(topic, owner) for topic, owner in kinds if topic in member.topics]
         for number in range(1, sum(kinds[kind] for kind in subscribed) + 1):
-            network.add_edge(
-                ("member", member.id), ("place", member.id, number), capacity=1, weight=weight * (2 * number - 1)
-            )
-            network.add_edge(("place", member.id, number), "sink", capacity=1, weight=0)
+            place = ("place", member.id, number)
+            network.add_edge(("member", member.id), place, capacity=1, weight=load_weight * (2 * number - 1))
+            network.add_edge(place, "sink", capacity=1, weight=0)
         for kind in subscribed:
             _, former_owner = kind
             move_cost = 0 if former_owner in (None, member.id) else 1
             network.add_node(kind, demand=-kinds[kind])
             network.add_edge(kind, ("member", member.id), weight=move_cost)
     cost, _ = nx.network_simplex(network)
-    return Optimum(*divmod(int(cost), weight))
+    squares, moves = divmod(int(cost), load_weight)
+    return Optimum(squares, moves)
 
 
 def least_moves_of_equal_subscriptions(group: Group) -> int:
     """The fewest moves if all members subscribe to the same topics, without computing a flow.
 
-    Every member keeps its partitions up to the quota. As many members as may have one more partition keep one more, if
-    they have it.
+    Every member keeps its partitions up to the quota. For each partition that the division leaves over, one member
+    that is above the quota keeps one more.
     """
     quota, remainder = divmod(sum(topic.partitions for topic in group.subscribed_topics()), len(group.members))
     former_loads = Counter(former_owners(group).values())

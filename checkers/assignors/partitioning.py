@@ -21,6 +21,7 @@ from logproof.model.theory.hash_balance import Balance, chi_square_p_value
 SEED = 1
 P_VALUE_MIN = 0.001
 """A distribution counts as uneven if it is less likely than this by chance."""
+RECORD_BYTES_MAX = 100
 Hash = Callable[[bytes], int]
 Words = NDArray[np.uint32]
 
@@ -30,16 +31,19 @@ def murmur2_of_many(keys: NDArray[np.uint8]) -> Words:
     multiplier = np.uint32(0x5BD1E995)
     count, length = keys.shape
     mixed = np.full(count, 0x9747B28C ^ length, np.uint32)
-    words = np.ascontiguousarray(keys[:, : length & ~3]).view("<u4")
+    tail_length = length % 4
+    tail_start = length - tail_length
+    words = np.ascontiguousarray(keys[:, :tail_start]).view("<u4")
     for column in words.T:
         word = column * multiplier
-        mixed = mixed * multiplier ^ (word ^ word >> np.uint32(24)) * multiplier
-    if length % 4:
-        rest = np.zeros((count, 4), np.uint8)
-        rest[:, : length % 4] = keys[:, length & ~3 :]
-        mixed = (mixed ^ rest.view("<u4")[:, 0]) * multiplier
-    mixed = (mixed ^ mixed >> np.uint32(13)) * multiplier
-    return mixed ^ mixed >> np.uint32(15)
+        mixed = (mixed * multiplier) ^ ((word ^ (word >> np.uint32(24))) * multiplier)
+    if tail_length:
+        padded_tails = np.zeros((count, 4), np.uint8)
+        padded_tails[:, :tail_length] = keys[:, tail_start:]
+        tail_words = padded_tails.view("<u4").ravel()
+        mixed = (mixed ^ tail_words) * multiplier
+    mixed = (mixed ^ (mixed >> np.uint32(13))) * multiplier
+    return mixed ^ (mixed >> np.uint32(15))
 
 
 def wrong_hashes(hashed: Hash, lengths: Iterable[int], keys_each: int) -> str:
@@ -70,7 +74,7 @@ def uneven_turns(sticky: StickyBytes, records: int, partitions: int) -> str:
     random = np.random.default_rng(SEED)
     sent: Counter[int] = Counter()
     turns: Counter[int] = Counter()
-    for size in random.integers(1, 101, records).tolist():
+    for size in random.integers(1, RECORD_BYTES_MAX + 1, records).tolist():
         partition = sticky.partition
         sticky = sticky.after_append(
             size, range(partitions), lambda: int(random.integers(1 << 31)), may_switch=bool(size % 2)
@@ -80,7 +84,7 @@ def uneven_turns(sticky: StickyBytes, records: int, partitions: int) -> str:
             turns[partition] += 1
     for partition in range(partitions):
         least = turns[partition] * sticky.batch_bytes
-        most = (turns[partition] + 1) * (2 * sticky.batch_bytes + 100)
+        most = (turns[partition] + 1) * (2 * sticky.batch_bytes + RECORD_BYTES_MAX)
         if not least <= sent[partition] < most:
             return f"partition {partition} had {turns[partition]} turns and {sent[partition]:,} bytes"
     return ""
@@ -111,7 +115,8 @@ def wrong_placement(place: Callable[[StripedPlacer, int], list[int]], racks: int
         placer = StripedPlacer.over(usable_brokers, partial(random_below, np.random.default_rng(seed)))
         leaders: Counter[int] = Counter(dict.fromkeys(rack_of, 0))
         for _ in range(5 * len(rack_of)):
-            replicas = place(placer, 1 + seed % len(rack_of))
+            replication_factor = 1 + seed % len(rack_of)
+            replicas = place(placer, replication_factor)
             used = Counter(rack_of[broker] for broker in replicas)
             if len(set(replicas)) < len(replicas):
                 return f"{replicas} has a broker twice"

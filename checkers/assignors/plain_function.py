@@ -49,7 +49,7 @@ class GroupMember:
         return value
 
     def __deepcopy__(self, memo: object) -> GroupMember:
-        """A copy must report to the same set what is read of it."""
+        """The copy shares `_fields_read`, so that reads of its fields are recorded too."""
         twin = GroupMember(self._member, self._fields_read)
         for name, value in vars(self).items():
             vars(twin)[name] = list(value) if isinstance(value, list) else value
@@ -65,7 +65,10 @@ class PlainFunction:
         signature = inspect.signature(function)
         self.takes_racks = "racks" in signature.parameters
         try:
-            signature.bind({}, {}, **({"racks": {}} if self.takes_racks else {}))
+            if self.takes_racks:
+                signature.bind({}, {}, racks={})
+            else:
+                signature.bind({}, {})
         except TypeError:
             expected = "(topics, members) or (topics, members, racks)"
             raise UserError(f"the assignor takes {signature}, but must take {expected}") from None

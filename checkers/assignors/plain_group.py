@@ -43,7 +43,7 @@ def to_plain(group: Group) -> dict[str, Any]:
 
 
 def from_plain(value: object, place: str) -> Group:
-    """The group in some dicts and lists. Claims without a generation are from the first. Raises UserError."""
+    """The group in some dicts and lists. Claims without a generation get generation 1. Raises UserError."""
     try:
         plain = msgspec.convert(value, PlainGroup)
     except msgspec.ValidationError as error:

@@ -188,8 +188,10 @@ def cooperative(rebalance: Rebalance) -> str:
             for partition in partitions:
                 if partition in owners and member not in owners[partition]:
                     return f"{format_partition(partition)} goes to {member}, while {owners[partition][0]} still owns it"
-    if len(rebalance.rounds) > 1 and (withheld := unassigned(*rebalance.rounds[1])):
-        return f"{format_partition(withheld[0])} has no owner after the second round"
+    if len(rebalance.rounds) > 1:
+        group, assignment = rebalance.rounds[1]
+        if withheld := unassigned(group, assignment):
+            return f"{format_partition(withheld[0])} has no owner after the second round"
     return ""
 
 
@@ -226,16 +228,17 @@ def rack_aware(rebalance: Rebalance) -> str | None:
     racks = {
         partition: topic.racks[partition.partition] for topic in topics.values() for partition in topic.each_partition()
     }
-    remote: dict[tuple[str, str | None, str | None], str] = {}
+    # The reads across racks so far, by topic, rack of the reader, and rack of the leader.
+    remote_reads: dict[tuple[str, str | None, str | None], str] = {}
     for member in group.members:
         for partition in assigned.get(member.id, ()):
             if partition not in racks or member.rack in racks[partition] or partition in member.owned:
                 continue
             leader_rack = racks[partition][0]
             reading = f"{member.id} reads {format_partition(partition)} from rack {leader_rack}"
-            if opposite := remote.get((partition.topic, leader_rack, member.rack)):
+            if opposite := remote_reads.get((partition.topic, leader_rack, member.rack)):
                 return f"{opposite} and {reading}; after a swap, both would read in their own racks"
-            remote[partition.topic, member.rack, leader_rack] = reading
+            remote_reads[partition.topic, member.rack, leader_rack] = reading
     return ""
 
 
@@ -253,6 +256,7 @@ RULES: Final[Mapping[str, Rule]] = {
     "rack-aware": rack_aware,
 }
 ALWAYS: Final = ("ends", "valid")
+"""The rules that every assignor must keep, whatever it promises."""
 BALANCES: Final = ("balanced-overall", "balanced-if-equal", "balanced-per-topic")
 """The balance rules of Kafka's sticky, round robin and range.
 
@@ -261,7 +265,7 @@ An assignor is `balanced` if it keeps one of them in all groups.
 
 
 def parse_promises(texts: str | Iterable[str]) -> tuple[str, ...]:
-    """The names in some lists with commas. Raises UserError for one that is unknown."""
+    """The promises in one or more comma-separated lists. Raises UserError for one that is unknown."""
     lists = [texts] if isinstance(texts, str) else texts
     names = [name.strip() for text in lists for name in text.split(",")]
     for name in names:

@@ -80,7 +80,9 @@ def former_owners(group: Group) -> dict[TopicPartition, str]:
 def moves(group: Group, assignment: Assignment) -> int:
     """ASSIGN-3: how many partitions move from their former owner to another member."""
     owners = assignment.owners()
-    return sum(owners.get(partition, (member,))[0] != member for partition, member in former_owners(group).items())
+    return sum(
+        partition in owners and owners[partition][0] != member for partition, member in former_owners(group).items()
+    )
 
 
 def loads(group: Group, assignment: Assignment) -> tuple[int, ...]:

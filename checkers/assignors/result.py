@@ -23,7 +23,7 @@ class Refutation:
 
     @property
     def is_reached(self) -> bool:
-        """Whether members can get there. Without claims, they only have to join."""
+        """Whether real members can reach the group. Without claims, they only have to join."""
         return bool(self.history) or not any(member.owned for member in self.group.members)
 
 
@@ -36,7 +36,7 @@ class RuleResult:
     proved: list[str] = field(default_factory=list)
     smallest: Refutation | None = None
     reached: Refutation | None = None
-    """The smallest one that members can get into."""
+    """The smallest refutation whose group real members can reach."""
     gap: str = ""
     """Why the rule is unknown, unless it is violated."""
 

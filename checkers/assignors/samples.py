@@ -91,7 +91,8 @@ def fill_in(outline: Outline, random: np.random.Generator) -> Group:
         # One topic was deleted, and another was created again with fewer partitions.
         partitions += [TopicPartition(MISSING_TOPIC, 0), TopicPartition(topics[0].name, topics[0].partitions)]
     generation = int(random.choice((3, 10, 70_000)))
-    owners = random.integers(random.integers(outline.members) + 1, size=len(partitions))
+    owner_count = random.integers(outline.members) + 1
+    owners = random.integers(owner_count, size=len(partitions))
     for number, member in enumerate(members):
         is_outdated = "outdated" in outline.oddities and random.random() < 0.3
         if is_outdated or ("double" in outline.oddities and random.random() < 0.2):
@@ -112,7 +113,7 @@ def draw_topic(outline: Outline, number: int, random: np.random.Generator) -> To
     if "racks" not in outline.oddities:
         return Topic(name, count, uuid=number)
     replicas = random.integers(1, 3)
-    racks = tuple(tuple(RACKS[index] for index in random.permutation(3)[:replicas]) for _ in range(count))
+    racks = tuple(tuple(RACKS[index] for index in random.permutation(len(RACKS))[:replicas]) for _ in range(count))
     return Topic(name, count, racks, uuid=number)
 
 
@@ -130,5 +131,5 @@ def draw_member(outline: Outline, number: int, topics: tuple[Topic, ...], random
         member_id,
         tuple(names),
         instance=f"i{outline.members - number}" if is_static else None,
-        rack=RACKS[random.integers(3)] if has_rack else None,
+        rack=RACKS[random.integers(len(RACKS))] if has_rack else None,
     )

@@ -18,7 +18,7 @@ from logproof.checkers.assignors.groups import groups_around, hard_groups, hard_
 from logproof.checkers.assignors.histories import History, LivingGroup, draw_history, history_towards
 from logproof.checkers.assignors.promises import ALWAYS, Rebalance, Rule, cooperative, ends, rules_for, unassigned
 from logproof.checkers.assignors.result import AssignorResult, Refutation, RuleResult
-from logproof.checkers.assignors.shrinking import simpler_groups, simpler_histories, size_of
+from logproof.checkers.assignors.shrinking import members_and_partitions, simpler_groups, simpler_histories, size_of
 from logproof.checkers.assignors.subject import (
     AssignorDied,
     AssignorError,
@@ -39,8 +39,9 @@ DEEP_FACTOR: Final = 15
 GROUPS_MIN: Final = 100
 """A search that its time limit ends before this many groups has no verdict."""
 DEATHS_OF_SEARCH: Final = 4
+"""The search ends when the assignor has died this often. A timeout or a lack of memory counts as this many deaths."""
 DEATHS_MAX: Final = 20
-"""When the assignor has died this often, the search ends, and then the shrinking. A slow death ends the search."""
+"""Shrinking ends too when the assignor has died this often."""
 CONSTANTS_WORK: Final = 150_000
 """The partitions of all groups whose sizes come from the constants of a function."""
 SHRINK_WORK: Final = 100_000
@@ -98,7 +99,7 @@ def lacks_a_topic(group: Group) -> bool:
     existing = {topic.name for topic in group.topics}
     subscribed = {name for member in group.members for name in member.topics}
     claimed = {claim.topic for member in group.members for claim in member.owned}
-    return not subscribed | claimed <= existing
+    return not existing.issuperset(subscribed | claimed)
 
 
 def withholds_to_move(assign: Callable[[Group], Assignment]) -> bool:
@@ -108,7 +109,8 @@ def withholds_to_move(assign: Callable[[Group], Assignment]) -> bool:
         owner = Member("a", (wanted,), tuple(topics[0].each_partition()), generation=1)
         rebalance = Rebalance(assign, Group((owner, Member("b", ("t0",))), topics), is_cooperative=False)
         try:
-            if cooperative(rebalance):
+            violation = cooperative(rebalance)
+            if violation:
                 return False
         except (AssignorError, UnplayableGroup):
             return False
@@ -134,7 +136,9 @@ class Search:
         self._deadline = inf
         self._deaths = 0
         self._is_complete = False
+        """Whether the stages before `mix_versions` have run without being stopped by deaths."""
         self._work = 0
+        """The members and partitions of all groups that were assigned so far."""
         self._constants: list[int] = []
         self._last_group = Group((), ())
         self._skipped = Counter[str]()
@@ -157,7 +161,7 @@ class Search:
 
     def enumerate(self, families: Mapping[str, Iterable[Group]]) -> None:
         """Try all groups of some families."""
-        groups = [(family, group) for family, members in families.items() for group in members]
+        groups = [(family, group) for family in families for group in families[family]]
         if self._deadline == inf:
             groups.sort(key=lambda entry: size_of(entry[1]))
         else:  # if time runs out, a sample says more than the smallest groups do
@@ -166,8 +170,8 @@ class Search:
         tried = Counter(family for family, group in self._while_allowed(groups) if self._try_group(group))
         complete = [family for family in families if tried[family] == totals[family]]
         self.result.enumerated += [f"{family} ({totals[family]:,} groups)" for family in complete]
-        if others := sum(count for family, count in tried.items() if family not in complete):
-            self.result.sampled.append(quantity(others, "small group"))
+        if sampled := sum(count for family, count in tried.items() if family not in complete):
+            self.result.sampled.append(quantity(sampled, "small group"))
 
     def sample(self, noun: str, groups: Iterable[Group]) -> None:
         """Try some groups."""
@@ -189,7 +193,7 @@ class Search:
         work_max = self._work + CONSTANTS_WORK
         sizes = []
         for group in self._while_allowed(groups_around(self._constants)):
-            if self.result.failed_rules or self._work + size_of(group)[0] > work_max:
+            if self.result.failed_rules or self._work + members_and_partitions(group) > work_max:
                 break
             rebalance = self._rebalance(group)
             size = f"{group.topics[0].partitions:,}"
@@ -229,14 +233,14 @@ class Search:
 
     def shrink(self) -> None:
         """Shrink the refutations, first those that make the verdict, and look for histories that lead to them."""
-        failed = sorted(self.result.failed_rules, key=lambda name: name == "ends")  # that one costs the most
+        failed = sorted(self.result.failed_rules, key=lambda name: name == "ends")  # `ends` last: it costs the most
         for name in dict.fromkeys((*failed, *self._rules)):
             rule = self.result.rules[name]
             if rule.smallest is None:
                 continue
-            self._reach(rule.smallest)
+            self._find_history(rule.smallest)
             self._record(self._minimize(rule.smallest, self._with_simpler_group))
-            self._reach(rule.smallest)
+            self._find_history(rule.smallest)
             if rule.reached is not None and rule.reached.history:
                 self._record(self._minimize(rule.reached, self._with_simpler_history))
             if name in failed and not self._can_shrink():
@@ -268,14 +272,16 @@ class Search:
         elif (groups := result.rules["ends"].groups) < groups_min:
             gap = gap or f"it has assigned only {quantity(groups, 'group')}, and a verdict needs {groups_min}"
         for rule in result.rules.values():
-            rule.gap = rule.gap or gap or ("" if rule.groups else "it applied to none of the groups")
+            rule.gap = rule.gap or gap
+            if not rule.gap and not rule.groups:
+                rule.gap = "it applied to none of the groups"
         if "sticky" in result.rules and result.rules["sticky"].verdict == "holds":
             result.notes.append("Groups with racks are exempt from sticky, even if they rebalance unchanged.")
         return result
 
     def _assign(self, group: Group) -> Assignment:
         self._last_group = group
-        self._work += size_of(group)[0]
+        self._work += members_and_partitions(group)
         return self._call(group)
 
     def _while_allowed(self, items: Iterable[T]) -> Iterator[T]:
@@ -353,12 +359,13 @@ class Search:
         if refutation.is_reached:
             rule.reached = min(refutation, rule.reached or refutation, key=rank)
 
-    def _reach(self, refutation: Refutation) -> None:
+    def _find_history(self, refutation: Refutation) -> None:
         if not refutation.is_reached and self._can_shrink():
             for reached in self._refute_history(history_towards(refutation.group), [refutation.rule]):
                 self._record(reached)
 
     def _minimize(self, best: Refutation, attempts: Callable[[Refutation], Iterator[list[Refutation]]]) -> Refutation:
+        """Move to a simpler refutation of the same rule while `attempts` finds one. Those of others are recorded."""
         work_max = self._work + SHRINK_WORK
         remaining = attempts(best)
         while self._can_shrink() and self._work < work_max:

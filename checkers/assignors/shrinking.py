@@ -13,10 +13,14 @@ from logproof.model.group.assignors.assignment import Group, Member, Topic
 T = TypeVar("T")
 
 
+def members_and_partitions(group: Group) -> int:
+    """The number of members plus the number of partitions."""
+    return len(group.members) + sum(topic.partitions for topic in group.topics)
+
+
 def size_of(group: Group) -> tuple[int, int]:
     """What makes a group smaller than another: fewer members and partitions, then fewer claims and subscriptions."""
-    partitions = sum(topic.partitions for topic in group.topics)
-    return len(group.members) + partitions, sum(len(member.owned) + len(member.topics) for member in group.members)
+    return members_and_partitions(group), sum(len(member.owned) + len(member.topics) for member in group.members)
 
 
 def halvings(count: int) -> list[int]:
@@ -25,7 +29,7 @@ def halvings(count: int) -> list[int]:
 
 
 def shorter(items: tuple[T, ...]) -> Iterator[tuple[T, ...]]:
-    """The items without a run of them. Of each length, the first 16 runs are tried."""
+    """Copies of the items with one slice removed. Of each length, the first 16 slices are tried."""
     for length in halvings(len(items)):
         for start in range(0, len(items), length)[:16]:
             yield items[:start] + items[start + length :]
@@ -119,7 +123,7 @@ def simpler_histories(history: History) -> Iterator[History]:
     for name in sorted({name for event in history for name in (event.name, *event.topics) if name}):
         kept = (event for event in history if event.name != name and event.topics != (name,))
         yield tuple(replace(event, topics=tuple(topic for topic in event.topics if topic != name)) for event in kept)
-    for index in reversed(range(len(history) - 1)):
+    for index in reversed(range(len(history) - 1)):  # the final rebalance stays
         yield history[:index] + history[index + 1 :]
     for index, event in enumerate(history):
         simpler = [replace(event, partitions=event.partitions - step) for step in halvings(event.partitions // 2)]

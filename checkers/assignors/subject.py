@@ -70,7 +70,7 @@ class Subject:
     traits: Traits = Traits()
     prove: Callable[[Sequence[str], Traits], ProofAttempt] | None = None
     reset: Callable[[], object] | None = None
-    """Makes it forget all earlier calls."""
+    """Makes the assignor forget all earlier calls."""
 
 
 def is_large(group: Group) -> bool:
