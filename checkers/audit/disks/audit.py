@@ -24,7 +24,7 @@ from logproof.model.protocol import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
 TRANSACTION_TIMEOUT_MS = 15 * 60_000
 """Apache Kafka's default of transaction.max.timeout.ms."""
 LATE_MS = 5 * 60_000
-"""What Apache Kafka adds to it before it calls a transaction late."""
+"""What Apache Kafka adds to that timeout before it calls a transaction late."""
 REMOTE_METADATA_TOPIC = "__remote_log_metadata"
 NEVER_KNOWN = NotExamined(
     "whether entries of indexes, old snapshots or the latest offsets of checkpoints are absent",
@@ -125,9 +125,10 @@ def audit_disks(paths: Sequence[Path], options: AuditOptions) -> DiskAudit:
     check_commits(partitions)
     for directory in directories:
         check_directory(directory, [copy for copy in copies if copy.directory is directory])
-    others = (*(directory.findings for directory in directories), discovery.outside)
+    directory_findings = (*(directory.findings for directory in directories), discovery.outside)
     brokers = sum(directory.is_of_broker for directory in directories)
-    return DiskAudit(tuple(partitions), others, total, conclusion_of(partitions, others, brokers))
+    conclusion = conclusion_of(partitions, directory_findings, brokers)
+    return DiskAudit(tuple(partitions), directory_findings, total, conclusion)
 
 
 def check_directory(directory: LogDirectory, copies: Sequence[Copy]) -> None:
@@ -140,7 +141,9 @@ def check_directory(directory: LogDirectory, copies: Sequence[Copy]) -> None:
         directory.findings.skip(directory.path / CLEAN_SHUTDOWN, "unclean")
 
 
-def conclusion_of(partitions: Sequence[PartitionAudit], others: Sequence[Findings], directories: int) -> Conclusion:
+def conclusion_of(
+    partitions: Sequence[PartitionAudit], directory_findings: Sequence[Findings], directories: int
+) -> Conclusion:
     """The verdict, with what was examined and what was not."""
     audits = [audit for partition in partitions for audit in partition.audits]
     unread = Findings()
@@ -150,7 +153,7 @@ def conclusion_of(partitions: Sequence[PartitionAudit], others: Sequence[Finding
     single_copies = (partition for partition in partitions if len(partition.audits) == 1)
     for unreplicated in single_copies:
         unread.skip(unreplicated.partition.directory, "single")
-    findings = (*others, *(audit.findings for audit in audits), unread)
+    findings = (*directory_findings, *(audit.findings for audit in audits), unread)
     examined = (
         Examined(directories, "log directory", plural="log directories"),
         Examined(sum(bool(audit.segments) for audit in audits), "replica"),
@@ -169,6 +172,7 @@ def copies_by_partition(copies: Sequence[Copy]) -> Iterator[list[Copy]]:
         by_name[copy.partition].append(copy)
     for _, replicas in sorted(by_name.items()):
         ids = list(dict.fromkeys(copy.topic_id for copy in replicas if copy.topic_id is not None)) or [""]
+        # A copy without a topic id is taken to have the first one.
         yield from ([copy for copy in replicas if (copy.topic_id or ids[0]) == topic_id] for topic_id in ids)
 
 
@@ -193,11 +197,16 @@ def conclude(comparison: Comparison, compacted: Collection[str], options: AuditO
         if audit.end < result.committed and audit.findings.is_faithful:
             text = f"it ends {result.committed - audit.end:,} offsets before the high watermark of another copy"
             audit.findings.add(DiskFinding("behind", audit.copy.path, text, None, audit.end))
-    longest = max(result.audits, key=lambda audit: (audit.findings.is_faithful, audit.epoch, audit.end))
-    if longest.findings.is_faithful:  # or else the marker may be in what is damaged
-        for finding in longest.producers.open_transactions(options.transaction_timeout_ms + LATE_MS):
-            longest.findings.add(finding)
+    best = best_copy(result.audits)
+    if best.findings.is_faithful:  # or else the marker may be in what is damaged
+        for finding in best.producers.open_transactions(options.transaction_timeout_ms + LATE_MS):
+            best.findings.add(finding)
     return result
+
+
+def best_copy(audits: Sequence[CopyAudit]) -> CopyAudit:
+    """The copy to rely on: a faithful one if there is any, with the latest leader epoch, and then the longest log."""
+    return max(audits, key=lambda audit: (audit.findings.is_faithful, audit.epoch, audit.end))
 
 
 def report_gaps(audit: CopyAudit, cleaned: int | None) -> None:
@@ -228,7 +237,7 @@ def check_commits(partitions: Sequence[PartitionAudit]) -> None:
             continue
         from logproof.checkers.audit.disks.committed_offsets import commits_in  # noqa: PLC0415 - it loads slowly
 
-        source = max(audited.audits, key=lambda audit: (audit.findings.is_faithful, audit.epoch, audit.end))
+        source = best_copy(audited.audits)
         for commit in commits_in(source.copy):
             logs = by_name.get(commit.partition, [])
             logs = [

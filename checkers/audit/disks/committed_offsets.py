@@ -28,6 +28,7 @@ KEY_TYPES: Final = (b"\0\0", b"\0\1")
 Stored = tuple[bytes | None, Path, int, int]
 """A value, with its file, the position of its batch, and its offset."""
 STORED_OFFSET: Final = 3
+"""The index of the offset in a `Stored`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,13 +91,14 @@ def batches_of(copy: Copy) -> Iterator[tuple[Path, list[int], bytes]]:
     for base_offset in copy.segments:
         path = copy.file(base_offset)
         try:
-            with open_regular(path) as file, path.open("rb") as again:
+            with open_regular(path) as file, path.open("rb") as batch_file:
                 for part in reader.read(file, path.stat().st_size, base_offset):
                     if isinstance(part, Break):
                         continue
                     for row in part.tolist():
-                        again.seek(row[POSITION])
-                        start = again.read(LENGTH_END)
-                        yield path, row, start + again.read(int.from_bytes(start[LENGTH_AT:]))
+                        batch_file.seek(row[POSITION])
+                        prefix = batch_file.read(LENGTH_END)
+                        length = int.from_bytes(prefix[LENGTH_AT:])
+                        yield path, row, prefix + batch_file.read(length)
         except OSError:
             continue

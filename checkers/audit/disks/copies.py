@@ -19,14 +19,14 @@ from logproof.model.log.leader_epochs import LEADER_EPOCH_CHECKPOINT
 METADATA_TOPIC = "__cluster_metadata"
 TOPIC_ID = "partition.metadata"
 QUORUM_STATE = "quorum-state"
-OF_ANY_LOG: Final = LEADER_EPOCH_CHECKPOINT, TOPIC_ID
+LOG_STATE_FILES: Final = LEADER_EPOCH_CHECKPOINT, TOPIC_ID
 """The files of a log that belong to no offset."""
-OF_METADATA_LOG: Final = *OF_ANY_LOG, QUORUM_STATE
+METADATA_LOG_STATE_FILES: Final = *LOG_STATE_FILES, QUORUM_STATE
 REMOTE_SNAPSHOT: Final = "remote_log_snapshot"
 """Brokers before 3.8 write this for a partition in tiered storage."""
 KRAFT_SNAPSHOT: Final = re.compile(r"([0-9]{20})-([0-9]{10})\.checkpoint")
 LEFTOVER: Final = re.compile(r".*\.(deleted|cleaned|part|tmp)")
-OF_PARTITIONS: Final = re.compile(rf"[0-9]{{20}}[.-].*|{LEADER_EPOCH_CHECKPOINT}|{re.escape(TOPIC_ID)}")
+PARTITION_FILE: Final = re.compile(rf"[0-9]{{20}}[.-].*|{LEADER_EPOCH_CHECKPOINT}|{re.escape(TOPIC_ID)}")
 """The names that make a folder a partition."""
 
 
@@ -116,5 +116,5 @@ def add_file(copy: Copy, path: Path) -> None:
         copy.kraft_snapshots.append(name)
     elif file is None and re.match(r"[0-9]{20}\.log\W", name):
         copy.findings.add(DiskFinding("not read", path, "it is named like a segment, but has another suffix"))
-    elif file is None and name not in (OF_METADATA_LOG if copy.is_metadata else OF_ANY_LOG):
+    elif file is None and name not in (METADATA_LOG_STATE_FILES if copy.is_metadata else LOG_STATE_FILES):
         copy.findings.skip(path, "foreign")

@@ -31,6 +31,9 @@ from logproof.model.log.disk.file_names import DELETED, LOG, OFFSET_MAX, SNAPSHO
 from logproof.model.log.leader_epochs import LEADER_EPOCH_CHECKPOINT
 from logproof.model.log.producers.snapshot import CorruptSnapshot, decode_snapshot
 
+ENTRY_EPOCH, ENTRY_START = range(2)
+"""The columns of `epoch_starts`: a leader epoch, and its first offset."""
+
 
 class CopyAudit:
     """What has been read of a copy."""
@@ -43,17 +46,21 @@ class CopyAudit:
         self.segments = copy.segments
         self.search_end: SearchEnd | None = None
         self.producers = Producers(copy)
-        self.start = self.end = self.segments[0] if self.segments else 0
-        """The first offset that the copy is for, and the one after the last batch that was read."""
+        self.start = self.segments[0] if self.segments else 0
+        """The base offset of the first segment."""
+        self.end = self.start
+        """The offset after the last batch that was read."""
         self.epoch = -1
+        """The last leader epoch that was read, or -1 if no batch has had one."""
         self.batches = 0
         self.written_ms = 0.0
         """When the last of the bytes that were read was written."""
         self.is_after_break = False
+        """Whether bytes after the last batch were unreadable, which explains a gap there."""
         self.gaps = Findings()
         """Offsets without a batch. Whether that is damage is known only when it is known what is compacted."""
         self.last_gap: DiskFinding | None = None
-        self.cleaned_end = max((self.after(file.offset) for file in copy.files if file.stage == SWAP), default=0)
+        self.cleaned_end = max((self.segment_end(file.offset) for file in copy.files if file.stage == SWAP), default=0)
         """The end of the last segment that shows compaction."""
         self.epoch_starts = self.read_epochs() if self.segments else np.zeros((0, 2), np.int64)
 
@@ -62,8 +69,8 @@ class CopyAudit:
         """Whether a batch or a file has been rewritten."""
         return self.cleaned_end > 0
 
-    def after(self, base_offset: int) -> int:
-        """Where the segment after one begins."""
+    def segment_end(self, base_offset: int) -> int:
+        """The base offset of the next segment, or OFFSET_MAX if there is none."""
         return next((other for other in self.segments if other > base_offset), OFFSET_MAX)
 
     @property
@@ -95,7 +102,8 @@ class CopyAudit:
         is_open = base_offset == self.segments[-1] and not self.copy.directory.is_clean
         indexes = Indexes(self.copy, base_offset, self.search_end, is_open=is_open)
         with open_regular(path) as file:
-            self.written_ms = self.producers.written_ms[base_offset] = path.stat().st_mtime * 1000
+            self.written_ms = path.stat().st_mtime * 1000
+            self.producers.written_ms[base_offset] = self.written_ms
             for part in reader.read(file, path.stat().st_size, base_offset):
                 if isinstance(part, Break):
                     reader.report(part, path, self.findings, may_be_unfinished=is_open)
@@ -110,7 +118,7 @@ class CopyAudit:
                     indexes.compare(rising, self.producers.follow(rising))
                     yield rising
         if is_sound:  # or else the damage explains why the indexes don't fit
-            indexes.finish(self.end, None if base_offset == self.segments[-1] else self.after(base_offset))
+            indexes.finish(self.end, None if base_offset == self.segments[-1] else self.segment_end(base_offset))
             self.search_end = indexes.search_end
         if base_offset == self.segments[-1] and base_offset > self.end:
             self.note_gap(path, 0, self.end, base_offset)
@@ -120,14 +128,14 @@ class CopyAudit:
         """Report the first of some rows of a table, and count the others."""
         row = table[bad_rows[0]].tolist()
         self.findings.add(
-            DiskFinding(kind, self.copy.file(row[SEGMENT]), text, row[POSITION], row[BASE]), len(bad_rows) - 1
+            DiskFinding(kind, self.copy.file(row[SEGMENT]), text, row[POSITION], row[BASE]), more=len(bad_rows) - 1
         )
 
     def check_offsets(self, table: Table, base_offset: int) -> Table:
         """Note gaps, report batches that go back, and return the others."""
         self.batches += len(table)
         if self.cleaned_end <= base_offset and is_rewritten(table).any():
-            self.cleaned_end = self.after(base_offset)
+            self.cleaned_end = self.segment_end(base_offset)
         expected = np.concatenate(([self.end], table[:-1, LAST] + 1))
         is_after_break = self.is_after_break
         self.is_after_break = False
@@ -143,10 +151,11 @@ class CopyAudit:
             )
             self.report("offsets go back", table, bad_rows, text)
         table = table[~is_outside]
+        # Where the log ends before each batch, and after the last.
         reached = np.maximum.accumulate(np.concatenate(([self.end], table[:, LAST] + 1)))
         gaps = np.flatnonzero(table[:, BASE] > reached[:-1])
         for row in (*gaps[:10].tolist(), *gaps[10:][-1:].tolist()):  # the first few to show, and `last_gap`
-            if row or not is_after_break:
+            if row > 0 or not is_after_break:
                 self.note_gap(
                     self.copy.file(base_offset), int(table[row, POSITION]), int(reached[row]), int(table[row, BASE])
                 )
@@ -169,21 +178,26 @@ class CopyAudit:
         path = self.copy.path / LEADER_EPOCH_CHECKPOINT
         rows = read_checkpoint(path, self.findings, lambda data, name: parse_lines(data, name, 2)) or []
         starts = np.array([[int(word) for word in row[-2:]] for row in rows], np.int64).reshape(-1, 2)
-        falls = np.flatnonzero((np.diff(starts[:, 0]) <= 0) | (np.diff(starts[:, 1]) < 0))
+        falls = np.flatnonzero((np.diff(starts[:, ENTRY_EPOCH]) <= 0) | (np.diff(starts[:, ENTRY_START]) < 0))
         if len(falls):
             row = falls[0] + 1
             epoch, start_offset = starts[row]
             line = row + 3  # the first two lines have the version and the number of entries
-            text = f"line {line} has epoch {epoch}, after {starts[row - 1, 0]}"
+            text = f"line {line} has epoch {epoch}, after {starts[row - 1, ENTRY_EPOCH]}"
             self.findings.add(DiskFinding("epochs go back", path, text, None, int(start_offset)))
-            return starts[:0]
+            return starts[:0]  # no entry can be trusted
         return starts
+
+    def epoch_entries(self, offsets: Table) -> Table:
+        """For each offset, the row of `epoch_starts` that covers it, or -1 if it is before the first."""
+        return np.searchsorted(self.epoch_starts[:, ENTRY_START], offsets, side="right") - 1
 
     def check_epochs(self, table: Table) -> None:
         """Leader epochs must not go back, and must be those of the checkpoint. The CRC does not cover them."""
         if (table[:, EPOCH] == self.epoch).all():
-            entries = np.searchsorted(self.epoch_starts[:, 1], table[(0, -1), BASE], side="right") - 1
-            if entries[0] == entries[1] and (entries[0] < 0 or self.epoch_starts[entries[0], 0] == self.epoch):
+            # The epoch has not changed, so it is enough to look up the first and the last batch.
+            first, last = self.epoch_entries(table[(0, -1), BASE])
+            if first == last and (first < 0 or self.epoch_starts[first, ENTRY_EPOCH] == self.epoch):
                 return
         if table[:, EPOCH].min() < 0:
             table = table[table[:, EPOCH] >= 0]
@@ -198,9 +212,10 @@ class CopyAudit:
                 "epochs go back", table, bad_rows, f"leader epoch {epochs[bad_rows[0]]} follows {before[bad_rows[0]]}"
             )
         elif len(self.epoch_starts):
-            entries = np.searchsorted(self.epoch_starts[:, 1], table[:, BASE], side="right") - 1
-            checkpoint_epochs = self.epoch_starts[entries, 0]
-            is_newer = (epochs > self.epoch_starts[-1, 0]) & (not self.copy.directory.is_clean)
+            entries = self.epoch_entries(table[:, BASE])
+            checkpoint_epochs = self.epoch_starts[entries, ENTRY_EPOCH]
+            # Without a clean shutdown, the checkpoint may lack the latest epochs.
+            is_newer = (epochs > self.epoch_starts[-1, ENTRY_EPOCH]) & (not self.copy.directory.is_clean)
             bad_rows = np.flatnonzero((entries >= 0) & (checkpoint_epochs != epochs) & ~is_newer)
             if len(bad_rows):
                 epoch = epochs[bad_rows[0]]
@@ -215,14 +230,15 @@ class CopyAudit:
         """
         copy = self.copy
         log_start = self.copy.checkpoint(LOG_START)
-        first = int(self.epoch_starts[0, 1]) if len(self.epoch_starts) else self.start
-        if copy.is_metadata or min(first, self.start if log_start is None else log_start) >= self.start:
+        first = int(self.epoch_starts[0, ENTRY_START]) if len(self.epoch_starts) else self.start
+        noted_start = first if log_start is None else min(first, log_start)
+        if copy.is_metadata or noted_start >= self.start:
             return
         is_tiered = log_start is not None and log_start < self.start and (self.may_be_tiered or log_start == 0)
         if is_tiered or (copy.path / REMOTE_SNAPSHOT).exists():
             self.findings.skip(copy.path, "tiered")
         elif copy.directory.is_clean:
-            self.note_gap(copy.file(self.start), 0, min(first, first if log_start is None else log_start), self.start)
+            self.note_gap(copy.file(self.start), 0, noted_start, self.start)
         elif max(first, log_start or 0) < self.start and not any(file.stage == DELETED for file in copy.files):
             text = f"its leader epochs begin at offset {first}, but no segment does; retention may just have removed it"
             self.findings.add(DiskFinding("not decided", copy.file(self.start), text, None, first))
@@ -264,8 +280,8 @@ class CopyAudit:
         copy = self.copy
         logs = {file.offset for file in copy.files if file.kind == LOG}
         snapshots = [file for file in copy.files if (file.kind, file.stage) == (SNAPSHOT, "")]
-        orphans = {file.offset: file for file in copy.files if file.kind != SNAPSHOT and not file.stage}
-        for offset in sorted(orphans.keys() - logs):
+        base_offsets = {file.offset for file in copy.files if file.kind != SNAPSHOT and not file.stage}
+        for offset in sorted(base_offsets - logs):
             self.findings.add(
                 DiskFinding("records are missing", copy.file(offset), "its index is there, but it is not", 0, offset)
             )

@@ -51,9 +51,10 @@ class LogDirectory:
         if data is None:
             return None
         properties = {name: setting.value for name, setting in parse_properties(data.decode("latin-1"), META).items()}
-        node = properties.get("broker.id" if properties.get("version", "0") == "0" else "node.id", "")
-        lacks_cluster = properties.get("version") == "1" and not properties.get("cluster.id")
-        if properties.get("version", "0") not in ("0", "1") or not node.lstrip("-").isdecimal() or lacks_cluster:
+        version = properties.get("version", "0")
+        node = properties.get("broker.id" if version == "0" else "node.id", "")
+        lacks_cluster = version == "1" and not properties.get("cluster.id")
+        if version not in ("0", "1") or not node.lstrip("-").isdecimal() or lacks_cluster:
             text = "it should have version=0 and a broker.id, or version=1, a node.id and a cluster.id"
             self.findings.add(DiskFinding("damaged file", self.path / META, text))
             return None
@@ -71,7 +72,8 @@ def read_checkpoint(path: Path, findings: Findings, parse: Callable[[bytes, str]
     try:
         entries = None if data is None else parse(data, "")
     except CorruptCheckpoint as error:
-        findings.add(DiskFinding("damaged file", path, str(error).partition(": ")[2]))
+        _place, _, problem = str(error).partition(": ")
+        findings.add(DiskFinding("damaged file", path, problem))
         return None
     if data == b"" and path.name != CLEANER:  # a broker creates that one empty
         findings.skip(path, "missing")

@@ -12,7 +12,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from logproof.checkers.audit.disks.copies import OF_PARTITIONS, Copy, list_files
+from logproof.checkers.audit.disks.copies import PARTITION_FILE, Copy, list_files
 from logproof.checkers.audit.disks.directories import (
     CLEAN_SHUTDOWN,
     HIGH_WATERMARK,
@@ -41,9 +41,11 @@ class Discovery:
         """What is in no log directory."""
         self._copies: dict[Path, Copy] = {}
         self._visited: dict[Path, bool] = {}
+        """What `_walk` has returned for each folder."""
         for path in paths:
             self._add_given(path)
         self.copies = list(self._copies.values())
+        # Reversed, so that the first directory of each cluster is the one that is kept.
         clusters = {
             directory.cluster_id: directory.path
             for directory in reversed(self.directories.values())
@@ -64,7 +66,7 @@ class Discovery:
             parent = path.parent if PARTITION.fullmatch(path.name) else real.parent
             partition = TopicPartition(match[1], int(match[2])) if match else TopicPartition(real.name, 0)
             self._add_copy(path, partition, self._directory(parent))
-        elif not self._walk(path, 0):
+        elif not self._walk(path, depth=0):
             raise UserError(
                 f"{path}: has no partition: name a broker's log directory, which has directories such as orders-0, "
                 "one of these, or a folder with several log directories"
@@ -85,7 +87,7 @@ class Discovery:
         """Add all that is in a folder. Returns whether there was anything of Kafka, or anything that can't be read."""
         real = path.resolve()
         if real not in self._visited:
-            self._visited[real] = True
+            self._visited[real] = True  # set first, since a link may lead back here
             try:
                 if depth > DEPTH_MAX:
                     raise OSError(None, f"it is more than {DEPTH_MAX} folders deep")
@@ -107,9 +109,9 @@ class Discovery:
         directory = self._directory(path) if is_log_directory else None
         if directory is not None:  # the checkpoints are read by now, so that the list is at least as new
             names = sorted(os.listdir(path))  # noqa: PTH208
-        others = [name for name in names if directory is None or not self._add_own(directory, path / name)]
+        foreign = [name for name in names if directory is None or not self._add_own(directory, path / name)]
         is_of_broker = directory is not None and directory.is_of_broker
-        unused = [name for name in others if not self._add_other(path / name, depth, is_of_broker=is_of_broker)]
+        unused = [name for name in foreign if not self._add_other(path / name, depth, is_of_broker=is_of_broker)]
         if directory is None and len(unused) == len(names):
             return False
         for name in unused:
@@ -122,8 +124,8 @@ class Discovery:
         """Add something in a log directory, if it is the broker's."""
         if match := PARTITION.fullmatch(path.name):
             inside = names_in(path)
-            is_broker = not OWN_FILES.isdisjoint(inside) or any(PARTITION.fullmatch(name) for name in inside)
-            if is_partition(inside) or (directory.is_of_broker and not is_broker and not path.is_file()):
+            is_log_directory = not OWN_FILES.isdisjoint(inside) or any(PARTITION.fullmatch(name) for name in inside)
+            if is_partition(inside) or (directory.is_of_broker and not is_log_directory and not path.is_file()):
                 self._add_copy(path, TopicPartition(match[1], int(match[2])), directory)
                 return True
         if SET_ASIDE.fullmatch(path.name):
@@ -151,20 +153,21 @@ class Discovery:
         high watermarks later, and never if no partition is left.
         """
         set_aside = {match[1] + "-" + match[2] for name in names if (match := SET_ASIDE.fullmatch(name))}
-        set_aside |= {name for name in names if directory.path.resolve() / name in self._copies}
+        present = set_aside | {name for name in names if directory.path.resolve() / name in self._copies}
         high_watermarks = directory.offsets[HIGH_WATERMARK] or {}
         recovery_points = directory.offsets[RECOVERY_POINT]
         is_stale = recovery_points is not None and not any(
-            partition.directory in set_aside for partition in high_watermarks
+            partition.directory in present for partition in high_watermarks
         )
-        for partition in missing_from(set_aside, high_watermarks, recovery_points or {}):
+        for partition in missing_from(present, high_watermarks, recovery_points or {}):
             path = directory.path / partition.directory
             offset = directory.noted(partition)
             may_be_deleted = is_stale and partition not in (recovery_points or {})
             if may_be_deleted and directory.is_clean:
                 directory.findings.skip(path, "deleted")
                 continue
-            copy = self._copies[directory.path.resolve() / partition.directory] = Copy(path, partition, directory)
+            copy = Copy(path, partition, directory)
+            self._copies[directory.path.resolve() / partition.directory] = copy
             kind = "records are missing" if offset and not may_be_deleted else "not decided"
             copy.findings.add(
                 DiskFinding(kind, path, f"its directory is gone, but the checkpoints have it up to {offset}")
@@ -180,7 +183,7 @@ def missing_from(present: set[str], *checkpoints: dict[TopicPartition, int]) -> 
 
 def is_partition(names: Sequence[str]) -> bool:
     """Whether a folder with these names is the directory of a partition."""
-    return any(map(OF_PARTITIONS.fullmatch, names))
+    return any(map(PARTITION_FILE.fullmatch, names))
 
 
 def names_in(path: Path) -> list[str]:

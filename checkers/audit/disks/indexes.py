@@ -36,15 +36,15 @@ class Index:
         """An open segment is one to which a broker may have been writing."""
         self.path = copy.file(base_offset, kind)
         self.findings = copy.findings
-        self.size = ENTRIES[kind].itemsize
+        self.entry_bytes = ENTRIES[kind].itemsize
         is_absent = kind == TRANSACTION_INDEX and not os.path.lexists(self.path)  # as in segments without aborts
-        data = b"" if is_absent else without_zeros(self.findings.read(self.path, BYTES_MAX) or b"", self.size)
+        data = b"" if is_absent else without_zeros(self.findings.read(self.path, BYTES_MAX) or b"", self.entry_bytes)
         self.is_read = is_absent or self.path.is_file()
-        if len(data) % self.size and not is_open:
-            self.report(len(data) // self.size, f"it ends within an entry of {self.size} bytes")
-        self.entries = np.frombuffer(data, ENTRIES[kind], len(data) // self.size)
+        if len(data) % self.entry_bytes and not is_open:
+            self.report(len(data) // self.entry_bytes, f"it ends within an entry of {self.entry_bytes} bytes")
+        self.entries = np.frombuffer(data, ENTRIES[kind], len(data) // self.entry_bytes)
         self.offsets = self.entries["offset"].astype(np.int64) + (0 if kind == TRANSACTION_INDEX else base_offset)
-        self.is_right = np.zeros(len(self.entries), np.bool_)
+        self.is_confirmed = np.zeros(len(self.entries), np.bool_)
         rising = [self.entries[name] for name in ("position", "time") if name in self.names]
         if kind != TIME_INDEX:  # only there may an offset repeat
             rising.append(self.offsets)
@@ -61,24 +61,32 @@ class Index:
 
     def report(self, slot: int, text: str, offset: int | None = None, more: int = 0) -> None:
         """Say what is wrong with an entry."""
-        self.findings.add(DiskFinding("wrong index", self.path, text, slot * self.size, offset), more)
+        self.findings.add(DiskFinding("wrong index", self.path, text, slot * self.entry_bytes, offset), more)
 
     def report_stable(self, slot: int, says: str) -> None:
         """Say what is wrong with the last stable offset in an entry of a transaction index."""
         self.report(slot, f"its last stable offset {self.entries['stable'][slot]} {says}", int(self.offsets[slot]))
 
     def within(self, table: Table, lasts: Table) -> tuple[slice, Table]:
-        """The entries for the offsets of some batches, and the row of the batch of each. `lasts` is their column."""
+        """The entries whose offsets are within a table, and the batch of each. `lasts` is the table's column LAST."""
         first, end = np.searchsorted(self.offsets, (table[0, BASE], table[-1, LAST] + 1))
-        return slice(first, end), table[np.minimum(np.searchsorted(lasts, self.offsets[first:end]), len(table) - 1)]
+        return slice(first, end), table[rows_reaching(lasts, self.offsets[first:end])]
 
     def finish(self, end_offset: int | None, says: str) -> None:
-        """Report the entries that no batch has confirmed, up to an offset."""
-        bad_slots = np.flatnonzero(~self.is_right & (True if end_offset is None else self.offsets < end_offset))
+        """Report the entries that no batch has confirmed, up to an offset. `says` is filled in with their fields."""
+        is_bad = ~self.is_confirmed
+        if end_offset is not None:
+            is_bad &= self.offsets < end_offset
+        bad_slots = np.flatnonzero(is_bad)
         if len(bad_slots) and self.is_sorted:
             entry = self.entries[bad_slots[0]]
             text = says.format(**{name: entry[name] for name in self.names})
-            self.report(int(bad_slots[0]), text, int(self.offsets[bad_slots[0]]), len(bad_slots) - 1)
+            self.report(int(bad_slots[0]), text, int(self.offsets[bad_slots[0]]), more=len(bad_slots) - 1)
+
+
+def rows_reaching(column: Table, values: Table) -> Table:
+    """For each value, the first row of a sorted column that has at least that value, or else the last row."""
+    return np.minimum(np.searchsorted(column, values), len(column) - 1)
 
 
 def without_zeros(data: bytes, entry_bytes: int) -> bytes:
@@ -112,6 +120,7 @@ class Indexes:
         )
         self.positions = self.by_offset.entries["position"].astype(np.int64)
         self.is_start = np.zeros(len(self.positions), np.bool_)
+        """For each entry of the offset index, whether a batch begins at its position, and not after its offset."""
         self.transaction_starts = np.full(len(self.aborted.entries), -1, np.int64)
         """For each entry of the transaction index, the first offset of its transaction in the log, or -1."""
         self.unlisted: list[tuple[int, int]] = []
@@ -120,7 +129,7 @@ class Indexes:
     def compare(self, table: Table, transactions: Any) -> None:
         """Confirm the entries of some batches. `transactions` is what `Producers.follow` returns for them."""
         first, end = np.searchsorted(self.positions, (table[0, POSITION], table[-1, POSITION] + 1))
-        rows = table[np.minimum(np.searchsorted(table[:, POSITION], self.positions[first:end]), len(table) - 1)]
+        rows = table[rows_reaching(table[:, POSITION], self.positions[first:end])]
         # A follower appends several batches at once, and notes the start of the first with the offset of the last.
         self.is_start[first:end] = (rows[:, POSITION] == self.positions[first:end]) & (
             rows[:, BASE] <= self.by_offset.offsets[first:end]
@@ -131,26 +140,30 @@ class Indexes:
         offsets = self.by_offset.offsets[slots]
         is_within = (rows[:, BASE] <= offsets) & is_rewritten(rows)
         is_first = (rows[:, BASE] == offsets) & (rows[:, POSITION] == self.positions[slots])
-        self.by_offset.is_right[slots] = self.is_start[slots] & ((rows[:, LAST] == offsets) | is_within | is_first)
+        self.by_offset.is_confirmed[slots] = self.is_start[slots] & ((rows[:, LAST] == offsets) | is_within | is_first)
         slots, rows = self.by_time.within(table, lasts)
-        self.by_time.is_right[slots] = rows[:, TIME] == self.by_time.entries["time"][slots]
+        self.by_time.is_confirmed[slots] = rows[:, TIME] == self.by_time.entries["time"][slots]
         self.compare_aborts(table, lasts, transactions)
 
     def compare_aborts(self, table: Table, lasts: Table, transactions: Any) -> None:
         """Confirm the entries of the transaction index. The log may have lost the first batches of a transaction."""
         slots, rows = self.aborted.within(table, lasts)
         entries = self.aborted.entries[slots]
-        transaction_starts = transactions[0]
-        starts, before = transactions[:, np.minimum(np.searchsorted(lasts, entries["offset"]), len(table) - 1)]
+        transaction_starts, _ = transactions
+        starts, previous_markers = transactions[:, rows_reaching(lasts, entries["offset"])]
         is_marker = (rows[:, MARKER] == ControlType.ABORT) & (rows[:, PRODUCER] == entries["producer"])
-        begins_right = (before < entries["first"]) & (entries["first"] <= np.where(starts < 0, rows[:, BASE], starts))
-        self.aborted.is_right[slots] = is_marker & (entries["version"] == 0) & begins_right
+        latest_starts = np.where(starts < 0, rows[:, BASE], starts)
+        has_possible_start = (previous_markers < entries["first"]) & (entries["first"] <= latest_starts)
+        self.aborted.is_confirmed[slots] = is_marker & (entries["version"] == 0) & has_possible_start
         self.transaction_starts[slots] = starts
         self.follow_search(slots, rows, starts)
         aborts = np.flatnonzero(transaction_starts >= 0)
         aborts = aborts[table[aborts, MARKER] == ControlType.ABORT]
-        unlisted = aborts[~np.isin(table[aborts, BASE], entries["offset"])][:1] if len(aborts) else aborts
-        self.unlisted += [(int(table[row, BASE]), int(transaction_starts[row])) for row in unlisted]
+        if len(aborts):
+            unlisted = aborts[~np.isin(table[aborts, BASE], entries["offset"])]
+            if len(unlisted):
+                row = unlisted[0]
+                self.unlisted.append((int(table[row, BASE]), int(transaction_starts[row])))
 
     def follow_search(self, entry_slots: slice, markers: Table, starts: Any) -> None:
         """Note which transactions of these entries are hidden by an earlier entry.
@@ -162,14 +175,16 @@ class Indexes:
         """
         if not len(starts):
             return
+        # Slot -1 stands for no entry of the offset index, and reads the appended value.
         offsets = np.append(self.by_offset.offsets, -1)
         positions = np.append(self.positions, -1)
         stable = self.aborted.entries["stable"][entry_slots]
         slots = np.searchsorted(offsets[:-1], stable, "right") - 1
-        slots -= (offsets[slots] > markers[:, LAST]) & (positions[slots] <= markers[:, POSITION])
+        spans_marker = (offsets[slots] > markers[:, LAST]) & (positions[slots] <= markers[:, POSITION])
+        slots[spans_marker] -= 1
         ends = np.maximum(offsets[slots], np.minimum(stable, self.base_offset))
         known = -1 if self.search_end is None else self.search_end.offset
-        highest = np.maximum.accumulate(np.append(known, ends))
+        highest = np.maximum.accumulate(np.append(known, ends))  # before each entry, and after the last
 
         def search_end(before: int) -> SearchEnd | None:
             if highest[before] == known:
@@ -183,15 +198,16 @@ class Indexes:
 
     def follow_search_to_end(self, end: int) -> None:
         """Check a fetch beyond the last entry of the offset index, which ends where the segment does."""
-        reaching = np.flatnonzero((self.aborted.entries["stable"] >= end) & self.aborted.is_right)
+        reaching = np.flatnonzero((self.aborted.entries["stable"] >= end) & self.aborted.is_confirmed)
         if not len(reaching):
             return
-        self.search_end = search = SearchEnd(end, self.aborted, int(reaching[0]))
-        later = self.transaction_starts[search.slot + 1 :]
-        if (later >= 0).any() and not any(
-            lookup.aborted is self.aborted and lookup.slot == search.slot for lookup, _ in self.hidden
-        ):
-            self.hidden.append((search, int(later[later >= 0][0])))
+        search = SearchEnd(end, self.aborted, int(reaching[0]))
+        self.search_end = search
+        later_starts = self.transaction_starts[search.slot + 1 :]
+        hidden_starts = later_starts[later_starts >= 0]
+        is_noted = any(noted.aborted is self.aborted and noted.slot == search.slot for noted, _ in self.hidden)
+        if len(hidden_starts) and not is_noted:
+            self.hidden.append((search, int(hidden_starts[0])))
 
     def finish(self, next_offset: int, next_segment: int | None) -> None:
         """Report what is wrong. The indexes of an open segment may be ahead of its batches, or behind them."""
@@ -210,11 +226,11 @@ class Indexes:
             for search, first in self.hidden:
                 says = f"hides the aborted transaction from offset {first}, so consumers can get its records"
                 search.aborted.report_stable(search.slot, f"{says} (see logproof findings hidden-abort)")
-        listed = int(self.aborted.offsets.max(initial=-1))
+        last_listed = int(self.aborted.offsets.max(initial=-1))
         if not self.aborted.is_read:
             return
         for marker, first in self.unlisted:
-            if marker < listed or not self.is_open:
+            if marker < last_listed or not self.is_open:
                 text = (
                     f"it lacks the transaction from offset {first} that is aborted here, so consumers get its records"
                 )

@@ -56,9 +56,9 @@ class Producers:
         """When each segment was last written or copied."""
 
     def follow(self, table: Table) -> Any:
-        """Take in some batches. Returns two rows, which have -1 where there is no such offset.
+        """Take in some batches. Returns two rows of offsets with a column for each batch, and -1 where there is none.
 
-        For each marker, they have the first offset of the transaction that it ends, and its producer's marker before.
+        For a marker, row 0 has the start of the transaction that it ends, and row 1 its producer's previous marker.
         """
         numbers = self.numbers_of(table[:, PRODUCER])
         starts = np.full((2, len(table)), -1, np.int64)
@@ -72,7 +72,7 @@ class Producers:
                 "although the log has later ones: records are there twice, or out of order"
             )
             finding = DiskFinding("sequence repeats", self.copy.file(row[SEGMENT]), text, row[POSITION], row[BASE])
-            self.copy.findings.add(finding, int(repeats.sum()) - 1)
+            self.copy.findings.add(finding, more=int(repeats.sum()) - 1)
         return starts
 
     def note_times_of_brokers(self, table: Table) -> None:
@@ -80,12 +80,13 @@ class Producers:
         waiting = np.flatnonzero((self.states[:, OPEN_OFFSET] >= 0) & (self.states[:, OPEN_BY] < 0))
         if len(waiting):
             is_internal = self.copy.partition.topic.startswith("__")
-            rows = np.flatnonzero((table[:, ATTRIBUTES] & (CONTROL_BIT | APPEND_TIME_BIT) > 0) | is_internal)
+            has_broker_time = (table[:, ATTRIBUTES] & (CONTROL_BIT | APPEND_TIME_BIT)) > 0
+            rows = np.flatnonzero(has_broker_time | is_internal)
             first = np.searchsorted(table[rows, BASE], self.states[waiting, OPEN_OFFSET])
-            self.states[waiting, OPEN_BY] = np.append(table[rows, TIME], -1)[first]
+            self.states[waiting, OPEN_BY] = np.append(table[rows, TIME], -1)[first]  # -1 if no such batch follows
 
     def numbers_of(self, ids: Any) -> Any:
-        """The row of each producer in `states`."""
+        """The row of each producer in `states`. New producers get a row."""
         ids = np.ascontiguousarray(ids)
         numbers = np.searchsorted(self.ids, ids)
         if len(self.ids) and (self.ids[np.minimum(numbers, len(self.ids) - 1)] == ids).all():
@@ -94,12 +95,12 @@ class Producers:
             is_recent = self.states[:, LAST_TIME] > np.median(self.states[:, LAST_TIME])
             kept = is_recent | (self.states[:, OPEN_OFFSET] >= 0)
             self.ids, self.states = self.ids[kept], self.states[kept]
-        known = self.ids
+        old_ids = self.ids
         both = np.sort(np.concatenate((self.ids, ids)))
         self.ids = both[np.concatenate(([True], both[1:] != both[:-1]))]  # np.union1d would load numpy.ma
-        states = self.states
+        old_states = self.states
         self.states = np.full((len(self.ids), STATE_COLUMNS), -1, np.int64)
-        self.states[np.searchsorted(self.ids, known)] = states
+        self.states[np.searchsorted(self.ids, old_ids)] = old_states
         return np.searchsorted(self.ids, ids)
 
     def open_transactions(self, timeout_ms: int) -> Iterator[DiskFinding]:

@@ -32,6 +32,7 @@ from logproof.checkers.audit.disks.segments import (
 
 HEADER = [BASE, LAST, EPOCH, PRODUCER, SEQUENCE]
 Pair = tuple[int, int]
+"""The indexes in `audits` of a copy, and of the one with which it is compared."""
 
 
 class Comparison:
@@ -58,11 +59,11 @@ class Comparison:
                         tables[replica] = table
             if not any(map(len, tables)):
                 return
+            # Compare as far as all tables reach, and keep their later rows for the next round.
             last = min(int(table[-1, LAST]) for table in tables if len(table))
             for one, other in permutations(range(len(tables)), 2):
-                self.compare(
-                    (one, other), tables[one][: np.searchsorted(tables[one][:, BASE], last, "right")], tables[other]
-                )
+                end_row = np.searchsorted(tables[one][:, BASE], last, "right")
+                self.compare((one, other), tables[one][:end_row], tables[other])
             tables = [table[np.searchsorted(table[:, LAST], last, "right") :] for table in tables]
 
     def compare(self, pair: Pair, own: Table, others: Table) -> None:
@@ -71,22 +72,27 @@ class Comparison:
             return
         if len(own) <= len(others) and np.array_equal(own[:, BASE : CRC + 1], others[: len(own), BASE : CRC + 1]):
             return
+        # For each own batch, the first of the other copy that does not end before it, or else its last.
         theirs = others[np.minimum(np.searchsorted(others[:, LAST], own[:, BASE]), len(others) - 1)]
         overlaps = (theirs[:, BASE] <= own[:, LAST]) & (theirs[:, LAST] >= own[:, BASE])
         is_same = (own[:, HEADER] == theirs[:, HEADER]).all(axis=1)
         is_same &= (own[:, CRC] == theirs[:, CRC]) | is_rewritten(own) | is_rewritten(theirs)
-        if len(differing := np.flatnonzero(overlaps & ~is_same)):
+        differing = np.flatnonzero(overlaps & ~is_same)
+        if len(differing):
             self.differences[pair] = own[differing[0]].tolist(), theirs[differing[0]].tolist()
-        elif len(missing := np.flatnonzero(~overlaps & (own[:, BASE] >= self.audits[pair[1]].start))):
+            return
+        _, other = pair
+        missing = np.flatnonzero(~overlaps & (own[:, BASE] >= self.audits[other].start))
+        if len(missing):
             self.lacking[pair] = own[missing[-1]].tolist()
 
     def report(self, *, is_compacted: bool) -> None:
         """Add findings to the copies. One that agrees with most copies is not blamed for a difference."""
-        faults = {pair: rows for pair, rows in self.differences.items() if self.is_fault(pair, *rows)}
+        faults = {pair: own for pair, (own, theirs) in self.differences.items() if self.is_fault(pair, own, theirs)}
         for number, audit in enumerate(self.audits):
             differing = [other for first, other in faults if first == number]
             if differing:
-                offset = min(faults[number, other][0][BASE] for other in differing)
+                offset = min(faults[number, other][BASE] for other in differing)
                 present = [replica for replica, other in enumerate(self.audits) if other.start <= offset < other.end]
                 if 2 * len(differing) >= len(present):
                     self.add("replicas differ", (number, differing[0]), "")

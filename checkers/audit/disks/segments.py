@@ -58,6 +58,7 @@ class Break:
     position: int
     end: int
     reason: int
+    """INCOMPLETE, NO_HEADER or WRONG_CRC."""
     is_last: bool
     """Whether no batch follows."""
 
@@ -69,8 +70,10 @@ class SegmentReader:
         """`on_bytes` is called with how many more bytes were read."""
         self.buffer = np.empty(BUFFER_BYTES, np.uint8)
         self.on_bytes = on_bytes
-        self.start = self.filled = 0
-        """The position in the file of the buffer, and how much of it is filled."""
+        self.start = 0
+        """The position in the file at which the buffer begins."""
+        self.filled = 0
+        """How many bytes of the buffer are from the file."""
         self.next_offset = 0
         self.table = np.empty((TABLE_ROWS, COLUMNS), np.int64)
         self.cursor = np.zeros(4, np.int64)
@@ -118,13 +121,14 @@ class SegmentReader:
         if length > len(self.buffer):
             self.buffer = np.empty(length, np.uint8)
             self.read_batches = prepare(read_batches, self.buffer, self.cursor, self.table)
-        known = self.start + self.filled
+        previous_end = self.start + self.filled
         wanted = self.buffer[: min(max(length, BUFFER_BYTES), self.size - position)]
         self.file.seek(position)
-        self.start, self.filled = position, self.file.readinto(wanted.data)  # type: ignore[attr-defined]
+        self.filled = self.file.readinto(wanted.data)  # type: ignore[attr-defined]
+        self.start = position
         if self.filled < len(wanted):
             raise OSError(None, "it became shorter while it was read")
-        self.on_bytes(max(position + self.filled - known, 0))
+        self.on_bytes(max(position + self.filled - previous_end, 0))
 
     def cover_batch(self, position: int) -> bool:
         """Make the buffer hold the batch at a position, if the file has as many bytes as it claims."""
@@ -141,11 +145,13 @@ class SegmentReader:
             self.cover(position, HEADER_BYTES)
             view = self.view(position)
             header_at = find_header(view, self.next_offset)
-            position += header_at if header_at >= 0 else len(view) - HEADER_BYTES + 1
-            if header_at >= 0:
-                if self.cover_batch(position) and state_of(self.view(position), 0) == SOUND:
-                    return position
-                position += 1
+            if header_at < 0:
+                position += len(view) - HEADER_BYTES + 1  # a header may begin in the last bytes
+                continue
+            position += header_at
+            if self.cover_batch(position) and state_of(self.view(position), 0) == SOUND:
+                return position
+            position += 1
         return self.size
 
     def is_zero(self, gap: Break) -> bool:
@@ -186,7 +192,9 @@ class SegmentReader:
 
 def is_rewritten(table: Table) -> np.ndarray[Any, np.dtype[np.bool]]:
     """Which batches compaction has changed."""
-    return (table[:, COUNT] <= table[:, LAST] - table[:, BASE]) | (table[:, ATTRIBUTES] & DELETE_HORIZON_BIT > 0)
+    has_lost_records = table[:, COUNT] <= table[:, LAST] - table[:, BASE]
+    has_delete_horizon = (table[:, ATTRIBUTES] & DELETE_HORIZON_BIT) > 0
+    return has_lost_records | has_delete_horizon
 
 
 def is_old_message(data: Any, length: int) -> bool:
@@ -213,7 +221,7 @@ def has_header(data: Any, start: int) -> bool:
 
 @machine_code
 def state_of(data: Any, start: int) -> int:
-    """Whether the batch at a position is sound."""
+    """Whether the batch at a position is SOUND or INCOMPLETE, or has NO_HEADER or a WRONG_CRC."""
     if start + HEADER_BYTES > data.shape[0]:
         return INCOMPLETE
     if not has_header(data, start):

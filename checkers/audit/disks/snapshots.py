@@ -32,7 +32,7 @@ def check_snapshot(path: Path, findings: Findings) -> bool:
     end = 0
     try:
         with open_regular(path) as file:
-            for part in reader.read(file, path.stat().st_size, 0):
+            for part in reader.read(file, path.stat().st_size, base_offset=0):
                 if isinstance(part, Break):
                     reader.report(part, path, findings, may_be_unfinished=False)
                     return False
@@ -61,7 +61,7 @@ def check_metadata(copy: Copy) -> None:
     start = copy.segments[0] if copy.segments else 0
     if start > max((int(name[:OFFSET_DIGITS]) for name in whole), default=0):
         text = f"the log begins at offset {start}, and no whole snapshot has what is before it"
-        copy.findings.add(DiskFinding("records are missing", copy.file(start), text, None, 0))
+        copy.findings.add(DiskFinding("records are missing", copy.file(start), text, offset=0))
     data = copy.findings.read(copy.path / QUORUM_STATE)
     try:
         is_sound = data is None or isinstance(json.loads(data)["leaderEpoch"], int)

@@ -29,11 +29,12 @@ from logproof.checkers.results.scope import NotExamined
 
 IMAGE: Final = re.compile(r"(.*/)?(kafka|kafka-native|cp-kafka|cp-enterprise-kafka|cp-server|confluent-local)([:@].*)?")
 SERVICE: Final = re.compile(r"services\.(.+?)\.(?:image|build|extends|environment)\b.*")
-OF_BROKERS: Final = re.compile(r"KAFKA_(CFG_)?((NODE|BROKER)_ID|PROCESS_ROLES|(ADVERTISED_)?LISTENERS)")
+BROKER_VARIABLE: Final = re.compile(r"KAFKA_(CFG_)?((NODE|BROKER)_ID|PROCESS_ROLES|(ADVERTISED_)?LISTENERS)")
 TOOL: Final = re.compile(r"kafka-(topics|console|configs|acls)|connect-|zookeeper-server|\b(sleep|tail|cub) ")
 SERVER: Final = re.compile(r"kafka-server-start|docker/run|run\.sh|start-kafka")
-OWN_FILE: Final = re.compile(r"(server|kafka)\.properties|/mnt/shared/config|/kafka/config\b")
+BROKER_CONFIG_PATH: Final = re.compile(r"(server|kafka)\.properties|/mnt/shared/config|/kafka/config\b")
 VARIABLE: Final = re.compile(r"\$\{(\w+)(?::?-([^${}]*)|:?\?[^}]*)?\}|\$(\w+)")
+"""${NAME}, ${NAME:-default}, ${NAME:?error} or $NAME."""
 
 
 def read_compose(document: Properties, path: Path) -> Iterator[Declaration]:
@@ -79,7 +80,7 @@ def _is_node(service: Properties, variables: Properties) -> bool:
     """Whether a service runs Kafka. Its image does not settle that: images of brokers also run tools."""
     if TOOL.search(_command(service)) and not SERVER.search(_command(service)):
         return False
-    if any(map(OF_BROKERS.fullmatch, variables)):
+    if any(map(BROKER_VARIABLE.fullmatch, variables)):
         return True
     has_settings = any(
         from_environment(variables, prefix).keys() & BROKER_DEFAULTS for prefix in ("KAFKA_", "KAFKA_CFG_")
@@ -135,7 +136,7 @@ def _environment(service: Properties, path: Path) -> Properties:
         variables |= _read_variables(path.parent / file.value)
     variables |= below(service, "environment.")
     for item in items_of(service, "environment"):
-        if "" in item:
+        if "" in item:  # the item is a single value, NAME=value
             name, _, value = item[""].value.partition("=")
             variables[name] = Property(name, value, item[""].place)
     return {name: Property(name, setting.value or f"${name}", setting.place) for name, setting in variables.items()}
@@ -144,12 +145,15 @@ def _environment(service: Properties, path: Path) -> Properties:
 def _unread_settings(service: Properties, path: Path) -> list[NotExamined]:
     unread = [setting for setting in _env_files(service) if not (path.parent / setting.value).is_file()]
     for key, setting in service.items():
-        if key.startswith("extends") or (key.startswith(("volumes", "configs")) and OWN_FILE.search(setting.value)):
+        if key.startswith("extends") or (
+            key.startswith(("volumes", "configs")) and BROKER_CONFIG_PATH.search(setting.value)
+        ):
             unread.append(setting)
     return [NotExamined(setting.place, "the broker takes further settings from elsewhere") for setting in unread]
 
 
 def _created_topics(setting: Property | None, cluster: str) -> Iterator[DeclaredTopic]:
+    """The topics of KAFKA_CREATE_TOPICS, which lists each as name:partitions:replicas."""
     if setting is not None:
         for name, replicas in re.findall(r"([\w.-]+):[^:,]+:([^:,\s\"']+)", setting.value):
             yield DeclaredTopic(name, setting.place, {REPLICAS: Property(REPLICAS, replicas, setting.place)}, cluster)

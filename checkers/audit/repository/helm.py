@@ -36,10 +36,12 @@ OLD_KEYS: Final = {
     "transactionStateLogMinIsr": TRANSACTIONS_MIN_ISR,
     "autoCreateTopicsEnable": AUTO_CREATE,
 }
-OF_CHART: Final = re.compile(r"kraft\.enabled|listeners\.(client|interbroker)\.protocol|provisioning\.topics\[.*")
-CONFIG_KEYS: Final = ("config", "extraConfig", "extraConfigYaml", "overrideConfiguration", "secretConfig")
-"""The weakest first."""
-ELSEWHERE: Final = re.compile(r"(controller\.|broker\.)?(existing(Configmap|SecretConfig)|extraEnvVars(CM|Secret))")
+CHART_KEY: Final = re.compile(r"kraft\.enabled|listeners\.(client|interbroker)\.protocol|provisioning\.topics\[.*")
+EXTRA_CONFIG_KEYS: Final = ("extraConfig", "extraConfigYaml", "overrideConfiguration", "secretConfig")
+"""The keys that add to `config`. A later one overrides an earlier one."""
+EXTERNAL_SETTINGS_KEY: Final = re.compile(
+    r"(controller\.|broker\.)?(existing(Configmap|SecretConfig)|extraEnvVars(CM|Secret))"
+)
 
 
 def read_helm(document: Properties, file: str) -> Iterator[Declaration]:
@@ -53,11 +55,11 @@ def read_helm(document: Properties, file: str) -> Iterator[Declaration]:
 
 
 def _is_of_chart(values: Properties) -> bool:
-    if any(key in OLD_KEYS or OF_CHART.fullmatch(key) for key in values):
+    if any(key in OLD_KEYS or CHART_KEY.fullmatch(key) for key in values):
         return True
     names = [name for role in ("", "controller.", "broker.") for name in _settings(values, role)]
-    has_size = any(key.endswith("replicaCount") or key.startswith(CONFIG_KEYS[1:]) for key in values)
-    has_settings = has_size and any(
+    has_chart_keys = any(key.endswith("replicaCount") or key.startswith(EXTRA_CONFIG_KEYS) for key in values)
+    has_settings = has_chart_keys and any(
         re.match(r"min\.insync|default\.replication|unclean\.leader", name) for name in names
     )
     return has_settings or bool(re.fullmatch(r"bitnami\w*/kafka", text_in(values, "image.repository")))
@@ -67,7 +69,7 @@ def _settings(values: Properties, role: str = "") -> dict[str, Property]:
     """The settings of a role. Its own `config` replaces the common one, and its other keys add to theirs."""
     settings = {name: values[key] for key, name in OLD_KEYS.items() if key in values}
     settings |= _config(values, f"{role}config") or _config(values, "config")
-    for key in CONFIG_KEYS[1:]:
+    for key in EXTRA_CONFIG_KEYS:
         settings |= _config(values, key) | _config(values, role + key)
     variables = {
         item["name"].value: replace(item.get("value", item["name"]), name=item["name"].value)
@@ -105,7 +107,7 @@ def _read_cluster(values: Properties, file: str, prefix: str) -> Iterator[Declar
     for key in ("persistence.enabled", "controller.persistence.enabled", "broker.persistence.enabled"):
         if text_in(values, key) == "false":
             yield NotExamined(values[key].place, "without persistence, every pod that is replaced loses its data")
-    unread = [setting for key, setting in values.items() if ELSEWHERE.fullmatch(key) and setting.value]
+    unread = [setting for key, setting in values.items() if EXTERNAL_SETTINGS_KEY.fullmatch(key) and setting.value]
     yield from (NotExamined(setting.place, "the broker takes further settings from elsewhere") for setting in unread)
     yield DeclaredCluster(file, place, brokers or None, nodes, has_unread_settings=bool(unread), values_prefix=prefix)
 

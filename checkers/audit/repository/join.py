@@ -34,12 +34,13 @@ def join(declarations: Sequence[Declaration]) -> tuple[ClusterFacts, Scope]:
     notes = [*map(_describe, clusters), *(text for pair in pairs for text in _assumptions(*pair))]
     for cluster in clusters:
         has_topics = any(topic_cluster is cluster for _, topic_cluster in pairs)
-        pairs += [(topic, cluster) for topic in _own_topics(cluster, has_topics=has_topics)]
+        pairs += [(topic, cluster) for topic in _topics_created_by(cluster, has_topics=has_topics)]
     deployed = [(topic, cluster) for topic, cluster in pairs if cluster is None or not cluster.is_for_development]
     if deployed:
-        why = "it is one node for development", "other files say what is deployed; to audit it, name it alone"
+        reason = "it is one node for development"
+        why_harmless = "other files say what is deployed; to audit it, name it alone"
         skipped += [
-            NotExamined(f"the cluster of {candidate.name}", *why)
+            NotExamined(f"the cluster of {candidate.name}", reason, why_harmless)
             for candidate in clusters
             if candidate.is_for_development
         ]
@@ -66,6 +67,7 @@ def with_only(cluster: ClusterFacts, names: Sequence[str]) -> ClusterFacts:
     """The cluster with only the named topics, if any is named."""
     topics = []
     for name in dict.fromkeys(names):
+        # `join` puts " (place)" after a name that several topics have.
         named_topics = [topic for topic in cluster.topics if topic.name.partition(" ")[0] == name]
         topics += named_topics or [TopicFacts(name, problem="no file declares it")]
     return replace(cluster, topics=topics or cluster.topics)
@@ -104,7 +106,7 @@ def _assumptions(topic: DeclaredTopic, cluster: DeclaredCluster | None) -> Itera
         yield f"The topics of {file} were assumed to be in the cluster {cluster.name}. If not, audit that file alone."
 
 
-def _own_topics(cluster: DeclaredCluster, *, has_topics: bool) -> Iterator[DeclaredTopic]:
+def _topics_created_by(cluster: DeclaredCluster, *, has_topics: bool) -> Iterator[DeclaredTopic]:
     if not has_topics or cluster.setting(AUTO_CREATE).value.lower() != "false":
         yield DeclaredTopic("(new topics)", cluster.place, {})
     if cluster.brokers is None or cluster.brokers >= (number_in(cluster.setting(OFFSETS_REPLICAS)) or 0):
@@ -119,7 +121,7 @@ def _facts(topic: DeclaredTopic, cluster: DeclaredCluster | None) -> TopicFacts:
     problems = []
     for name, broker_setting in ((REPLICAS, DEFAULT_REPLICAS), (MIN_ISR, MIN_ISR), (UNCLEAN, UNCLEAN)):
         setting = topic.settings.get(name)
-        if setting is None or setting.value == "-1":
+        if setting is None or setting.value == "-1":  # -1 asks for the default of the brokers
             assumed = Property(name, "false" if name == UNCLEAN else "", topic.place)
             setting = cluster.setting(broker_setting) if cluster else assumed
         is_resolved = setting.value.lower() in ("true", "false") if name == UNCLEAN else number_in(setting)

@@ -12,7 +12,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
-from logproof.checkers.audit.repository.compose import OWN_FILE
+from logproof.checkers.audit.repository.compose import BROKER_CONFIG_PATH
 from logproof.checkers.audit.repository.declarations import (
     DEFAULT_REPLICAS,
     Declaration,
@@ -34,11 +34,11 @@ PATCH_LISTS: Final = (
     "transformers",
     "spec.patches",
 )
-OF_OVERLAYS: Final = re.compile(
+OVERLAY_KEY: Final = re.compile(
     r"(?i)\b(services|kraft|listeners|patches\w*|replacements|transformers|provisioning|persistence|replicaCount|extraEnvVars"
     r"|(extra|secret|existing|override)\w*Config\w*|config)[\"']?:"
 )
-"""Other files need not be parsed."""
+"""A file without one of these keys is no overlay, and need not be parsed."""
 SERVICE_KEYS: Final = re.compile(r"image|env_file|extends|command|entrypoint|scale|deploy\.replicas")
 VARIABLES: Final = re.compile(r"REPLICATION_FACTOR|MIN_INSYNC|MIN_ISR|UNCLEAN|AUTO_CREATE|PROCESS_ROLES")
 CHART_KEYS: Final = re.compile(
@@ -77,19 +77,19 @@ def _doubt(setting: Property, base: str, command: str) -> NotExamined:
 def _overlays_in(path: Path, clusters: Sequence[DeclaredCluster]) -> Iterator[tuple[Path, NotExamined]]:
     try:
         text = read_text(path)
-        documents = parse_yaml(text, str(path), splits_lists=True) if OF_OVERLAYS.search(text) else []
+        documents = parse_yaml(text, str(path), splits_lists=True) if OVERLAY_KEY.search(text) else []
     except UserError:
         return  # the search names such a file if it concerns Kafka
-    base_cluster = next((cluster for cluster in clusters if cluster.name == str(path)), None)
-    bases = [cluster for cluster in clusters if cluster is not base_cluster]
+    own_cluster = next((cluster for cluster in clusters if cluster.name == str(path)), None)
+    bases = [cluster for cluster in clusters if cluster is not own_cluster]
     for document in documents:
         yield from _patches(document, path)
         for base in bases:
-            for setting in _changed_services(document, path, base, text)[:1]:
-                yield path.resolve(), _doubt(setting, base.name, "docker compose config")
-            for setting in _changed_values(document, path, base, base_cluster)[:1]:
+            if changes := _changed_services(document, path, base, text):
+                yield path.resolve(), _doubt(changes[0], base.name, "docker compose config")
+            if changes := _changed_values(document, path, base, own_cluster):
                 why = f"it may change {base.name}, and overlays are not merged; audit one file with all values"
-                yield path.resolve(), NotExamined(setting.place, why)
+                yield path.resolve(), NotExamined(changes[0].place, why)
 
 
 def _changed_services(document: Properties, path: Path, base: DeclaredCluster, text: str) -> list[Property]:
@@ -105,31 +105,34 @@ def _changed_services(document: Properties, path: Path, base: DeclaredCluster, t
         if is_overlay or not any(key.startswith(("image", "build")) for key in service):
             for key, setting in service.items():
                 is_deciding = SERVICE_KEYS.match(key) or VARIABLES.search(key + setting.value)
-                if is_deciding or replaces_settings or OWN_FILE.search(setting.value):
+                if is_deciding or replaces_settings or BROKER_CONFIG_PATH.search(setting.value):
                     changes.append(setting)
     return changes
 
 
 def _changed_values(
-    document: Properties, path: Path, base: DeclaredCluster, base_cluster: DeclaredCluster | None
+    document: Properties, path: Path, base: DeclaredCluster, own_cluster: DeclaredCluster | None
 ) -> list[Property]:
-    """What a file changes in the values of a chart. Helm replaces a text or a list as a whole."""
+    """What a file changes in the values of a chart. Helm replaces a text or a list as a whole.
+
+    `own_cluster` is the cluster that the file itself declares, if any.
+    """
     if base.values_prefix is None or (path.name == "values.yaml" and path.with_name("Chart.yaml").exists()):
         return []
     values = below(document, base.values_prefix)
     base_file = Path(base.name)
     is_near = path.is_relative_to(base_file.parent)
-    if base_cluster is not None:
-        is_complete = all({DEFAULT_REPLICAS, MIN_ISR} <= node.keys() for node in base_cluster.nodes)
-        is_second = is_near and base_file.stem == "values"
-        return list(values.values()) if is_second and not is_complete else []
+    if own_cluster is not None:
+        is_complete = all({DEFAULT_REPLICAS, MIN_ISR} <= node.keys() for node in own_cluster.nodes)
+        extends_base = is_near and base_file.stem == "values"
+        return list(values.values()) if extends_base and not is_complete else []
     is_related = is_near or "kafka" in base.values_prefix + path.parent.name + path.name
     changes = [setting for key, setting in values.items() if CHART_KEYS.fullmatch(key)]
     return changes if is_related or any("extraConfig" in setting.name for setting in changes) else []
 
 
 def _patches(document: Properties, path: Path) -> Iterator[tuple[Path, NotExamined]]:
-    """The patches of Kustomize or Flux that may reach a cluster or a topic, each after the file that has it."""
+    """The patches of Kustomize or Flux that may reach a cluster or a topic, as pairs of a file and a doubt."""
     if path.stem.lower() != "kustomization" and "kustomize" not in text_in(document, "apiVersion"):
         return
     patches = (item for name in PATCH_LISTS for item in items_of(document, name))

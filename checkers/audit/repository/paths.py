@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Final
 
 SUFFIXES: Final = (".yml", ".yaml", ".tf", ".properties", ".sh")
-OF_DISKS: Final = re.compile(r"[0-9]{20}[.-].*|meta\.properties|[a-z-]+-checkpoint|partition\.metadata")
+LOG_DIRECTORY_FILE: Final = re.compile(r"[0-9]{20}[.-].*|meta\.properties|[a-z-]+-checkpoint|partition\.metadata")
 
 
 def is_repository(path: Path) -> bool:
@@ -17,7 +17,7 @@ def is_repository(path: Path) -> bool:
         return path.suffix.lower() in SUFFIXES
     has_settings = False
     for folder, folders, names in os.walk(path):
-        if any(map(OF_DISKS.fullmatch, names)):
+        if any(map(LOG_DIRECTORY_FILE.fullmatch, names)):
             return False
         if folder == str(path) and ".git" in (*folders, *names):
             return True

@@ -30,24 +30,24 @@ from logproof.checkers.results.scope import Examined, NotExamined, Scope
 from logproof.checkers.results.verdict import UserError
 
 YAML: Final = (".yml", ".yaml")
-SETTINGS: Final = (*YAML, ".properties", ".conf", ".config", ".cfg")
-OTHERS: Final = re.compile(
+SETTINGS_SUFFIXES: Final = (*YAML, ".properties", ".conf", ".config", ".cfg")
+OTHER_SUFFIX: Final = re.compile(
     r"\.(tf|sh|env|json|toml|ini|xml|j2|tpl|tmpl|java|kt|scala|groovy|clj|py|go|m?js|ts|cs|rs|rb|php|exs?|c|cc|cpp)$"
 )
-IGNORED: Final = re.compile(r"\..*|node_modules|vendor|venv|site-packages|target|__pycache__|tests?|testdata")
-OF_REPLICATION: Final = re.compile(r"(?i)min[._-]?in[._-]?sync[._-]?replicas|unclean[._-]?leader")
-OF_TOPICS: Final = re.compile(rf"{OF_REPLICATION.pattern}|replication[._-]?factor")
-OF_PRODUCERS: Final = re.compile(r"(?<![A-Za-z])(?:acks|ACKS)(?![A-Za-z])|Acks\b|(?i:enable[._-]?idempotence)")
-OF_CODE: Final = re.compile(
+IGNORED_FOLDER: Final = re.compile(r"\..*|node_modules|vendor|venv|site-packages|target|__pycache__|tests?|testdata")
+REPLICATION_SETTING: Final = re.compile(r"(?i)min[._-]?in[._-]?sync[._-]?replicas|unclean[._-]?leader")
+TOPIC_SETTING: Final = re.compile(rf"{REPLICATION_SETTING.pattern}|replication[._-]?factor")
+PRODUCER_SETTING: Final = re.compile(r"(?<![A-Za-z])(?:acks|ACKS)(?![A-Za-z])|Acks\b|(?i:enable[._-]?idempotence)")
+KAFKA_API_USE: Final = re.compile(
     r"\bNewTopic\(|\bTopicBuilder\.|kind: *Kafka(?:Topic|Connect|MirrorMaker2|Bridge)?\s|\"\w+_kafka_topic\""
     r"|\b(?:kafkajs|rdkafka|Confluent\.Kafka|KafkaProducer\(bootstrap_servers)\b"
 )
-OF_KAFKA: Final = re.compile(r"(?i)kafka|bootstrap[._-]?servers|mp\.messaging|kraft|process\.roles|broker\.id")
-OF_SERVERS: Final = {"broker.id", "process.roles", "log.dirs", *BROKER_DEFAULTS}
+KAFKA_MENTION: Final = re.compile(r"(?i)kafka|bootstrap[._-]?servers|mp\.messaging|kraft|process\.roles|broker\.id")
+BROKER_SETTINGS: Final = {"broker.id", "process.roles", "log.dirs", *BROKER_DEFAULTS}
 COMMENT: Final = re.compile(r"(?m)^[ \t]*(?:#|//|/?\*).*")
 TEMPLATE_LINE: Final = re.compile(r"(?m)^[ \t]*\{[{%].*[}%]\}[ \t]*$")
 METRICS: Final = re.compile(r"(?m)^( *)metrics:.*\n(?:\1 .*\n|\n)*")
-"""The chart's own values have templates in this section, which don't reach the brokers."""
+"""The `metrics` section of Helm values. The chart's own values have templates there, which don't reach the brokers."""
 
 
 class Repository:
@@ -57,8 +57,12 @@ class Repository:
         """`given` are the files of clients that the user has named, which are not read again."""
         self.declarations: list[Declaration] = []
         self.clients: list[Client] = []
-        why = "they are not read", "the audit is of what the files say"
-        self.scope = Scope((), (NotExamined("the environment, and later changes of a running cluster", *why),))
+        unread = NotExamined(
+            "the environment, and later changes of a running cluster",
+            "they are not read",
+            "the audit is of what the files say",
+        )
+        self.scope = Scope((), (unread,))
         self._prefix = prefix
         self._read = {file.resolve() for path in given for file in files_of(path)}
         self._given = frozenset(self._read)
@@ -87,19 +91,20 @@ class Repository:
         ):
             for name in sorted(folders):
                 path = Path(folder, name)
-                if IGNORED.fullmatch(name):
+                if IGNORED_FOLDER.fullmatch(name):
                     folders.remove(name)
                     self._skip(path, "it is hidden, or has tests or dependencies", "name it to audit it")
                 elif path.is_symlink() and not path.resolve().is_relative_to(root.resolve()):
                     self._skip(path, "it is a link to a folder elsewhere; name that, too")
             folders.sort()
             paths = (Path(folder, name) for name in names if "-lock." not in name)
+            # A base file comes before the files of its profiles, which are read with it.
             yield from sorted(filter(Path.is_file, paths), key=lambda file: (profile_of(file) or "", file))
 
     def _add_found_file(self, path: Path) -> None:
         """Unlike a file that the user has named, one that can't be read is only listed."""
-        has_settings = path.suffix.lower() in (*SETTINGS, ".tf")
-        if path.name in MANIFESTS or not (has_settings or OTHERS.search(path.name)):
+        has_settings = path.suffix.lower() in (*SETTINGS_SUFFIXES, ".tf")
+        if path.name in MANIFESTS or not (has_settings or OTHER_SUFFIX.search(path.name)):
             return
         try:
             self._add_file(path)
@@ -111,21 +116,23 @@ class Repository:
         if path.resolve() in self._read:
             return
         text = COMMENT.sub("", read_text(path).replace("\r\n", "\n").replace("\r", "\n"))
-        is_mentioned = path.suffix.lower() in SETTINGS and (OF_TOPICS.search(text) or OF_PRODUCERS.search(text))
-        if not (is_mentioned or OF_KAFKA.search(text)):
+        is_mentioned = path.suffix.lower() in SETTINGS_SUFFIXES and (
+            TOPIC_SETTING.search(text) or PRODUCER_SETTING.search(text)
+        )
+        if not (is_mentioned or KAFKA_MENTION.search(text)):
             return
         is_called = path.parent.resolve() in self._called_modules
         declarations = list(_declarations_in(path, text, is_called=is_called))
         self.declarations += declarations
         if declarations:
             self.scope += Scope((Examined(1, "file", "of brokers and topics"),))
-            unread = [OF_PRODUCERS]
-        elif path.suffix.lower() in SETTINGS and self._add_clients(path, text):
+            unread = [PRODUCER_SETTING]
+        elif path.suffix.lower() in SETTINGS_SUFFIXES and self._add_clients(path, text):
             topics = list(read_mirror_maker(path))
             self.declarations += topics
-            unread = [OF_REPLICATION if topics else OF_TOPICS]
+            unread = [REPLICATION_SETTING if topics else TOPIC_SETTING]
         else:
-            unread = [OF_PRODUCERS, OF_TOPICS, OF_CODE]
+            unread = [PRODUCER_SETTING, TOPIC_SETTING, KAFKA_API_USE]
         for match in filter(None, (pattern.search(text) for pattern in unread)):
             line = text.count("\n", 0, match.start()) + 1
             self._skip(
@@ -137,7 +144,7 @@ class Repository:
         try:
             clients, scope = read_client_file(path, None, self._prefix, framework)
         except UserError:
-            if OF_PRODUCERS.search(text) or re.search(r"spring\.kafka|mp\.messaging", text):
+            if PRODUCER_SETTING.search(text) or re.search(r"spring\.kafka|mp\.messaging", text):
                 raise
             return False
         self.clients += clients
@@ -195,12 +202,14 @@ def _declarations_in(path: Path, text: str, *, is_called: bool) -> Iterator[Decl
         yield from _declarations_in_yaml(path, text)
     elif path.suffix.lower() == ".sh":
         yield from read_script(text, str(path))
-    elif path.suffix.lower() in SETTINGS:
+    elif path.suffix.lower() in SETTINGS_SUFFIXES:
         settings = parse_properties(text, str(path))
-        if OF_SERVERS & settings.keys() and not {"bootstrap.servers", "clusters"} & settings.keys():
+        if BROKER_SETTINGS & settings.keys() and not {"bootstrap.servers", "clusters"} & settings.keys():
             is_partial = not is_broker(settings)
             if not is_partial or BROKER_DEFAULTS.keys() & settings.keys():
-                yield DeclaredCluster(str(path), f"{path}, line 1", None, [settings], has_unread_settings=is_partial)
+                yield DeclaredCluster(
+                    str(path), f"{path}, line 1", brokers=None, nodes=[settings], has_unread_settings=is_partial
+                )
 
 
 def _declarations_in_yaml(path: Path, text: str) -> Iterator[Declaration]:
@@ -225,7 +234,8 @@ def _declarations_in_yaml(path: Path, text: str) -> Iterator[Declaration]:
         isinstance(declaration, DeclaredCluster) and declaration.name == str(path) for declaration in declarations
     )
     declarations += read_script(plain, str(path), str(path) if has_cluster else None)
-    if declarations and (template := TEMPLATE_LINE.search(text)):
+    template = TEMPLATE_LINE.search(text)
+    if declarations and template:
         line = text.count("\n", 0, template.start()) + 1
         yield NotExamined(f"{path}, line {line}", "the template can't be resolved; audit the output of helm template")
         declarations = [

@@ -26,6 +26,7 @@ RESOURCES: Final = {
 }
 """The kinds of resources, each with the defaults of its service."""
 REFERENCES_MAX: Final = 5
+NESTED_MERGES_MAX: Final = 2
 
 
 class Node(NamedTuple):
@@ -62,6 +63,7 @@ class Node(NamedTuple):
 
 
 def _parse(path: Path) -> Node:
+    """The body of a file. Raises UserError."""
     text = read_text(path).replace("\r\n", "\n").replace("\xa0", " ") + "\n"
     try:
         return Node(hcl2.parses_to_tree(text), text, path).parts()[0]
@@ -93,6 +95,7 @@ def _definitions(folder: Path, *, is_called: bool) -> dict[str, Node]:
 
 
 def _resolve(node: Node, values: dict[str, Node]) -> Node:
+    """Follow references to locals and variables, also those in `${...}` or `tostring(...)`."""
     for _ in range(REFERENCES_MAX):
         node = values.get(re.sub(r"^(?:\$\{|tostring\()([\w.-]+)[})]$", r"\1", node.text), node)
     return node
@@ -102,10 +105,11 @@ def _config(node: Node, values: dict[str, Node], depth: int = 0) -> dict[str, No
     """The settings in a block or an expression. An expression that is not understood stands for all of them."""
     if node.tree.data != "body":
         node = _resolve(node, values)
-        node = node.parts()[0] if len(node.parts()) == 1 else node
+        if len(node.parts()) == 1:
+            (node,) = node.parts()
     if node.tree.data in ("body", "object"):
         return {name.replace("_", "."): expression for name, expression in node.entries().items()}
-    if node.tree.data == "function_call" and node.text.startswith("merge(") and depth < 2:
+    if node.tree.data == "function_call" and node.text.startswith("merge(") and depth < NESTED_MERGES_MAX:
         arguments = node.parts()[-1].parts()
         return {
             name: expression
@@ -143,5 +147,5 @@ def read_terraform(path: Path, *, is_called: bool) -> Iterator[DeclaredTopic]:
             topic if is_plain else resource_name.text,
             block.place,
             settings,
-            None if resource_type.text == "kafka_topic" else resource_type.text,
+            cluster=None if resource_type.text == "kafka_topic" else resource_type.text,
         )

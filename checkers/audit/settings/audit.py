@@ -23,6 +23,7 @@ from logproof.checkers.results.scope import Conclusion, Examined, NotExamined, S
 from logproof.checkers.results.verdict import VerdictName
 from logproof.model.protocol import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
 
+INT32_DIGITS: Final = 10
 BY_SETTINGS: Final = "lost-by-settings"
 """The losses that a setting can prevent, and not only eligible leader replicas."""
 WRITTEN_BY_BROKERS: Final = frozenset({OFFSETS_TOPIC, TRANSACTIONS_TOPIC, "__share_group_state"})
@@ -126,7 +127,11 @@ def audit_settings(
         if problem := problem_of(topic, cluster):
             unknown[problem].append(topic.name)
         if has_replicas(topic):
-            (internal if topic.name.partition(" ")[0] in WRITTEN_BY_BROKERS else client_topics).append(topic)
+            name, _, _place = topic.name.partition(" ")  # declared topics of the same name have their places added
+            if name in WRITTEN_BY_BROKERS:
+                internal.append(topic)
+            else:
+                client_topics.append(topic)
     sections = [
         Section(client, assess_topics(client_topics, client.producer, cluster))
         for client in clients
@@ -154,10 +159,10 @@ def not_examined(
     audited = {topic.name for topic in cluster.topics if has_replicas(topic)}
     for why, names in unknown.items():
         yield from (NotExamined(name, why, rule if name in audited else "") for name in names)
-    yield from (
-        NotExamined(*text.split(": ", 1)) if ": " in text else NotExamined(text, "unread") for text in cluster.unread
-    )
-    if cluster.commits and not cluster.topics:
+    for text in cluster.unread:
+        subject, separator, why = text.partition(": ")
+        yield NotExamined(subject, why if separator else "unread")
+    if cluster.commits and not cluster.topics:  # only the offsets of groups are audited
         return
     if not audited and not unknown:
         yield NotExamined("any topic", "none was found")
@@ -188,7 +193,7 @@ def problem_of(topic: TopicFacts, cluster: ClusterFacts) -> str:
 def min_isr_of(topic: TopicFacts) -> int | None:
     """The topic's min.insync.replicas, if the broker reports it."""
     text = topic.config.get(MIN_ISR, "")
-    return int(text) if text.isdecimal() and len(text) < 11 and int(text) > 0 else None
+    return int(text) if text.isdecimal() and len(text) <= INT32_DIGITS and int(text) > 0 else None
 
 
 def assess_topics(
@@ -212,17 +217,20 @@ def assess_topic(topic: TopicFacts, producer: Producer, cluster: ClusterFacts) -
     for partition in topic.partitions:
         by_size[len(partition.replicas)].append(partition)
     is_unclean = cluster.is_kafka and topic.config.get(UNCLEAN, "").lower() == "true"
-    min_isr = (cluster.is_kafka and min_isr_of(topic)) or 2  # an unknown value is taken to be safe
+    reported_min_isr = min_isr_of(topic) if cluster.is_kafka else None
+    min_isr = reported_min_isr or 2  # an unknown value is taken to be safe
     for replicas, partitions in sorted(by_size.items()):
         setup = Setup(replicas, min_isr, is_unclean, cluster.has_elr is not False, producer)
         needed = setup.needed_for_write
         racks = {tuple(map(cluster.racks.get, partition.replicas)) for partition in partitions}
+        are_racks_known = all(all(placement) for placement in racks)
+        smallest_isr = min(len(partition.isr) for partition in partitions)
         yield Assessment(
             setup,
-            cluster.has_elr is not None,
-            replicas - needed,
-            max(min(len(partition.isr) for partition in partitions) - needed, -1),
-            min(failures_survived(placement, needed) for placement in racks) if all(map(all, racks)) else None,
+            is_elr_known=cluster.has_elr is not None,
+            brokers=replicas - needed,
+            brokers_now=max(smallest_isr - needed, -1),
+            racks=min(failures_survived(placement, needed) for placement in racks) if are_racks_known else None,
             is_topic_known=not problem_of(topic, cluster),
             cluster_size=topic.cluster_size or len(cluster.racks) or None,
         )

@@ -38,7 +38,8 @@ def read_clients(argument: str, key_prefix: str = "") -> tuple[list[Client], Sco
         return [client_of(f"the defaults of {argument}", library, {})], Scope()
     if library not in LIBRARIES and not Path(argument).exists() and re.fullmatch(r"[\w-]{2,}", prefix):
         raise UserError(f"--client {prefix}: is neither a file nor one of the libraries {', '.join(LIBRARIES)}")
-    path, named = (Path(rest), library) if library in LIBRARIES else (Path(argument), None)
+    named = library if library in LIBRARIES else None
+    path = Path(rest if named else argument)
     logged = read_logged(path, named) if path.is_file() else None
     return logged or read_client_file(path, named, key_prefix)
 
@@ -54,9 +55,16 @@ def read_client_file(
     if prefix[-1:].isalnum():
         prefix += "."
     has_prefix = bool(prefix) and any(name.startswith(prefix) for document in documents for name in document)
-    kind = f"a program with the prefix {prefix}" if has_prefix else framework or kind_of(path, documents)
-    program = Program("--prefix", "", (prefix,)) if has_prefix else PROGRAMS.get(kind)
-    family = read_properties(path, named)[1] if kind == PLAIN else "java"
+    program: Program | None
+    if has_prefix:
+        kind = f"a program with the prefix {prefix}"
+        program = Program("--prefix", "", (prefix,))
+    else:
+        kind = framework or kind_of(path, documents)
+        program = PROGRAMS.get(kind)
+    family: str | None = "java"
+    if kind == PLAIN:
+        _, family = read_properties(path, named)
     dependency = None if named else library_beside(path, None if has_prefix else family)
     library, manifest = dependency or (named, None)
     if kind == PLAIN:
@@ -97,7 +105,8 @@ def read_framework_file(
         raise UserError(f"{path}: is a file of {kind}, but has no channel of Kafka")
     files = files_of(path) if kind in (SPRING, QUARKUS, *PROGRAMS) else [path]
     examined = Examined(len(files), "file", f"of {kind} ({', '.join(map(str, files))})")
-    library = library or (program.library if program else "java")
+    if not library:
+        library = program.library if program else "java"
     return merge_profiles(path, kind, library, settings), Scope((examined,), tuple(dict.fromkeys(skipped)))
 
 
@@ -123,8 +132,13 @@ def read_own_file(path: Path, named: str | None) -> tuple[list[Client], Scope]:
     properties, library = read_properties(path, named)
     if named is None and library == "kafka-python":
         raise UserError(f"{path}: has Python's names; say whose: kafka-python:{path} or aiokafka:{path}")
-    why = "no library has such a setting", "a client ignores or refuses what it does not know"
-    skipped = tuple(NotExamined(setting.place, *why) for name, setting in properties.items() if not is_of_clients(name))
+    reason = "no library has such a setting"
+    why_harmless = "a client ignores or refuses what it does not know"
+    skipped = tuple(
+        NotExamined(setting.place, reason, why_harmless)
+        for name, setting in properties.items()
+        if not is_of_clients(name)
+    )
     return [client_of(str(path), library, properties)], Scope((Examined(1, "file", "of clients"),), skipped)
 
 
@@ -135,9 +149,10 @@ def merge_profiles(path: Path, kind: str, library: str, settings: list[Settings]
         values = tuple(sorted((name, setting.value) for name, setting in variant.properties.items()))
         equal_variants.setdefault((variant.role, values), []).append(variant)
     clients = []
-    for first, *others in equal_variants.values():
-        profiles = " or ".join(variant.profile for variant in (first, *others) if variant.profile)
-        name = ", ".join(filter(None, (str(path), first.role, profiles and f"profile {profiles}")))
+    for variants in equal_variants.values():
+        first = variants[0]
+        profiles = " or ".join(variant.profile for variant in variants if variant.profile)
+        name = ", ".join(filter(None, (str(path), first.role, f"profile {profiles}" if profiles else "")))
         client = client_of(name, library, first.properties, is_producer=first.is_producer)
         client = replace(client, framework=kind, prefix=first.prefix, notes=first.notes)
         clients.append(with_resends(client) if first.prefix.startswith("mp.messaging.") else client)

@@ -21,7 +21,7 @@ FOLDERS_MAX: Final = 5
 VERSION: Final = (
     r"""(?:</artifactId>\s*<version>|:|["'],\s*version\s*[:=]\s*["']|["']\)?\s+version\s+["'])([0-9]+\.[0-9.]+)"""
 )
-OTHERS: Final = {
+NON_JAVA_LIBRARIES: Final = {
     r"confluent[-_]kafka": "librdkafka",
     r"\baiokafka\b": "aiokafka",
     r"/sarama\b": "sarama",
@@ -33,7 +33,7 @@ FRAMEWORKS: Final = {
     r"spring-cloud-(stream-binder|starter-stream)-kafka(?!-streams)": CLOUD_STREAM,
 }
 """The dependencies that send to Kafka with acks=1 even if no setting mentions Kafka."""
-UNUSED: Final = re.compile(r"(?m)<!--(?s:.*?)-->|^[ \t]*(#|//).*|^.*// indirect")
+COMMENT_OR_INDIRECT: Final = re.compile(r"(?m)<!--(?s:.*?)-->|^[ \t]*(#|//).*|^.*// indirect")
 
 
 def _numbers(version: str) -> tuple[int, ...]:
@@ -41,10 +41,11 @@ def _numbers(version: str) -> tuple[int, ...]:
 
 
 def java_library(version: str) -> str:
-    """The defaults of a version of kafka-clients. Confluent's 5 and 6 are Kafka 2, its 7 is 3, and its 8 is 4."""
+    """The library name of a version of kafka-clients. Confluent's 5 and 6 are Kafka 2, its 7 is 3, and its 8 is 4."""
     major, *rest = _numbers(version)
     major = {5: 2, 6: 2, 7: 3}.get(major, major)
     if major == 3:
+        # In 3.0.0 and 3.1.0, idempotence is not on by default (KAFKA-13598).
         return "java-3.0.0" if rest[:2] in ([0, 0], [1, 0]) else "java-3"
     return "java-2" if major < 3 else "java"
 
@@ -61,7 +62,8 @@ def _java_in(text: str) -> str | None:
         ("spring-kafka", ((2, 8), (2, 8, 4), (4,))),
         (r"spring-boot-starter-parent|spring-boot-dependencies|org\.springframework\.boot", ((2, 6), (2, 6, 5), (4,))),
     ):
-        if "kafka" in text and (matched := re.search(rf"(?:{name}){VERSION}", text)):
+        matched = re.search(rf"(?:{name}){VERSION}", text)
+        if matched and "kafka" in text:
             reached = [first for first in firsts if _numbers(matched[1]) >= first]
             return ("java-2", "java-3.0.0", "java-3", "java")[len(reached)]
     return None
@@ -69,19 +71,19 @@ def _java_in(text: str) -> str | None:
 
 def framework_in(manifest: Path) -> str | None:
     """The entry of `FRAMEWORKS` that a build file names. Raises UserError if it can't be read."""
-    text = UNUSED.sub("", read_text(manifest))
+    text = COMMENT_OR_INDIRECT.sub("", read_text(manifest))
     return next((framework for pattern, framework in FRAMEWORKS.items() if re.search(pattern, text)), None)
 
 
 def libraries_in(manifest: Path) -> Iterator[str]:
     """The client libraries that a build file names. Raises UserError if it can't be read."""
-    text = UNUSED.sub("", read_text(manifest))
+    text = COMMENT_OR_INDIRECT.sub("", read_text(manifest))
     if manifest.name.startswith(("pom", "build")):
         properties = manifest.with_name("gradle.properties")
         if library := _java_in(text + "\n" + (read_text(properties) if properties.is_file() else "")):
             yield library
         return
-    yield from (library for pattern, library in OTHERS.items() if re.search(pattern, text))
+    yield from (library for pattern, library in NON_JAVA_LIBRARIES.items() if re.search(pattern, text))
     if match := re.search(r"kafka[-_]python(-ng)?(?:\[.*?\])?[ =~>^\"]*(<?)=?([0-9][0-9.]*)?", text):
         fork_suffix, less_than, version_text = match.groups()
         version = _numbers(version_text or "3")

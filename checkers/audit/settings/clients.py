@@ -25,7 +25,7 @@ TRANSACTIONAL_ID = "transactional.id"
 AUDITED = ACKS, IDEMPOTENCE, RETRIES, IN_FLIGHT, TRANSACTIONAL_ID
 """The settings that decide the assessments, by Java's names."""
 IN_FLIGHT_MAX: Final = 5
-"""The most that idempotence allows."""
+"""The most requests in flight that idempotence allows."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,11 +70,11 @@ OTHER_NAMES: Final = {
     "kafka-python-2.0": "kafka-python-2.1", "kafka-python-1": "kafka-python-2.1",
 }  # fmt: skip
 
-OF_JAVA: Final = re.compile(
+JAVA_SETTING: Final = re.compile(
     r"(key|value)\.(de)?serializer|sasl\.jaas\.config|ssl\.truststore\..*|ssl\.keystore\.(type|key|certificate\.chain)"
     r"|buffer\.memory|max\.block\.ms|max\.poll\.records|max\.request\.size"
 )
-OF_LIBRDKAFKA: Final = re.compile(
+LIBRDKAFKA_SETTING: Final = re.compile(
     r"request\.required\.acks|message\.(send\.max\.retries|timeout\.ms|max\.bytes)|max\.in\.flight|queue\.buffering\..*"
     r"|sasl\.(username|password|mechanisms|oauthbearer\.method)|ssl\.(ca|certificate|key)\.(location|pem)"
     r"|metadata\.broker\.list|batch\.num\.messages|compression\.codec|https\.ca\.(location|pem)|enabled_events"
@@ -85,10 +85,14 @@ OF_LIBRDKAFKA: Final = re.compile(
     r"|sticky\.partitioning\.linger\.ms|delivery\.report\.only\.error|plugin\.library\.paths|offset\.store\..*"
     r"|coordinator\.query\.interval\.ms|internal\.termination\.signal|produce\.offset\.report|consume\.callback\..*"
 )
-OF_PYTHON: Final = re.compile(r"(bootstrap|enable|security|sasl|ssl|max|transactional|linger|client|group)_[a-z_]+")
-OF_CONSUMERS: Final = re.compile(r"group\.(id|protocol|instance\.id)|(key|value)\.deserializer|auto\.offset\.reset")
-OF_PRODUCERS: Final = re.compile(r".*[._]serializer|linger[._]ms|batch[._]size|compression[._]type|buffer[._]memory")
-OF_ANY_CLIENT: Final = re.compile(r"acks|retries|[a-z]+([._][a-z]+)+")
+PYTHON_SETTING: Final = re.compile(
+    r"(bootstrap|enable|security|sasl|ssl|max|transactional|linger|client|group)_[a-z_]+"
+)
+CONSUMER_SETTING: Final = re.compile(r"group\.(id|protocol|instance\.id)|(key|value)\.deserializer|auto\.offset\.reset")
+PRODUCER_SETTING: Final = re.compile(
+    r".*[._]serializer|linger[._]ms|batch[._]size|compression[._]type|buffer[._]memory"
+)
+ANY_SETTING: Final = re.compile(r"acks|retries|[a-z]+([._][a-z]+)+")
 LOOKS_AUDITED: Final = re.compile(
     r"(^|\.)(acks|idempoten(ce|t)|max\.in\.flight|transaction(al)?\.id)(\.|$)|(^|producer\.|kafka\.|send\.max\.)retries$"
 )
@@ -137,9 +141,9 @@ def read_properties(path: Path, library: str | None = None) -> tuple[Properties,
     """The settings in a file, and the library: that which is given, or else the one whose names it has, if any."""
     text = read_text(path)
     properties = parse_properties(text, str(path))
-    if not any(OF_ANY_CLIENT.fullmatch(name) for name in properties):
+    if not any(ANY_SETTING.fullmatch(name) for name in properties):
         raise UserError(f"{path}: has no setting of a Kafka client; it must have lines such as acks=all")
-    marks = {"java": OF_JAVA, "librdkafka": OF_LIBRDKAFKA, "kafka-python": OF_PYTHON}
+    marks = {"java": JAVA_SETTING, "librdkafka": LIBRDKAFKA_SETTING, "kafka-python": PYTHON_SETTING}
     matching = [name for name, mark in marks.items() if any(map(mark.fullmatch, properties))]
     if library is None and len(matching) > 1:
         raise UserError(
@@ -157,11 +161,11 @@ def client_of(name: str, library: str | None, properties: Properties, *, is_prod
     is_assumed = library is None
     library = library or "java"
     given = audited_settings(properties, library)
-    is_consumer = any(OF_CONSUMERS.fullmatch(key.replace("_", ".")) for key in properties)
+    is_consumer = any(CONSUMER_SETTING.fullmatch(key.replace("_", ".")) for key in properties)
     if is_producer is None:
-        is_producer = not is_consumer or bool(given) or any(map(OF_PRODUCERS.fullmatch, properties))
+        is_producer = not is_consumer or bool(given) or any(map(PRODUCER_SETTING.fullmatch, properties))
     if not is_producer:
-        return Client(name, library, is_assumed, None, properties=properties)
+        return Client(name, library, is_assumed, producer=None, properties=properties)
     in_flight = count_of(given.get(IN_FLIGHT), least=1, default=IN_FLIGHT_MAX)
     producer = producer_of(given, LIBRARIES[library], in_flight)
     client = Client(name, library, is_assumed, producer, TRANSACTIONAL_ID in given, in_flight, properties)
@@ -170,12 +174,13 @@ def client_of(name: str, library: str | None, properties: Properties, *, is_prod
 
 def looks_audited(name: str) -> bool:
     """Whether a name has the words of a setting that decides the assessments, however they are joined."""
-    return bool(LOOKS_AUDITED.search(".".join(re.findall(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+", name)).lower()))
+    words = re.findall(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+", name)
+    return bool(LOOKS_AUDITED.search(".".join(words).lower()))
 
 
 def retries_of(given: Properties, library: Library) -> int:
     """How often the client sends a batch again; 1 stands for any default above 0."""
-    return count_of(given.get(RETRIES), least=0, default=int(library.retries != "if asked"))
+    return count_of(given.get(RETRIES), least=0, default=0 if library.retries == "if asked" else 1)
 
 
 def audited_settings(properties: Properties, library: str) -> Properties:
@@ -193,7 +198,7 @@ def audited_settings(properties: Properties, library: str) -> Properties:
     return {
         names[key]: setting
         for key, setting in properties.items()
-        if key in names and (setting.value or "transaction" not in key)
+        if key in names and (setting.value or "transaction" not in key)  # an empty transactional id counts as unset
     }
 
 

@@ -9,13 +9,13 @@ from __future__ import annotations
 import re
 from typing import Final
 
-NEEDED: Final = {"TOPIC", "PARTITION", "CURRENT-OFFSET", "LOG-END-OFFSET"}
+REQUIRED_COLUMNS: Final = {"TOPIC", "PARTITION", "CURRENT-OFFSET", "LOG-END-OFFSET"}
 REMARK: Final = re.compile(r"Consumer group '.*' (has no active members|is rebalancing)\.?|Note: This will .*")
 OFFSET: Final = re.compile(r"[0-9]{1,19}")
 
 
 class GroupTable:
-    """The rows of some tables."""
+    """Counts the commits in the lines of such tables, and describes those beyond the end of a log."""
 
     def __init__(self) -> None:
         self.commits = 0
@@ -25,13 +25,13 @@ class GroupTable:
     def add(self, place: str, text: str) -> bool:
         """Read a line. Returns whether it was understood."""
         cells = text.split()
-        if NEEDED.issubset(cells):
+        if REQUIRED_COLUMNS.issubset(cells):
             self._columns = cells
             return True
         row = dict(zip(self._columns, cells, strict=False))
         if row.get("CURRENT-OFFSET") == "-" or REMARK.fullmatch(text):
             return True
-        if "LAG" not in row or not all(OFFSET.fullmatch(row.get(name, "")) for name in NEEDED - {"TOPIC"}):
+        if "LAG" not in row or not all(OFFSET.fullmatch(row.get(name, "")) for name in REQUIRED_COLUMNS - {"TOPIC"}):
             return False
         self.commits += 1
         committed = int(row["CURRENT-OFFSET"])

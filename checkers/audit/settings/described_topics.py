@@ -59,6 +59,7 @@ class Reader:
         self.groups = GroupTable()
         self.unread: list[str] = []
         self._last: Described | None = None
+        """The topic whose settings were on the line before, if any."""
 
     def add(self, place: str, text: str) -> bool:
         """Read a line. Returns whether it is one of the tools'."""
@@ -85,7 +86,8 @@ class Reader:
         # Versions that print no space may have left out the settings of the broker.
         if space and not any(key.startswith("redpanda.") for key in config):
             config = DEFAULTS | config
-        topic = self._last = self.topics.setdefault(name, Described())
+        topic = self.topics.setdefault(name, Described())
+        self._last = topic
         is_same = (topic.count, topic.replicas, topic.config) == (int(count), int(replicas), config)
         if topic.count is not None and not is_same:
             raise UserError(f"{place}: describes {name} again, in another way; give one state of one cluster")
@@ -95,13 +97,13 @@ class Reader:
 
     def _add_partition(self, match: re.Match[str]) -> None:
         topic, partition, leader, replica_ids, isr_ids, other_fields = match.groups()
-        others = dict(re.findall(rf"([A-Z][A-Za-z ]*): ?(N/A|true|{IDS})", other_fields))
-        absent = ids_in(others.get("Adding Replicas", "")) + ids_in(others.get("Observers", ""))
+        fields = dict(re.findall(rf"([A-Z][A-Za-z ]*): ?(N/A|true|{IDS})", other_fields))
+        absent = ids_in(fields.get("Adding Replicas", "")) + ids_in(fields.get("Observers", ""))
         replicas = tuple(broker for broker in ids_in(replica_ids) if broker not in absent)
         isr = () if leader in ("none", "-1") else ids_in(isr_ids)
         self.topics.setdefault(topic, Described()).partitions[int(partition)] = Placement(replicas, isr)
         # N/A only says that the tool has asked with Metadata, whose response has no such field.
-        self.has_elr |= others.get("Elr", "") not in ("", "N/A")
+        self.has_elr |= fields.get("Elr", "") not in ("", "N/A")
 
 
 def ids_in(text: str) -> tuple[int, ...]:

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
-from logproof.checkers.audit.settings.clients import OF_LIBRDKAFKA
+from logproof.checkers.audit.settings.clients import LIBRDKAFKA_SETTING
 from logproof.checkers.audit.settings.prefixes import CLOUD_STREAM, PROGRAMS
 from logproof.checkers.audit.settings.properties import Properties, parse_properties, read_text
 from logproof.checkers.results.verdict import UserError
@@ -36,7 +36,7 @@ KINDS: Final[Mapping[str, str]] = {
 }
 """The names that give each kind away. The first kind that fits counts."""
 AUDITED_KINDS: Final = (SPRING, QUARKUS, CONNECT, STREAMS, *PROGRAMS)
-OF_CLIENTS: Final = re.compile(
+CLIENT_SETTING: Final = re.compile(
     r"acks|retries|debug|log\.level"
     r"|partitioner(\..*)?|(bootstrap|sasl|ssl|security|client|group|fetch|metadata|reconnect|socket"
     r"|compression|batch|linger|buffer|queue|queued|transactional|transaction|delivery|request|retry|heartbeat|session"
@@ -46,7 +46,7 @@ OF_CLIENTS: Final = re.compile(
     r"|share\.acknowledgement\.mode"
 )
 """The names of settings of the libraries, with dots in place of Python's underscores."""
-NESTED: Final = re.compile(
+YAML_NESTING: Final = re.compile(
     r"""^( *)["'%\w.-]+:[ \t]*(?:#.*)?\n(?:\s*#.*\n|[ \t]*\n)*\1(?: +["'\w.-]+:|\ *- )""", re.MULTILINE
 )
 NEXT_DOCUMENT: Final = re.compile(r"^[#!]---[ \t]*$", re.MULTILINE)
@@ -57,13 +57,14 @@ def read_documents(path: Path) -> list[Properties]:
     text = read_text(path).replace("\r\n", "\n")
     if text.lstrip()[:1] in ("{", "<"):
         raise UserError(f"{path}: is {'XML' if text.lstrip()[0] == '<' else 'JSON'}; {what_is_right()}")
-    if path.suffix.lower() in (".yml", ".yaml") or (path.suffix != ".properties" and NESTED.search(text)):
+    if path.suffix.lower() in (".yml", ".yaml") or (path.suffix != ".properties" and YAML_NESTING.search(text)):
         from logproof.checkers.audit.settings.yaml_files import parse_yaml  # noqa: PLC0415 - it loads slowly
 
         return parse_yaml(text, str(path))
-    if NESTED.search(text):
+    if YAML_NESTING.search(text):
         raise UserError(f"{path}: has the layout of YAML, which programs would read line by line; name it .yml")
     starts = [0, *(match.start() for match in NEXT_DOCUMENT.finditer(text))]
+    # Empty lines stand for the earlier documents, so that line numbers are those of the file.
     return [
         parse_properties("\n" * text.count("\n", 0, start) + text[start:end], str(path))
         for start, end in zip(starts, [*starts[1:], len(text)], strict=True)
@@ -77,7 +78,8 @@ def kind_of(path: Path, documents: Sequence[Properties]) -> str:
         if matching_name := next(filter(re.compile(pattern).fullmatch, names), None):
             if kind in AUDITED_KINDS:
                 return kind
-            if QUARKUS in kind and any(name.endswith("kafka.bootstrap.servers") for name in names):
+            is_quarkus_without_channel = QUARKUS in kind
+            if is_quarkus_without_channel and any(name.endswith("kafka.bootstrap.servers") for name in names):
                 return QUARKUS
             raise UserError(f"{names[matching_name].place}: this is {kind}; {what_is_right()}")
     known = sum(map(is_of_clients, names))
@@ -89,7 +91,7 @@ def kind_of(path: Path, documents: Sequence[Properties]) -> str:
 
 def is_of_clients(name: str) -> bool:
     """Whether some library has a setting of this name, or of one like it."""
-    return bool(OF_CLIENTS.fullmatch(name.replace("_", ".")) or OF_LIBRDKAFKA.fullmatch(name))
+    return bool(CLIENT_SETTING.fullmatch(name.replace("_", ".")) or LIBRDKAFKA_SETTING.fullmatch(name))
 
 
 def what_is_right() -> str:

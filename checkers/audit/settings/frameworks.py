@@ -38,8 +38,8 @@ CONNECTOR: Final = "smallrye-kafka"
 ATTACHMENT: Final = "quarkus.messaging.auto-connector-attachment"
 UNNAMED: Final = "(not named in the file)"
 SPRING_NAMES: Final = {"acks": ACKS, "retries": RETRIES, "transactionidprefix": TRANSACTIONAL_ID}
-OF_CONSUMERS: Final = ("group.id", "group.protocol", "group.instance.id", "partition.assignment.strategy")
-ELSEWHERE: Final = re.compile(
+CONSUMER_SETTINGS: Final = ("group.id", "group.protocol", "group.instance.id", "partition.assignment.strategy")
+EXTERNAL_SETTINGS_KEY: Final = re.compile(
     r"spring\.config\.import|spring\.cloud\.config\.uri|(quarkus|smallrye)\.config\.locations"
     r"|mp\.messaging\..*\.kafka-configuration"
 )
@@ -61,7 +61,7 @@ def defaults(framework: str, values: Mapping[str, str]) -> dict[str, Property]:
     return {name: Property(name, value, f"the default of {framework}") for name, value in values.items()}
 
 
-def of_streams(settings: Properties, prefix: str = "") -> Iterator[Settings]:
+def streams_clients(settings: Properties, prefix: str = "") -> Iterator[Settings]:
     """The producer of Kafka Streams.
 
     With exactly-once, Streams uses transactions, and ignores what contradicts that.
@@ -78,7 +78,7 @@ def of_streams(settings: Properties, prefix: str = "") -> Iterator[Settings]:
     yield Settings(label, producer_settings | defaults(STREAMS, {"group.id": "its own"}), f"{prefix}producer.")
 
 
-def of_connect(settings: Properties) -> Iterator[Settings]:
+def connect_clients(settings: Properties) -> Iterator[Settings]:
     """The producers of source tasks. Settings without the prefix `producer.` don't reach them."""
     producer_settings = defaults(CONNECT, CONNECT_DEFAULTS) | below(settings, "producer.")
     support = settings.get("exactly.once.source.support")
@@ -87,7 +87,7 @@ def of_connect(settings: Properties) -> Iterator[Settings]:
     yield Settings("", producer_settings, "producer.")
 
 
-def of_spring(settings: Properties) -> Iterator[Settings]:
+def spring_clients(settings: Properties) -> Iterator[Settings]:
     """The producer, which Spring always makes; the consumer; and the streams, if the file has any."""
     kafka = {name: setting for name, setting in below(settings, "spring.kafka.").items() if setting.value}
     common = below(kafka, "properties.")
@@ -97,10 +97,10 @@ def of_spring(settings: Properties) -> Iterator[Settings]:
         group = {"group.id": consumer["groupid"]} if "groupid" in consumer else {}
         yield Settings("its consumer", common | group | below(consumer, "properties."), is_producer=False)
     if below(kafka, "streams."):
-        yield from of_streams(common | below(kafka, "streams.properties."), "spring.kafka.streams.properties.")
+        yield from streams_clients(common | below(kafka, "streams.properties."), "spring.kafka.streams.properties.")
 
 
-def of_quarkus(settings: Properties, path: Path) -> Iterator[Settings]:
+def quarkus_clients(settings: Properties, path: Path) -> Iterator[Settings]:
     """Each channel of Kafka's connector, which sends with acks=1 unless it has transactions, and the streams."""
     shared = {name.lower().replace("-", "."): setting for name, setting in below(settings, "kafka.").items()}
     shared |= below(settings, f"mp.messaging.connector.{CONNECTOR}.")
@@ -109,19 +109,17 @@ def of_quarkus(settings: Properties, path: Path) -> Iterator[Settings]:
         prefix = (
             f"mp.messaging.connector.{CONNECTOR}." if channel == UNNAMED else f"mp.messaging.{direction}.{channel}."
         )
-        producer_settings = {
+        channel_settings = {
             name: setting for name, setting in (shared | below(settings, prefix)).items() if setting.value
         }
-        is_off = "enabled" in producer_settings and producer_settings["enabled"].value.lower() == "false"
-        if not is_off and ("connector" not in producer_settings or CONNECTOR in producer_settings["connector"].value):
-            acks = defaults(
-                QUARKUS, {ACKS: "all" if TRANSACTIONAL_ID in producer_settings else "1", "group.id": "its own"}
-            )
-            yield Settings(
-                f"channel {channel}", acks | producer_settings, prefix, is_producer=direction == "outgoing", notes=notes
-            )
+        is_off = "enabled" in channel_settings and channel_settings["enabled"].value.lower() == "false"
+        is_kafka = "connector" not in channel_settings or CONNECTOR in channel_settings["connector"].value
+        if is_kafka and not is_off:
+            acks = "all" if TRANSACTIONAL_ID in channel_settings else "1"
+            properties = defaults(QUARKUS, {ACKS: acks, "group.id": "its own"}) | channel_settings
+            yield Settings(f"channel {channel}", properties, prefix, is_producer=direction == "outgoing", notes=notes)
     if streams := below(settings, "quarkus.kafka-streams.") | below(settings, "kafka-streams."):
-        yield from of_streams(below(settings, "kafka.") | streams, "kafka-streams.")
+        yield from streams_clients(below(settings, "kafka.") | streams, "kafka-streams.")
 
 
 def attached_channels(settings: Properties, path: Path) -> tuple[list[str], tuple[str, ...]]:
@@ -146,13 +144,15 @@ def attached_channels(settings: Properties, path: Path) -> tuple[list[str], tupl
 def channels_in(settings: Properties) -> list[tuple[str, str]]:
     """The direction and the name of each channel. A name may have dots if it was quoted, or has a connector."""
     rests = [(match[1], match[2]) for name in settings if (match := CHANNEL.fullmatch(name))]
-    named = [(direction, rest.removesuffix(".connector")) for direction, rest in rests if rest.endswith(".connector")]
-    others = [
+    with_connector = [
+        (direction, rest.removesuffix(".connector")) for direction, rest in rests if rest.endswith(".connector")
+    ]
+    without_connector = [
         (direction, rest.partition(".")[0])
         for direction, rest in rests
-        if not any(direction == way and rest.startswith(f"{channel}.") for way, channel in named)
+        if not any(direction == way and rest.startswith(f"{channel}.") for way, channel in with_connector)
     ]
-    return list(dict.fromkeys(named + others))
+    return list(dict.fromkeys(with_connector + without_connector))
 
 
 def read_framework(path: Path, kind: str, program: Program | None = None) -> tuple[list[Settings], list[NotExamined]]:
@@ -167,15 +167,16 @@ def read_framework(path: Path, kind: str, program: Program | None = None) -> tup
     elif kind in (QUARKUS, "Debezium Server"):
         profiles = quarkus_profiles(path)
         unused = [name for name in ("dev", "test") if profiles.pop(name, None) is not None]
-        why = "Quarkus has it for development", "an application is deployed without it"
-        skipped += [NotExamined(f"the profile {name} of {path}", *why) for name in unused]
+        reason = "Quarkus has it for development"
+        why_harmless = "an application is deployed without it"
+        skipped += [NotExamined(f"the profile {name} of {path}", reason, why_harmless) for name in unused]
     clients = []
     for profile, settings in profiles.items():
         shown_profile = profile if len(profiles) > 1 else ""
         profile_clients = [
             client._replace(profile=shown_profile) for client in clients_in(settings, path, kind, program)
         ]
-        clients += [client._replace(properties=what_counts(client)) for client in profile_clients]
+        clients += [client._replace(properties=relevant_settings(client)) for client in profile_clients]
         skipped += not_understood(kind, settings, understood_by(program) if program else UNDERSTOOD[kind])
     return clients, skipped
 
@@ -186,21 +187,21 @@ def clients_in(settings: Properties, path: Path, kind: str, program: Program | N
         for prefix, producer_settings in producers_of(kind, program, resolve(settings)):
             yield Settings("" if prefix in program.prefixes else f"{prefix}*", producer_settings, prefix)
     elif kind == QUARKUS:
-        yield from of_quarkus(settings, path)
+        yield from quarkus_clients(settings, path)
     else:
         yield from READERS[kind](settings)
 
 
-def what_counts(client: Settings) -> Properties:
+def relevant_settings(client: Settings) -> Properties:
     """The settings that decide assessments or select findings."""
-    names = (*AUDITED, *OF_CONSUMERS) if client.is_producer else OF_CONSUMERS
+    names = (*AUDITED, *CONSUMER_SETTINGS) if client.is_producer else CONSUMER_SETTINGS
     return {name: setting for name, setting in client.properties.items() if name in names}
 
 
 def not_understood(kind: str, settings: Properties, understood: re.Pattern[str]) -> Iterator[NotExamined]:
     """The settings that may decide the assessments, but not in a way that is known."""
     for name, setting in settings.items():
-        if ELSEWHERE.fullmatch(name):
+        if EXTERNAL_SETTINGS_KEY.fullmatch(name):
             yield NotExamined(setting.place, "it takes further settings from elsewhere")
         elif name.lower().endswith(".waitforwritecompletion") and setting.value.lower() == "false":
             yield NotExamined(setting.place, "the channel acknowledges messages before Kafka has responded")
@@ -209,17 +210,19 @@ def not_understood(kind: str, settings: Properties, understood: re.Pattern[str])
 
 
 READERS: Final[Mapping[str, Callable[[Properties], Iterator[Settings]]]] = {
-    SPRING: of_spring,
-    CONNECT: of_connect,
-    STREAMS: of_streams,
+    SPRING: spring_clients,
+    CONNECT: connect_clients,
+    STREAMS: streams_clients,
 }
-ANY: Final = "|".join(map(re.escape, AUDITED))
+ANY_AUDITED: Final = "|".join(map(re.escape, AUDITED))
 UNDERSTOOD: Final = {
     SPRING: re.compile(
-        rf"spring\.kafka\.(producer\.({'|'.join(SPRING_NAMES)})|(\w+\.)?properties\.(producer\.)?({ANY})|(consumer|admin|template)\..*)"
+        rf"spring\.kafka\.(producer\.({'|'.join(SPRING_NAMES)})|(\w+\.)?properties\.(producer\.)?({ANY_AUDITED})|(consumer|admin|template)\..*)"
     ),
-    QUARKUS: re.compile(rf"(mp\.messaging\..*|kafka|kafka-streams(\.producer)?)\.({ANY})|mp\.messaging\.incoming\..*"),
-    CONNECT: re.compile(rf"(producer\.)?({ANY})|(consumer|admin)\..*"),
-    STREAMS: re.compile(rf"(producer\.)?({ANY})|(\w+\.)?(consumer|admin)\..*"),
+    QUARKUS: re.compile(
+        rf"(mp\.messaging\..*|kafka|kafka-streams(\.producer)?)\.({ANY_AUDITED})|mp\.messaging\.incoming\..*"
+    ),
+    CONNECT: re.compile(rf"(producer\.)?({ANY_AUDITED})|(consumer|admin)\..*"),
+    STREAMS: re.compile(rf"(producer\.)?({ANY_AUDITED})|(\w+\.)?(consumer|admin)\..*"),
 }
 """The names of each framework that look as if they were checked, and whose effect is known."""

@@ -31,7 +31,8 @@ def _read_blocks(path: Path) -> tuple[dict[int, Block], str | None]:
     library = None
     for number, data in numbered_lines(read_chunks(path, BYTES_MAX), str(path)):
         text = re.sub(r"\\[nrt]|#01[12]|\xa0", " ", data.decode("utf-8", "replace"))  # as JSON and syslog escape them
-        if "Config values:" in text and (heading := HEADING.search(text)) and not text.startswith("# "):
+        heading = HEADING.search(text) if "Config values:" in text else None
+        if heading and not text.startswith("# "):
             block = blocks.setdefault(number, {}) if heading[1] == "Producer" else None
         if version := VERSION.search(text):
             library = java_library(version[1])
@@ -69,5 +70,6 @@ def read_logged(path: Path, named: str | None) -> tuple[list[Client], Scope] | N
             option = f"--client java-3.0.0:{quote(str(path))}"
             note = f"{path} was assumed not to be of Kafka 3.0.0 or 3.1.0; if it is, use {option}."
             client = replace(client, notes=(note,))
+        # Equal producers whose ids differ only in numbers, such as producer-1 and producer-2, count as one.
         clients.setdefault((client.producer, client.is_transactional, re.sub(r"[0-9]+", "", name)), client)
     return list(clients.values()), Scope((Examined(1, "file", "of clients"),), tuple(skipped))

@@ -82,10 +82,10 @@ PROGRAMS: Final[Mapping[str, Program]] = {
 def _layers(program: Program, settings: Properties) -> Iterator[tuple[str, ...]]:
     """The prefixes of each producer, the weakest first."""
     if program is PROGRAMS[MIRROR_MAKER]:
-        matches = (re.fullmatch(r"([\w-]+->([\w-]+))\.enabled", name) for name in settings)
+        matches = (re.fullmatch(r"(?P<name>[\w-]+->(?P<target>[\w-]+))\.enabled", name) for name in settings)
         flows = [flow for flow in matches if flow and settings[flow[0]].value.lower() == "true"]
         if flows:
-            yield from ((f"{flow[2]}.producer.", f"{flow[1]}.producer.override.") for flow in flows)
+            yield from ((f"{flow['target']}.producer.", f"{flow['name']}.producer.override.") for flow in flows)
             return
     if TRANSACTION_PREFIX in settings:  # then all bindings share one producer
         yield (*program.prefixes, f"{BINDER}transaction.producer.configuration.")

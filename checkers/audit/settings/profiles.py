@@ -23,6 +23,9 @@ PLACEHOLDER: Final = re.compile(r"\$\{([^${}:]*)(?::([^${}]*))?\}")
 OWN_NAME: Final = re.compile(r"(?i:(spring\..*?)(\.properties(?:\.|(?=\[))(.*))?)")
 DEFAULT = "default"
 QUARKUS_DEFAULT = "prod"
+# Placeholders that refer to each other could otherwise make a value grow exponentially.
+REPLACEMENT_LENGTH_MAX: Final = 200
+VALUE_LENGTH_MAX: Final = 1000
 
 
 class Document(NamedTuple):
@@ -34,13 +37,14 @@ class Document(NamedTuple):
 
 def files_of(path: Path) -> list[Path]:
     """A file, and for `application.yml` and the like those beside it that the framework reads, the weakest first."""
-    match = APPLICATION.fullmatch(path.name)
-    others = [
-        file
-        for file in path.parent.glob("application*")
-        if match and file.is_file() and APPLICATION.fullmatch(file.name)
+    if not APPLICATION.fullmatch(path.name):
+        return [path]
+    siblings = [
+        file for file in path.parent.glob("application*") if file.is_file() and APPLICATION.fullmatch(file.name)
     ]
-    wanted = [file for file in others if match and (match[1] is None or profile_of(file) in (None, match[1]))]
+    profile = profile_of(path)
+    wanted = [file for file in siblings if profile is None or profile_of(file) in (None, profile)]
+    # A profile overrides the base file, and properties override YAML.
     return sorted({path, *wanted}, key=lambda file: (profile_of(file) or "", file.suffix == ".properties", file.suffix))
 
 
@@ -68,7 +72,7 @@ def spring_profiles(path: Path) -> Iterator[tuple[str, Properties]]:
             settings = {spring_name(name): setting for name, setting in parsed.items()}
             conditions = (profile_of(file), *(settings[name].value for name in CONDITIONS if name in settings))
             documents.append(Document(tuple(filter(None, conditions)), settings))
-    common = settings_with(documents, None)
+    common = settings_with(documents, active=None)
 
     def profiles_in(name: str) -> list[str]:
         return PROFILE.findall(common[name].value) if name in common else []
@@ -93,9 +97,9 @@ def settings_with(documents: Sequence[Document], active: Sequence[str] | None) -
 
     def rank(document: Document) -> int:
         """The files of profiles come last, in the order of the profiles."""
-        place = next(iter(document.settings.values())).place.rpartition(", line")[0]
-        profile = profile_of(Path(place)) or ""
-        return list(active or ()).index(profile) if profile in (active or ()) else -1
+        file, _, _line = next(iter(document.settings.values())).place.rpartition(", line")
+        profile = profile_of(Path(file)) or ""
+        return active.index(profile) if active and profile in active else -1
 
     met = [
         document
@@ -154,12 +158,12 @@ def resolve(settings: Properties) -> Properties:
         name, default = match.groups()
         other = settings.get(name) or settings.get(spring_name(name))
         if other is not None:
-            return other.value[:200]
+            return other.value[:REPLACEMENT_LENGTH_MAX]
         return match[0] if default is None else default
 
     def value_of(text: str) -> str:
         for _ in range(5):  # a value may refer to one that refers to another
-            text = PLACEHOLDER.sub(fill, text[:1000])
+            text = PLACEHOLDER.sub(fill, text[:VALUE_LENGTH_MAX])
         return text
 
     return {

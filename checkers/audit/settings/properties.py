@@ -31,7 +31,7 @@ class Property:
 
     def refuse(self, requirement: str) -> NoReturn:
         """Raise UserError for the value of a setting that is no secret. What follows its first word may be one."""
-        word = self.value[: len(WORD.findall(self.value)[0])]
+        word = WORD.findall(self.value)[0]
         shown = word if word == self.value else f"{word}..."
         raise UserError(f"{self.place}: {self.name}={shown}: {requirement}")
 
@@ -71,7 +71,7 @@ def parse_properties(text: str, name: str, *, has_escapes: bool = True) -> Prope
         if has_escapes:
             key = unescape(key)
             value = unescape(value)
-        properties.pop(key, None)
+        properties.pop(key, None)  # so that a repeated name moves to the end
         properties[key] = Property(key, value.strip(), f"{name}, line {number}")
     return properties
 
@@ -80,6 +80,7 @@ def logical_lines(text: str, *, has_escapes: bool) -> Iterator[tuple[int, str]]:
     """The lines that are no comments, with those that continue them."""
     first = 0
     joined = ""
+    # The added empty line ends a continuation at the end of the text.
     for number, line in enumerate((*re.split(r"\r\n|[\r\n]", text), ""), 1):
         part = line.lstrip(BLANKS + "\ufeff")
         if not joined and (not part or part[0] in "#!"):

@@ -16,7 +16,7 @@ ANNOTATION: Final = re.compile(r"@(Outgoing|Incoming|Channel)\(([^)]*)\)(?=([^;]
 
 def outgoing_channels(settings_file: Path) -> list[str] | None:
     """The channels that the code writes and does not read. None without the code, or if a name is no literal."""
-    main = settings_file.absolute().parent.parent
+    main = settings_file.absolute().parent.parent  # src/main, for a file in src/main/resources
     sources = [*main.glob("java/**/*.java"), *main.glob("kotlin/**/*.kt")]
     written = set[str]()
     read = set[str]()

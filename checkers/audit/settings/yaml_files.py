@@ -15,7 +15,7 @@ from logproof.checkers.audit.settings.properties import Properties, Property
 from logproof.checkers.results.verdict import UserError
 
 NODES_MAX: Final = 100_000
-"""Aliases can make a small file stand for any number."""
+"""Aliases can make a small file stand for any number of nodes."""
 MAVEN_PLACEHOLDER: Final = re.compile(r"(?<=\s)@([\w.-]+)@")
 """Maven replaces these before Spring reads the file. They are no valid YAML."""
 QUOTED_NAME: Final = re.compile(r"(?:(?<=alias)|(?<=anchor)|(?<=handle)) '[^']*'")
@@ -61,9 +61,11 @@ def _flatten(node: yaml.Node, path: str, name: str, *, splits_lists: bool) -> It
         if path:
             yield Property(path, _text_of(node), place)
     elif isinstance(node, yaml.MappingNode):
+        # Later settings win. A mapping's own keys override merged ones (<<), and an earlier merge a later one.
         for key, value in sorted(node.value, key=lambda pair: pair[0].tag != f"{TAG}merge"):
             if key.tag == f"{TAG}merge":
-                for merged in reversed(value.value) if isinstance(value, yaml.SequenceNode) else [value]:
+                mappings = value.value if isinstance(value, yaml.SequenceNode) else [value]
+                for merged in reversed(mappings):
                     yield from _flatten(merged, path, name, splits_lists=splits_lists)
             elif isinstance(key, yaml.ScalarNode):
                 yield from _flatten(
