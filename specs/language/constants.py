@@ -45,7 +45,7 @@ class Expression:
         if isinstance(other, Expression):
             bounds = (*bounds, *other.bounds)
         return Expression(
-            f"({self} {symbol} {other})", lambda bounds: apply(self.value(bounds), evaluate(other, bounds)), bounds
+            f"({self} {symbol} {other})", lambda values: apply(self.value(values), evaluate(other, values)), bounds
         )
 
     def __add__(self, other: Operand) -> Expression:

@@ -122,16 +122,18 @@ class _Layout:
     """Assigns places to the leaves, one after the other."""
 
     def __init__(self) -> None:
-        self.word = self.used = 0
+        self.word = 0
+        self.used_bits = 0
         self.slots: list[Slot] = []
         self.bags: list[BagSlots] = []
 
     def place(self, bits: int) -> tuple[int, int]:
-        if self.used + bits > WORD_BITS:
+        """Reserve some bits within one word. Returns the word and the shift."""
+        if self.used_bits + bits > WORD_BITS:
             self.word += 1
-            self.used = 0
-        self.used += bits
-        return self.word, min(self.used - bits, WORD_BITS - 1)  # a leaf without bits may follow a full word
+            self.used_bits = 0
+        self.used_bits += bits
+        return self.word, min(self.used_bits - bits, WORD_BITS - 1)  # a leaf without bits may follow a full word
 
     def add(self, shape: Shape, path: Path) -> None:
         if isinstance(shape, Scalar):
@@ -153,12 +155,12 @@ class _Layout:
         leaves: list[Slot] = []
         bits = 0
         for leaf_path, scalar in items.element.leaves():
-            leaves.append(Slot(leaf_path, scalar, 0, bits))
+            leaves.append(Slot(leaf_path, scalar, word=0, shift=bits))
             bits += scalar.bits
         if bits > WORD_BITS:
             message = f"{show_path(path)}: a message takes {bits} bits; a bag's messages must fit {WORD_BITS}"
             raise SpecError(message)
-        places = tuple(self.place(bits) for _ in range(items.length - 1))
+        places = tuple(self.place(bits) for _ in range(items.length - 1))  # the last slot is always blank
         self.bags.append(BagSlots(path, tuple(leaves), bits, places))
 
 

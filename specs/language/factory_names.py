@@ -24,9 +24,9 @@ def name_apart(functions: Iterable[Callable[..., Any]]) -> None:
         if isinstance(function, FunctionType):
             by_origin.setdefault((function.__code__, function.__name__), []).append(function)
     for alike in by_origin.values():
-        values = [tuple(values_of(function)) for function in alike]
-        differ = [k for k in range(len(values[0])) if len({value[k] for value in values}) > 1]
-        endings = ["".join(f"_{value[k]}" for k in differ) for value in values]
+        rows = [tuple(values_of(function)) for function in alike]
+        differing_columns = [column for column in range(len(rows[0])) if len({row[column] for row in rows}) > 1]
+        endings = ["".join(f"_{row[column]}" for column in differing_columns) for row in rows]
         if len(alike) > 1 and len(set(endings)) == len(endings):
             for function, ending in zip(alike, endings, strict=True):
                 function.__name__ += ending

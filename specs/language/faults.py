@@ -15,7 +15,7 @@ from logproof.specs.language.schema import Struct, struct_of
 
 FAULT_ERRORS = (Finding, AssertionError, ZeroDivisionError, ValueError)
 """The errors that plain Python raises for what a spec must never do."""
-NEED_ROOM = (operators.add.__code__, operators.append.__code__)
+APPENDING_OPERATORS = (operators.add.__code__, operators.append.__code__)
 MISUSES = {
     operators.add.__code__: "`add` finds no room",
     operators.append.__code__: "`append` finds no room",
@@ -38,9 +38,10 @@ def message_of(error: BaseException) -> str:
 def full_container(error: BaseException) -> Struct | None:
     """The set, bag or sequence that had no room for another element, if that is the error."""
     frame = failed_assertion(error)
-    if frame is None or frame.f_code not in NEED_ROOM:
+    if frame is None or frame.f_code not in APPENDING_OPERATORS:
         return None
-    container = frame.f_locals[frame.f_code.co_varnames[0]]
+    first_parameter = frame.f_code.co_varnames[0]
+    container = frame.f_locals[first_parameter]
     has_size = isinstance(container, SeqOf) and not isinstance(container, MaybeOf)
     return struct_of(container) if has_size else None
 
@@ -49,7 +50,8 @@ def describe_capacity(container: Struct) -> str:
     """Say that a container is full, and what gives it more room."""
     bounds = " or ".join(container.size_bounds)
     advice = f"raise the bound {bounds}" if bounds else "declare it with a larger size"
-    return f"{container.where} is full at its capacity of {container.slots.length - 1}: {advice}"
+    capacity = container.slots.length - 1  # the last slot is always blank
+    return f"{container.where} is full at its capacity of {capacity}: {advice}"
 
 
 def failed_assertion(error: BaseException) -> FrameType | None:

@@ -352,6 +352,7 @@ class SeqOf(Record, Generic[T]):
     blank. `removed` has the element that was removed last.
     """
 
+    # These two only give access to the values. Their shapes come from `schema.resolve_counted`.
     count = Int(0, 0)
     removed: FieldType[Any] = FieldType()
 
@@ -405,7 +406,7 @@ class RecordSet(BagOf[T]):
     """The value of a `SetOf` records: a bag in which no two are equal when a step has ended."""
 
 
-OF_MAYBE: Final = frozenset({"count", "elements", "items", "removed", *RESERVED})
+MAYBE_ATTRIBUTES: Final = frozenset({"count", "elements", "items", "removed", *RESERVED})
 """The attributes that a `MaybeOf` has itself."""
 
 
@@ -424,12 +425,12 @@ class MaybeOf(SeqOf[T]):
     if not TYPE_CHECKING:
 
         def __getattr__(self, name: str) -> Any:
-            if name.startswith("__") or name in OF_MAYBE:
+            if name.startswith("__") or name in MAYBE_ATTRIBUTES:
                 raise AttributeError(name)
             return getattr(self._content, name)
 
         def __setattr__(self, name: str, value: Any) -> None:
-            if name in OF_MAYBE:
+            if name in MAYBE_ATTRIBUTES:
                 object.__setattr__(self, name, value)
             else:
                 setattr(self._content, name, value)
@@ -437,6 +438,8 @@ class MaybeOf(SeqOf[T]):
     def __eq__(self, other: object) -> bool:
         if isinstance(other, SeqOf):
             return super().__eq__(other)
-        return self.elements == [other] if self.count else isinstance(other, int) and other == NONE
+        if self.count:
+            return self.elements == [other]
+        return isinstance(other, int) and other == NONE
 
     __hash__ = None

@@ -68,7 +68,7 @@ class Step:
     elements: tuple[tuple[str, ElementOf], ...] = field(default=(), compare=False, repr=False)
     """The parameters that are still shown as the positions of elements."""
     taken: tuple[tuple[str, Shape, Any], ...] = field(default=(), compare=False, repr=False)
-    """The parameters whose elements are known, each with the shape and the value of that."""
+    """The parameters whose elements are known, each with its element's shape and value."""
 
     def taken_in(self, state: Record) -> Step:
         """The step with its elements shown as they are in the state before it."""
@@ -99,7 +99,7 @@ class BoundAction:
     source: Callable[..., bool]
     """The function as the spec declares it, without values for the bounds."""
     parameters: Parameters
-    """An array, which only `initial` can take, has one for each of its numbers."""
+    """An array, which only `initial` can take, counts as one parameter for each of its numbers."""
     arrays: tuple[tuple[str, Shape], ...] = ()
     """The parameters as they are declared, if one of them is an array."""
 
@@ -173,12 +173,14 @@ class Instance:
     def storage_bits(self) -> int:
         """The width in bits of the integers in which the compiled code stores fields."""
         struct = resolve_record(self.spec.state, self.bounds, self.spec.name)
-        others = (resolve_record(record, self.bounds, record.__name__) for record in self.spec.records)
+        records = (resolve_record(record, self.bounds, record.__name__) for record in self.spec.records)
         extremes = [
-            limit for shape in (struct, *others) for scalar in scalars_in(shape) for limit in (scalar.low, scalar.high)
+            limit for shape in (struct, *records) for scalar in scalars_in(shape) for limit in (scalar.low, scalar.high)
         ]
         return next(
-            bits for bits in STORAGE_BITS if all(-(1 << bits - 1) <= limit < 1 << bits - 1 for limit in extremes)
+            bits
+            for bits in STORAGE_BITS
+            if all(-signed_max(bits) - 1 <= limit <= signed_max(bits) for limit in extremes)
         )
 
     @cached_property
@@ -186,7 +188,7 @@ class Instance:
         """The shape of the state."""
         struct = resolve_record(self.spec.state, self.bounds, self.spec.name)
         check_kinds([(struct.name, struct)])
-        return struct_with_limit(struct, (1 << self.storage_bits - 1) - 1)
+        return struct_with_limit(struct, signed_max(self.storage_bits))
 
     def shape_of(self, record: type[Record]) -> Struct:
         """The shape of the records of a class that spec code makes. A mapping may make those of an upper spec."""
@@ -202,7 +204,7 @@ class Instance:
                 return Instance(refinement.upper, bounds, Variant(FIXED, "")).shape_of(record)
         struct = resolve_record(record, self.bounds, record.__name__)
         check_kinds([(self.struct.name, self.struct), (struct.name, struct)])
-        return struct_with_limit(struct, (1 << self.storage_bits - 1) - 1)
+        return struct_with_limit(struct, signed_max(self.storage_bits))
 
     @cached_property
     def packing(self) -> Packing:
@@ -232,12 +234,12 @@ class Instance:
         where = f"{self.spec.name}.{function.__name__}"
         domains = declared_domains(function, self.spec.name).items()
         shapes = tuple((name, resolve(domain, self.bounds, f"{where}({name})")) for name, domain in domains)
-        invalid_names = (name for name, shape in shapes if not holds_only_numbers(shape))
-        for name in invalid_names:
-            raise SpecError(f"{where}({name}): a parameter holds numbers, ids and sets, and no records")
+        for name, shape in shapes:
+            if not holds_only_numbers(shape):
+                raise SpecError(f"{where}({name}): a parameter holds numbers, ids and sets, and no records")
         check_kinds([(self.struct.name, self.struct), *((f"{where}({name})", shape) for name, shape in shapes)])
         numbers = tuple((show_path(path), leaf) for name, shape in shapes for path, leaf in shape.leaves((name,)))
-        limit = (1 << self.storage_bits - 1) - 1
+        limit = signed_max(self.storage_bits)
         stored = tuple((name, with_limit(shape, limit)) for name, shape in shapes)
         return BoundAction(function.__name__, self.rebind(function), function, numbers, stored)
 
@@ -308,8 +310,8 @@ class Instance:
         free = (scalar.values for scalar in scalars[len(parameters) :])
         take_step = by_positions(action)
         return any(
-            take_step(state.struct.stored_copy(state, "state"), *parameters, *others)
-            for others in itertools.product(*free)
+            take_step(state.struct.stored_copy(state, "state"), *parameters, *free_values)
+            for free_values in itertools.product(*free)
         )
 
     def initial_states(self) -> Iterator[Record]:
@@ -426,7 +428,7 @@ def refuse_namesakes(spec: Spec, what: str, names: Iterable[str]) -> None:
 
 def action_parameters(function: Callable[..., Any], bounds: Mapping[str, int], spec: str) -> Parameters:
     """The parameters of an action with given bounds. Those with a default need not be declared."""
-    declared_domains(function, spec)
+    declared_domains(function, spec)  # only for its check of the signature
     return parameters_of(function, bounds, f"{spec}.{function.__name__}")
 
 
@@ -436,8 +438,10 @@ def declared_domains(function: Callable[..., Any], spec: str) -> Mapping[str, An
         raise SpecError(f"{spec}: {function!r} has no name; an action is a function written with def")
     where = f"{spec}.{function.__name__}"
     domains: Mapping[str, Domain] = getattr(function, "domains", {})
-    taken = list(inspect.signature(function).parameters.values())[1:]
-    names = [parameter.name for parameter in taken if parameter.default is parameter.empty or parameter.name in domains]
+    after_state = list(inspect.signature(function).parameters.values())[1:]
+    names = [
+        parameter.name for parameter in after_state if parameter.default is parameter.empty or parameter.name in domains
+    ]
     if names != list(domains):
         message = f"{where} takes {', '.join(names) or 'no parameters'} but declares {', '.join(domains) or 'none'}"
         raise SpecError(f"{message}: name each parameter after the state, in order, in @action(...)")
@@ -449,6 +453,11 @@ def parameters_of(function: Callable[..., Any], bounds: Mapping[str, int], where
     domains: Mapping[str, Domain] = getattr(function, "domains", {})
     where = where or getattr(function, "__qualname__", repr(function))
     return tuple((name, resolve_scalar(domain, bounds, f"{where}({name})")) for name, domain in domains.items())
+
+
+def signed_max(bits: int) -> int:
+    """The largest signed integer of a width."""
+    return (1 << (bits - 1)) - 1
 
 
 def with_limit(shape: Shape, limit: int) -> Shape:
@@ -478,11 +487,8 @@ def variants(spec: Spec) -> dict[str, Variant]:
     known = {bound.name for bound in spec.bounds} | {flag.name for flag in spec.ablations}
     for variant in named.values():
         ablations = [flag.name for flag in cast("tuple[Ablation, ...]", variant.ablations)]
-        unread = [
-            name
-            for name in (*ablations, *(bound for expected in variant.expects for bound in expected.bounds))
-            if name not in known
-        ]
+        bounds = [bound for expected in variant.expects for bound in expected.bounds]
+        unread = [name for name in (*ablations, *bounds) if name not in known]
         if unread:
             raise SpecError(f"{spec.name}, variant {variant.name}: no code of the spec reads {', '.join(unread)}")
     return named

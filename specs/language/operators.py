@@ -35,17 +35,17 @@ def count(members: int) -> int:
     """The number of members of a set."""
     total = 0
     rest = members
-    for _ in range(62):
+    for _ in range(62):  # the most members that a set can have
         if rest == 0:
             return total
-        rest = rest & (rest - 1)
+        rest = rest & (rest - 1)  # without its lowest member
         total += 1
     return total
 
 
 def is_full(items: SeqOf[T]) -> bool:
     """Whether a sequence or a bag has its maximum number of elements."""
-    return items.count == len(items.items) - 1
+    return items.count == len(items.items) - 1  # the last slot is always blank
 
 
 def append(sequence: SeqOf[T], element: T) -> None:
@@ -83,7 +83,7 @@ def truncate(sequence: SeqOf[T], length: int) -> None:
     assert length >= 0
     for i in range(len(sequence.items) - 1):
         if i >= length:
-            sequence.items[i] = sequence.items[len(sequence.items) - 1]
+            sequence.items[i] = sequence.items[len(sequence.items) - 1]  # the blank slot
     sequence.count = min(sequence.count, length)
 
 

@@ -20,7 +20,7 @@ from typing import Final
 from logproof.specs.language.constants import SpecError
 from logproof.specs.language.operators import BUILT_IN
 
-Valued = Callable[[object], object]
+ValueLookup = Callable[[object], object]
 """Gives the value for a name of a module."""
 MISSING: Final = object()
 """Stands for a name that has no value."""
@@ -45,20 +45,21 @@ def outer_value(function: FunctionType, name: str) -> object:
     return function.__globals__.get(name, getattr(builtins, name, MISSING))
 
 
-def rebind_names(function: FunctionType, known: dict[FunctionType, FunctionType], valued: Valued) -> None:
+def rebind_names(function: FunctionType, known: dict[FunctionType, FunctionType], value_of: ValueLookup) -> None:
     """Add to `known` the function with other values for its defaults and for the names that it does not assign."""
     scope = dict(function.__globals__)
     cells = tuple(CellType() for _ in function.__closure__ or ())
-    known[function] = rebound = FunctionType(function.__code__, scope, function.__name__, None, cells)
+    rebound = FunctionType(function.__code__, scope, function.__name__, closure=cells)
+    known[function] = rebound  # before its names get values, since they may lead back to this function
     rebound.__dict__.update(function.__dict__)
     for name in dict.fromkeys(path[0] for path in names_read(function.__code__)):
         if name in scope and name.isidentifier():  # pytest adds others, such as "@pytest_ar", to explain assertions
-            scope[name] = valued(scope[name])
+            scope[name] = value_of(scope[name])
     for cell, outer in zip(cells, function.__closure__ or (), strict=True):
         with suppress(ValueError):  # it has no value yet
-            cell.cell_contents = valued(outer.cell_contents)
-    rebound.__defaults__ = tuple(valued(value) for value in function.__defaults__ or ())
-    rebound.__kwdefaults__ = {name: valued(value) for name, value in (function.__kwdefaults__ or {}).items()}
+            cell.cell_contents = value_of(outer.cell_contents)
+    rebound.__defaults__ = tuple(value_of(value) for value in function.__defaults__ or ())
+    rebound.__kwdefaults__ = {name: value_of(value) for name, value in (function.__kwdefaults__ or {}).items()}
 
 
 @lru_cache(maxsize=4096)
@@ -84,14 +85,14 @@ def names_read(code: CodeType) -> tuple[tuple[str, ...], ...]:
     return tuple(names)
 
 
-def rebind_module(module: ModuleType, valued: Valued) -> ModuleType:
+def rebind_module(module: ModuleType, value_of: ValueLookup) -> ModuleType:
     """A module with the attributes of another. Each gets its value when it is first read."""
     rebound = ModuleType(module.__name__)
 
     def attribute(name: str) -> object:
         if not hasattr(module, name):
             raise SpecError(no_attribute(module, name))
-        value = valued(getattr(module, name))
+        value = value_of(getattr(module, name))
         setattr(rebound, name, value)
         return value
 
@@ -104,7 +105,7 @@ def no_attribute(module: object, name: str) -> str:
     if not isinstance(module, ModuleType):
         members = ", ".join(getattr(module, "__members__", ["value"]))
         return f"{getattr(module, '__name__', module)} has no {name}; it has {members}"
-    near = get_close_matches(name, vars(module), 1)
+    near = get_close_matches(name, vars(module), n=1)
     hint = f"did you mean {near[0]}?" if near else "import the module that defines it"
     return f"module {module.__name__} has no {name}: {hint}"
 

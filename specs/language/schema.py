@@ -18,8 +18,8 @@ from typing import Any, cast
 
 from logproof.specs.language.constants import SpecError, evaluate
 from logproof.specs.language.fields import (
+    MAYBE_ATTRIBUTES,
     NONE,
-    OF_MAYBE,
     Array,
     Bag,
     BagOf,
@@ -41,6 +41,7 @@ from logproof.specs.language.fields import (
 )
 
 MAX_SET = 62
+"""The maximum number of possible members of a set, which has a bit for each."""
 MAX_INT = 1 << 61
 MAX_VALUES = 1 << 14
 """The maximum number of scalars in an array, because the compiled code names each of them."""
@@ -70,17 +71,19 @@ class Scalar:
         """Whether some numbers between `low` and `high` are no values."""
         if self.element is not None:
             return self.element.has_gaps or self.element.low > 0
-        return self.is_enum and len(self.names) + self.optional <= self.high - self.low
+        value_count = len(self.names) + 1 if self.optional else len(self.names)
+        return self.is_enum and value_count < self.high - self.low + 1
 
     @cached_property
     def values(self) -> Sequence[int]:
         """All values, the lowest first."""
         if not self.has_gaps:
             return range(self.low, self.high + 1)
+        # An enum has its named values. A set begins with the empty one, and each possible member doubles the subsets.
         values = [value for value, _ in self.names] or [0]
         for member in self.possible_members:
             values += [members | 1 << member for members in values]
-        return (NONE,) * self.optional + tuple(values)
+        return (NONE, *values) if self.optional else tuple(values)
 
     @property
     def possible_members(self) -> Sequence[int]:
@@ -101,7 +104,9 @@ class Scalar:
         """Whether a number is one of the values."""
         if not self.has_gaps or not self.low <= value <= self.high:
             return self.low <= value <= self.high
-        return value in self.values if self.element is None else value == NONE or not value & ~self.all_members
+        if self.element is None:
+            return value in self.values
+        return value == NONE or not value & ~self.all_members
 
     @property
     def range_text(self) -> str:
@@ -454,7 +459,7 @@ class Counted:
     element: Any
     size: Any
     words: tuple[str, str]
-    """What messages call the field and its elements."""
+    """What error messages call the field and its elements."""
 
 
 def counted_parts(field: object, where: str) -> Counted | None:
@@ -468,9 +473,9 @@ def counted_parts(field: object, where: str) -> Counted | None:
             raise SpecError(f"{where}: a set of records needs a size: write SetOf({field.element.__name__}, size)")
         return Counted("SetOf", RecordSet, field.element, field.size, ("set", "member"))
     if isinstance(field, Maybe) and is_record(field.inner):
-        for name in sorted(OF_MAYBE & field.inner.fields.keys()):
+        for name in sorted(MAYBE_ATTRIBUTES & field.inner.fields.keys()):
             raise SpecError(f"{where}: a record in a Maybe can't have a field called {name}: rename it")
-        return Counted("Maybe", MaybeOf, field.inner, 1, ("Maybe", "Maybe"))
+        return Counted("Maybe", MaybeOf, field.inner, size=1, words=("Maybe", "Maybe"))
     return None
 
 
@@ -486,7 +491,7 @@ def resolve_counted(field: Counted, bounds: Mapping[str, int], where: str) -> St
     name = element.name if isinstance(element, Struct) else element.kind
     if holds_bag(element):
         raise SpecError(f"{where}: a {holds} of type {name} holds a bag, which {holds}s can't")
-    slots = vector(element, size + 1, None, where)
+    slots = vector(element, size + 1, None, where)  # with the slot that is always blank
     fields = (("count", Scalar(0, size, "int")), ("items", slots), ("removed", element))
     size_bounds = tuple(dict.fromkeys(bound.name for bound in getattr(field.size, "bounds", ())))
     return Struct(f"{field.name}[{name}]", field.record, fields, where, size_bounds)
@@ -554,11 +559,11 @@ def check_kinds(shapes: Iterable[tuple[str, Shape]]) -> None:
     for name, shape in shapes:
         for kind, members, path in ids_in(shape):
             where = ".".join(map(str, (name, *path)))
-            others, first = known.setdefault(kind, (members, where))
-            if others != members:
+            first_members, first = known.setdefault(kind, (members, where))
+            if first_members != members:
                 raise SpecError(
-                    f"{first} is of {others} ids of kind {kind!r}, and {where} of {members}: ids of one kind are the "
-                    "same things everywhere; use one Id for both, or give one of them another kind"
+                    f"{first} is of {first_members} ids of kind {kind!r}, and {where} of {members}: ids of one kind "
+                    "are the same things everywhere; use one Id for both, or give one of them another kind"
                 )
 
 
@@ -566,8 +571,10 @@ def scalars_in(shape: Shape) -> Iterator[Scalar]:
     """The scalars of a shape. An array counts as a single element."""
     if isinstance(shape, Scalar):
         yield shape
+    elif isinstance(shape, Vector):
+        yield from scalars_in(shape.element)
     else:
-        for inner in (shape.element,) if isinstance(shape, Vector) else shape.by_name.values():
+        for inner in shape.by_name.values():
             yield from scalars_in(inner)
 
 

@@ -104,7 +104,9 @@ class Eventually:
 
     def __post_init__(self) -> None:
         """Check the types of the arguments."""
-        single = {"name": TEXT, "goal": FUNCTION} | ({} if self.trigger is None else {"trigger": FUNCTION})
+        single = {"name": TEXT, "goal": FUNCTION}
+        if self.trigger is not None:
+            single["trigger"] = FUNCTION
         check_arguments(self, single, {"fairness": instance_of(Fairness, "a Fairness(...)")})
         if self.stays and (self.once or self.trigger is not None):
             raise SpecError(f"Eventually({self.name!r}, ...): `stays` can't be combined with `once` or a trigger")
@@ -192,10 +194,10 @@ class Spec:
             ),
         }
         check_arguments(self, single, functions | parts)
-        taken = {
-            *self.actions,
-            *(action for variant in self.variants for action in (*variant.adds, *(new for _, new in variant.replaces))),
-        }
+        all_actions = set(self.actions)
+        for variant in self.variants:
+            all_actions.update(variant.adds)
+            all_actions.update(new for _, new in variant.replaces)
         fair = [
             (eventually.name, action)
             for eventually in self.liveness
@@ -203,12 +205,12 @@ class Spec:
             for action in fairness.actions
         ]
         for promise, action in fair:
-            if action not in taken:
+            if action not in all_actions:
                 text = f"{promise} asks for fairness of {show(action)}, which is no action of the spec"
                 raise SpecError(f"{self.name}: {text}")
         properties: tuple[Callable[..., bool], ...] = (*self.invariants, *self.step_properties)
-        for many in (self.actions, properties, self.reachable):
-            name_apart(many)
+        for group in (self.actions, properties, self.reachable):
+            name_apart(group)
 
     @cached_property
     def _constants(self) -> UsedConstants:
@@ -219,6 +221,7 @@ class Spec:
         mappings = [(refinement.mapping, refinement.bounds) for refinement in self.refines]
         parts = self.state, self.initial, self.actions, *added, *properties, *promises
         try:
+            # A record of an upper spec has that spec's bounds, unless this one also uses it outside its mappings.
             foreign = {record for refinement in self.refines for record in refinement.upper.records}
             if foreign:
                 foreign -= set(UsedConstants(parts).records)

@@ -32,11 +32,11 @@ class UsedConstants:
         self._ablations: dict[int, Ablation] = {}
         self._seen: set[object] = set(foreign)
         for part in parts:
-            self._look_at(part)
+            self._collect(part)
         self.bounds = sort_by_declaration(self._bounds.values())
         self.ablations = sort_by_declaration(self._ablations.values())
 
-    def _look_at(self, part: object) -> None:
+    def _collect(self, part: object) -> None:
         """Add the constants in a value, and in everything that it contains or calls."""
         if isinstance(part, Expression):
             self._bounds |= {id(bound): bound for bound in part.bounds}
@@ -44,7 +44,7 @@ class UsedConstants:
             self._ablations[id(part)] = part
         else:
             for inner in self._inside(part):
-                self._look_at(inner)
+                self._collect(inner)
 
     def _inside(self, part: object) -> Iterator[object]:
         """The parts of a value and what it refers to. Each value is visited only once."""
@@ -75,7 +75,8 @@ def values_read(function: FunctionType) -> Iterator[object]:
             with suppress(ValueError):  # it has no value yet
                 value = cells[name].cell_contents
         for attribute in attributes:
-            value = getattr(value, attribute, None) if isinstance(value, ModuleType) else value
+            if isinstance(value, ModuleType):
+                value = getattr(value, attribute, None)
         yield value
     yield function.__defaults__ or ()
     yield function.__kwdefaults__ or {}
@@ -90,5 +91,10 @@ def sort_by_declaration(constants: Iterable[Constant]) -> tuple[Constant, ...]:
         if other is not constant:
             places = " and at ".join(":".join(map(str, candidate.place)) for candidate in (other, constant))
             raise SpecError(f"{constant.name} is declared at {places}: give one of them another name")
-    files = list(dict.fromkeys(constant.place[0] for constant in ordered))
-    return tuple(sorted(ordered, key=lambda constant: (files.index(constant.place[0]), constant.place[1])))
+    files = [file for file, _ in (constant.place for constant in ordered)]
+
+    def position(constant: Bound | Ablation) -> tuple[int, int]:
+        file, line = constant.place
+        return files.index(file), line
+
+    return tuple(sorted(ordered, key=position))

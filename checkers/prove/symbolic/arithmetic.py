@@ -81,7 +81,7 @@ def widen(term: Term, width: int) -> Term:
         return term
     if z3.is_bv_value(term):
         return z3.BitVecVal(term.as_signed_long(), width)
-    if z3.is_app_of(term, z3.Z3_OP_ITE) and any(map(z3.is_bv_value, term.children()[1:])):
+    if z3.is_app_of(term, z3.Z3_OP_ITE) and any(map(z3.is_bv_value, term.children()[1:])):  # a branch is a constant
         condition, then, otherwise = term.children()
         return z3.If(condition, widen(then, width), widen(otherwise, width))
     return z3.SignExt(width - term.size(), term)
@@ -94,7 +94,10 @@ def narrow(term: Term, width: int) -> Term:
 
 def fit_to(place: Term, term: Term) -> Term:
     """Convert a number to the sort of `place`. The caller must have excluded values that don't fit."""
-    return narrow(term, place.size()) if z3.is_bv(place) and z3.is_bv(term) else with_common_width(place, term)[1]
+    if z3.is_bv(place) and z3.is_bv(term):
+        return narrow(term, place.size())
+    _, checked = with_common_width(place, term)  # which refuses mixed sorts
+    return checked
 
 
 def with_spare_bits(left: Term, right: Term, more: int = 0) -> tuple[Term, Term]:
@@ -105,13 +108,13 @@ def with_spare_bits(left: Term, right: Term, more: int = 0) -> tuple[Term, Term]
 
 def plus(left: Term, right: Term) -> Term:
     """The sum."""
-    left, right = with_spare_bits(left, right, 1)
+    left, right = with_spare_bits(left, right, more=1)
     return left + right
 
 
 def minus(left: Term, right: Term) -> Term:
     """The difference."""
-    left, right = with_spare_bits(left, right, 1)
+    left, right = with_spare_bits(left, right, more=1)
     return left - right
 
 
@@ -142,7 +145,8 @@ def quotient(left: Term, right: Term) -> Term:
         left, right = with_common_width(left, right)
         return left / right
     width = left.size()
-    left, right = with_spare_bits(left, right, 1)
+    left, right = with_spare_bits(left, right, more=1)
+    # Z3 rounds a quotient of bit-vectors towards zero. Without the remainder, there is nothing to round.
     return narrow((left - left % right) / right, width)
 
 
@@ -162,12 +166,12 @@ def count_true(truths: Sequence[z3.BoolRef]) -> Term:
 
 def lowest_of(term: Term) -> int:
     """The lowest number that fits into a bit-vector."""
-    return -(1 << int(term.size()) - 1)
+    return -(1 << (int(term.size()) - 1))
 
 
 def highest_of(term: Term) -> int:
     """The highest number that fits into a bit-vector."""
-    return (1 << int(term.size()) - 1) - 1
+    return (1 << (int(term.size()) - 1)) - 1
 
 
 def is_positive(divisor: Term) -> bool:

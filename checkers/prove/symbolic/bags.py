@@ -61,7 +61,7 @@ Neighbours = tuple[z3.BoolRef, list[Cell], list[Cell]]
 
 
 def neighbours(record: SymbolicRecord, bag: BagSlots) -> list[Neighbours]:
-    """Each slot of a bag with the next one."""
+    """Each slot of a bag with the next one. The last slot, which is always blank, is left out."""
     holder = node_at(record, bag.path)
     slots = [[node_at(slot, leaf.path) for leaf in bag.leaves] for slot in holder.values["items"].elements[:-1]]
     return [(bool_term(holder.count > k), *pair) for k, pair in enumerate(pairwise(slots), 1)]
@@ -127,6 +127,7 @@ def merge_equal_messages(record: SymbolicRecord, bag: BagSlots) -> None:
     holder = node_at(record, bag.path)
     count = holder.values["count"]
     slots = holder.values["items"].elements
+    # Slot k is compared with slot k - 1, from the last one that can be used down to the second.
     for k in range(len(slots) - 2, 0, -1):
         is_copy = and_(bool_term(count.value < len(slots)), are_equal(*neighbours(record, bag)[k - 1]))
         count.value = if_then_else(is_copy, count.value - 1, count.value)

@@ -100,7 +100,10 @@ class Row:
             return refuse_unknown_field(table.struct, name)
         cell = table.columns[name]
         value = cell.value.at(self._index)
-        if all(z3.is_const(array) and array.decl().kind() == z3.Z3_OP_UNINTERPRETED for array in cell.value.arrays):
+        is_unwritten = all(
+            z3.is_const(array) and array.decl().kind() == z3.Z3_OP_UNINTERPRETED for array in cell.value.arrays
+        )
+        if is_unwritten:
             assume_ranges(*table.factory.limits(cell.declared, cell.scalar, value))
         return value
 

@@ -195,6 +195,7 @@ class SymbolicInstance:
             finally:
                 for cell, value in zip(state.cells, before, strict=True):
                     cell.value = value
+            # An `initial` that returns nothing accepts all parameters.
             completed = [
                 path
                 for outcome in outcomes
@@ -267,9 +268,9 @@ class SymbolicInstance:
             rebind_names(function, self._rebound, self._replace_value)
             scope = self._rebound[function].__globals__
             builtin = {
-                function.__name__: replacement
-                for function, replacement in self._replacements.items()
-                if function.__module__ == "builtins"
+                original.__name__: replacement
+                for original, replacement in self._replacements.items()
+                if original.__module__ == "builtins"
             }
             scope |= {name: replacement for name, replacement in builtin.items() if name not in function.__globals__}
         return self._rebound[function]
@@ -334,9 +335,10 @@ class SymbolicInstance:
         free_parameters = action_parameters(action, self.instance.bounds, self.instance.spec.name)[len(parameters) :]
         free_bindings = itertools.product(*(scalar.values for _, scalar in free_parameters))
         take_step = by_positions(action, self._copy_of)
-        return self._any(self._attempt(take_step, state, *parameters, *others) for others in tuple(free_bindings))
+        return self._any(self._attempt(take_step, state, *parameters, *binding) for binding in tuple(free_bindings))
 
     def _attempt(self, action: Callable[..., Any], *arguments: Any) -> Any:
+        """Whether an action fires. Its writes are undone."""
         assert self._paths is not None
         before = [cell.value for cell in self._paths.cells]
         fired = action(*arguments)
@@ -362,6 +364,7 @@ class SymbolicInstance:
         return operations.greatest(self._elements(*values), **default)
 
     def _elements(self, *values: Any) -> operations.Elements:
+        """The operands of a call such as `min(iterable)` or `min(a, b)`."""
         assert self._paths is not None
         return elements(self._paths, values[0] if len(values) == 1 else values)
 
@@ -436,7 +439,7 @@ def symbolic_table(table: ConstantTable) -> SymbolicTable:
 
 def merge_elements(alternatives: Sequence[tuple[z3.BoolRef, Any]]) -> Any:
     """The element whose condition holds. A row is merged element by element."""
-    first = alternatives[0][1]
+    _, first = alternatives[0]
     if not isinstance(first, SymbolicTable):
         return merge_alternatives(alternatives)
     rows = [(condition, tuple(row)) for condition, row in alternatives]

@@ -34,7 +34,7 @@ def any_of(values: Any) -> SymbolicBool:
 
 
 def total(elements: Elements) -> Any:
-    """The sum of the current elements."""
+    """The sum of the present elements."""
     result: Any = 0
     for condition, element in elements:
         number = SymbolicInt(integer(element)) if isinstance(element, SymbolicBool) else element
@@ -69,7 +69,7 @@ def contains(members: Any, member: Any) -> Any:
     """The symbolic version of `specs.language.contains`."""
     if isinstance(members, SymbolicSet):
         return SymbolicBool(members.has(member))
-    if isinstance(member, SymbolicInt) and members < 0:
+    if isinstance(member, SymbolicInt) and members < 0:  # NONE has every bit
         return member >= 0
     if isinstance(member, SymbolicInt):
         return SymbolicBool(or_(*(equals(member, m) for m in range(members.bit_length()) if members >> m & 1)))
@@ -133,7 +133,7 @@ def is_subset(members: Any, others: Any) -> Any:
 
 
 def size(members: Any) -> Any:
-    """The symbolic version of `specs.language.count`."""
+    """The symbolic version of `specs.language.count`. NONE has every bit, so it counts as MAX_SET."""
     if not isinstance(members, SymbolicSet):
         return int(members).bit_count() if members != NONE else MAX_SET
     present = count_true(members.terms)

@@ -33,7 +33,7 @@ PENDING_MAX = 1024
 """The maximum number of queued paths. An endless loop queues one in each round."""
 CONDITIONS_MAX = 4096
 """The maximum number of conditions on one path, for an endless loop that does not fork."""
-OURS = tuple(
+ENGINE_MODULES = tuple(
     f"logproof.checkers.prove.symbolic.{name}"
     for name in [
         "arithmetic",
@@ -124,7 +124,8 @@ class Paths:
         add(self._solver, self.assumptions)
         self._condition: list[z3.BoolRef] = []
         self._known: dict[int, bool] = {}
-        self._decisions: dict[tuple[int, ...], tuple[bool, object]] = {}
+        """The truth of the conditions that this path has decided or assumed, by their identity."""
+        self._feasibility: dict[tuple[int, ...], tuple[bool, object]] = {}
         """Whether conditions are possible together. The terms are kept, so that no others get their ids."""
         self._has_given_up = False
         """Whether Z3 has left a path undecided. Such a path may prove impossible later, and a loop on it never end."""
@@ -147,7 +148,11 @@ class Paths:
         Every condition uses one position of the script, so that a later run gives the same decisions to the same
         conditions.
         """
-        fork = self._forks.get(identity(condition)) or self._forks.setdefault(identity(condition), Fork(condition))
+        key = identity(condition)
+        fork = self._forks.get(key)
+        if fork is None:
+            fork = Fork(condition)
+            self._forks[key] = fork
         known = self._known.get(identity(fork.yes), fork.known)
         if self._position == len(self._script):
             self._script.append(self._choose_branch(fork) if known is None else known)
@@ -160,6 +165,7 @@ class Paths:
     def choose(self, count: int) -> int:
         """One of `count` alternatives. There is a path for each, in order."""
         if self._position == len(self._script):
+            # Reversed, since the path that is queued last runs first.
             self._enqueue([*self._script, other] for other in reversed(range(1, count)))
             self._script.append(0)
         return int(self._next_entry())
@@ -235,11 +241,11 @@ class Paths:
     def _possible(self, condition: z3.BoolRef) -> bool:
         terms = *self._condition, condition
         ids = tuple(map(identity, terms))
-        if ids not in self._decisions:
+        if ids not in self._feasibility:
             verdict = check(self._solver, terms)
             self._has_given_up |= verdict is None
-            self._decisions[ids] = verdict is not False, terms
-        is_possible, _ = self._decisions[ids]
+            self._feasibility[ids] = verdict is not False, terms
+        is_possible, _ = self._feasibility[ids]
         return is_possible
 
     def _assume(self, condition: z3.BoolRef) -> None:
@@ -304,7 +310,7 @@ class Paths:
         except REFUSALS as error:
             raise UnsupportedError(f"{place_of(error) or name_of(function)}: {error}") from error
         except FAULT_ERRORS as error:
-            if is_ours(error):
+            if is_from_engine(error):
                 where = place_of(error) or name_of(function)
                 raise UnsupportedError(f"{where}: can't be run on symbolic values: {error!r}") from error
             self.faults.append(Fault(and_(*self._condition), message_of(error)))
@@ -353,7 +359,7 @@ def has_reference(returned: Any) -> bool:
     return any(map(has_reference, returned)) if isinstance(returned, tuple) else hasattr(type(returned), "merge_with")
 
 
-def is_ours(error: BaseException) -> bool:
+def is_from_engine(error: BaseException) -> bool:
     """Whether an assertion or a value error comes from this package, and not from the code that is run."""
     if not isinstance(error, AssertionError | ValueError):
         return False
@@ -361,7 +367,7 @@ def is_ours(error: BaseException) -> bool:
     while trace is not None and trace.tb_next is not None:
         trace = trace.tb_next
     module = trace.tb_frame.f_globals.get("__name__", "") if trace is not None else ""
-    return module in OURS or module.partition(".")[0] == "z3"
+    return module in ENGINE_MODULES or module.partition(".")[0] == "z3"
 
 
 def name_of(function: Callable[..., Any]) -> str:
@@ -375,7 +381,7 @@ def place_of(error: BaseException) -> str:
     trace = error.__traceback__
     while trace is not None:
         module = trace.tb_frame.f_globals.get("__name__", "")
-        if module not in OURS and module.partition(".")[0] != "z3":
+        if module not in ENGINE_MODULES and module.partition(".")[0] != "z3":
             code = trace.tb_frame.f_code
             place = f"{code.co_filename}:{trace.tb_lineno}: {code.co_name}"
         trace = trace.tb_next

@@ -28,6 +28,8 @@ from logproof.specs.language import SpecError
 
 ABSENT = object()
 """Stands for the element at a position where a container has none on the current path."""
+ROUND_NUMBER, YIELDED = range(2)
+"""The indexes in the result of `GeneratorExpression.one_round`."""
 
 
 @dataclass
@@ -43,9 +45,10 @@ class QuantifierRound:
     """For each loop that it has entered, a number that grows with the rounds, and how many faults there were before."""
 
     def precedes(self, condition: z3.BoolRef, place: list[Any]) -> z3.BoolRef:
-        """The formula that its element meets a condition, for values of its loops that come before those of a place."""
+        """The formula that an element of this run meets a condition, before the loops reach the values in `place`."""
         fresh = [(variable, z3.FreshInt("any")) for variable in self.bound]
         is_before: Any = truth(value=False)
+        # A lexicographic comparison, built from the innermost loop outwards.
         for (own, _), other in reversed(list(zip(self.loops, place, strict=False))):
             mine = z3.substitute(own, *fresh) if z3.is_expr(own) else own
             is_before = z3.Or(mine < other, z3.And(mine == other, is_before))
@@ -53,6 +56,7 @@ class QuantifierRound:
 
 
 _rounds: list[QuantifierRound] = []
+"""The runs that are in progress, the innermost last."""
 
 
 @lru_cache(maxsize=4096)
@@ -190,10 +194,14 @@ def quantify(paths: Paths, values: Any, *, every: bool) -> SymbolicBool:
         values = (value for value in values)
     expression = GeneratorExpression(paths, values)
     faults_before = len(paths.faults)
+    # Each run with the condition that its value decides the result: a false one for `all`, a true one for `any`.
     deciding = [
-        (outcome.returned[0], and_(*outcome.condition, not_(bool_term(value)) if every else bool_term(value)))
+        (
+            outcome.returned[ROUND_NUMBER],
+            and_(*outcome.condition, not_(bool_term(value)) if every else bool_term(value)),
+        )
         for outcome in expression.outcomes()
-        for value in outcome.returned[1]
+        for value in outcome.returned[YIELDED]
     ]
     paths.faults[faults_before:] = expression.faults(deciding)
     decides = [exists(expression.rounds[number].bound, condition) for number, condition in deciding]
@@ -212,7 +220,9 @@ def elements(paths: Paths, values: Any) -> list[tuple[z3.BoolRef, Any]]:
         values = (value for value in values)
     expression = GeneratorExpression(paths, values)
     faults_before = len(paths.faults)
-    guarded = [(and_(*outcome.condition), value) for outcome in expression.outcomes() for value in outcome.returned[1]]
+    guarded = [
+        (and_(*outcome.condition), value) for outcome in expression.outcomes() for value in outcome.returned[YIELDED]
+    ]
     if not any(iteration.bound for iteration in expression.rounds):
         return guarded
     del paths.faults[faults_before:]
@@ -230,12 +240,12 @@ class GeneratorExpression:
         outermost = names.pop(".0")
         self.outermost = outermost if isinstance(outermost, SymbolicIterator) else SymbolicIterator(tuple(outermost))
         cells = tuple(CellType(names[name]) for name in self.code.co_freevars)
-        self.function = FunctionType(self.code, generator.gi_frame.f_globals, self.code.co_name, None, cells)
+        self.function = FunctionType(self.code, generator.gi_frame.f_globals, self.code.co_name, closure=cells)
         self.rounds: list[QuantifierRound] = []
         self.writes = False
 
     def one_round(self) -> tuple[int, tuple[Any, ...]]:
-        """Run it for one element. Returns the number of the run, and the yielded element, if there is one."""
+        """Run the expression for one element. Returns the number of the run, and the yielded element, if any."""
         number = len(self.rounds)
         self.rounds.append(QuantifierRound(self.paths, self.code, len(self.paths.faults)))
         _rounds.append(self.rounds[-1])
@@ -290,5 +300,6 @@ def negate(condition: z3.BoolRef) -> z3.BoolRef:
     """The negation of a condition. That of an existential quantifier is a universal one."""
     if z3.is_quantifier(condition) and condition.is_exists():
         names = [z3.FreshInt("any") for _ in range(condition.num_vars())]
+        # Z3 numbers the bound variables from the last to the first.
         return z3.ForAll(names, not_(z3.substitute_vars(condition.body(), *reversed(names))))
     return not_(condition)

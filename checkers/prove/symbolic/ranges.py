@@ -38,10 +38,10 @@ Bounds = Mapping[str, Any]
 def limits(declared: Any, scalar: Scalar, value: Any, bounds: Bounds) -> Iterator[z3.BoolRef]:
     """The conditions that a value is in the range of its type."""
     if isinstance(value, Column):
-        at = z3.Int("at!")
-        inside = list(limits(declared, scalar, value.at(at), bounds))
+        index = z3.Int("at!")
+        inside = list(limits(declared, scalar, value.at(index), bounds))
         if inside:
-            yield z3.ForAll([at], and_(*inside))
+            yield z3.ForAll([index], and_(*inside))
     elif isinstance(value, SymbolicSet):
         none = value.is_none()
         yield z3.Implies(none, not_(or_(*value.terms))) if scalar.optional else not_(none)
@@ -72,6 +72,7 @@ def highest(declared: Any, scalar: Scalar, bounds: Bounds) -> Any:
 
 
 def array_length(declared: Any, bounds: Bounds) -> Any:
+    """The declared length of an array, or 0 for the slots of a sequence or a bag, which declare none."""
     length = getattr(declared, "length", 0)
     return evaluate(length.count if isinstance(length, Id) else length, bounds)
 
@@ -109,6 +110,6 @@ def is_open(declared: Any, bounds: Bounds) -> bool:
 
 def record_in(declared: Any) -> type[Record] | None:
     """The record class of which a type consists, or None."""
-    named = {Nested: "record", Bag: "message", Array: "element", Seq: "element", SetOf: "element"}
-    inner = getattr(declared, named.get(type(declared), ""), declared)
+    attribute_by_type = {Nested: "record", Bag: "message", Array: "element", Seq: "element", SetOf: "element"}
+    inner = getattr(declared, attribute_by_type.get(type(declared), ""), declared)
     return inner if isinstance(inner, type) and issubclass(inner, Record) else None

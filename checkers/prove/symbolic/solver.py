@@ -34,6 +34,7 @@ def skolemize(formula: z3.BoolRef, constants: list[z3.ArithRef]) -> z3.BoolRef:
     if is_universal(formula):
         chosen = [z3.Int(f"some!{len(constants) + k}") for k in range(formula.num_vars())]
         constants += chosen
+        # Z3 numbers the bound variables from the last to the first.
         return skolemize(z3.substitute_vars(formula.body(), *reversed(chosen)), constants)
     if z3.is_and(formula):
         return z3.And(*(skolemize(child, constants) for child in formula.children()))

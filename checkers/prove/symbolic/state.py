@@ -25,7 +25,7 @@ from logproof.checkers.prove.symbolic.quantifiers import ABSENT, SymbolicIterato
 from logproof.checkers.prove.symbolic.terms import and_, not_, or_, simplify, truth
 from logproof.checkers.prove.symbolic.values import SymbolicBool, SymbolicInt, bool_term
 from logproof.specs.language import NONE, OutOfRange, SpecError
-from logproof.specs.language.fields import OF_MAYBE
+from logproof.specs.language.fields import MAYBE_ATTRIBUTES
 from logproof.specs.language.indexes import counts_from_end
 from logproof.specs.language.schema import Scalar, Shape, Struct, Vector
 
@@ -50,7 +50,7 @@ class Aggregate:
         container: Any = self
         sample = sample_of(self)
         length = length_of(self)
-        size = len(sample.items) - 1 if isinstance(sample, SymbolicSequence) else length
+        size = len(sample.items) - 1 if isinstance(sample, SymbolicSequence) else length  # without the blank slot
         return SymbolicIterator(range(size), pick=lambda index: container[index] if index < length else ABSENT)
 
     def has_elements(self) -> Any:
@@ -157,7 +157,7 @@ class SymbolicSequence(SymbolicRecord):
 
     def present(self) -> Iterator[tuple[z3.BoolRef, Any]]:
         """The element in each slot, with the condition that the slot is used."""
-        slots = self.values["items"].elements[:-1]
+        slots = self.values["items"].elements[:-1]  # the last slot is always blank
         return ((bool_term(self.count > k), read(slot)) for k, slot in enumerate(slots))
 
 
@@ -167,18 +167,18 @@ class SymbolicMaybe(SymbolicSequence):
     __slots__ = ()
 
     def __getattr__(self, name: str) -> Any:
-        return getattr(self[0], name) if is_of_content(self, name) else super().__getattr__(name)
+        return getattr(self[0], name) if is_field_in_maybe(self, name) else super().__getattr__(name)
 
     def __setattr__(self, name: str, value: Any) -> None:
-        if is_of_content(self, name):
+        if is_field_in_maybe(self, name):
             setattr(self[0], name, value)
         else:
             super().__setattr__(name, value)
 
 
-def is_of_content(holder: Any, name: str) -> bool:
+def is_field_in_maybe(holder: Any, name: str) -> bool:
     """Whether an attribute is a field of the record in a `Maybe`."""
-    return isinstance(holder, SymbolicMaybe) and name not in OF_MAYBE and not name.startswith("__")
+    return isinstance(holder, SymbolicMaybe) and name not in MAYBE_ATTRIBUTES and not name.startswith("__")
 
 
 class View(Aggregate):
@@ -193,12 +193,14 @@ class View(Aggregate):
         object.__setattr__(self, "_alternatives", tuple(flat))
 
     def __getattr__(self, name: str) -> Any:
-        if is_of_content(self._alternatives[0][1], name):
+        _, sample = self._alternatives[0]
+        if is_field_in_maybe(sample, name):
             return getattr(self[0], name)
         return merge_alternatives([(condition, getattr(record, name)) for condition, record in self._alternatives])
 
     def __setattr__(self, name: str, value: Any) -> None:
-        if is_of_content(self._alternatives[0][1], name):
+        _, sample = self._alternatives[0]
+        if is_field_in_maybe(sample, name):
             setattr(self[0], name, value)
             return
         copies = copy_value(value)
@@ -237,7 +239,10 @@ def length_of(items: Any) -> Any:
 
 def sample_of(value: Any) -> Any:
     """One of the alternatives of a view, which all have the same type. Any other value as it is."""
-    return value._alternatives[0][1] if isinstance(value, View) else value
+    if not isinstance(value, View):
+        return value
+    _, sample = value._alternatives[0]
+    return sample
 
 
 def clone(node: Any) -> Any:
@@ -351,7 +356,7 @@ def write(node: Any, value: Any, condition: z3.BoolRef | None = None) -> None:
             raise OutOfRange(f"{copies} is stored where a record or NONE belongs")
         slot, blank = node.values["items"].elements
         write(slot, copies if is_record else blank, condition)
-        write(node.values["count"], int(is_record), condition)
+        write(node.values["count"], 1 if is_record else 0, condition)
         return
     if isinstance(copies, MaybeValues) and not isinstance(node, SymbolicMaybe):
         check_index(0, copies[0])  # the count, so it is a fault if the record is absent
@@ -374,7 +379,7 @@ def copy_value(value: Any) -> Any:
         return [getattr(value, name) for name in value._table.columns]
     if isinstance(value, View):
         lists = [(condition, copy_value(record)) for condition, record in value._alternatives]
-        first = lists[0][1]
+        _, first = lists[0]
         return type(first)(
             merge_alternatives([(condition, values[k]) for condition, values in lists]) for k in range(len(first))
         )
@@ -383,9 +388,10 @@ def copy_value(value: Any) -> Any:
 
 def merge_alternatives(alternatives: Sequence[tuple[z3.BoolRef, Any]]) -> Any:
     """The value whose condition holds."""
-    if isinstance(alternatives[0][1], Aggregate):
+    _, first = alternatives[0]
+    if isinstance(first, Aggregate):
         return View(tuple(alternatives))
-    result = alternatives[-1][1]
+    _, result = alternatives[-1]
     for condition, value in reversed(alternatives[:-1]):
         result = if_then_else(condition, value, result)
     return result
@@ -397,6 +403,6 @@ def check_index(index: Any, length: Any) -> int | None:
         index = SymbolicInt(integer(index))
     if isinstance(index, SymbolicInt) and isinstance(z3.simplify(index.term), z3.IntNumRef | z3.BitVecNumRef):
         index = index.__index__()
-    if not (index >= 0) & (index < length):
+    if not ((index >= 0) & (index < length)):  # `and` would fork twice
         raise OutOfRange(f"index {index} is outside 0..{length - 1}")
     return None if isinstance(index, SymbolicInt) else int(index)

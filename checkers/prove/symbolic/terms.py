@@ -19,7 +19,7 @@ COMPARISONS = {
     ">": (z3.Z3_mk_gt, z3.Z3_mk_bvsgt),
     ">=": (z3.Z3_mk_ge, z3.Z3_mk_bvsge),
 }
-"""For integers, and for signed bit-vectors."""
+"""Z3's function for each operator: for integers, and for signed bit-vectors."""
 
 
 def identity(term: z3.ExprRef) -> int:
@@ -50,6 +50,7 @@ def _condition(make: Callable[..., Any], *arguments: object) -> z3.BoolRef:
 
 
 def _array(terms: Sequence[z3.ExprRef]) -> tuple[int, Any]:
+    """The two arguments by which the C interface takes terms: their number, and an array."""
     return len(terms), (z3.Ast * len(terms))(*[term.ast for term in terms])
 
 

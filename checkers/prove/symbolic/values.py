@@ -193,8 +193,9 @@ class SymbolicInt:
             return int(simple.as_long())
         if isinstance(simple, z3.BitVecNumRef):
             return int(simple.as_signed_long())
+        # A remainder is below its divisor. Z3 may give up on proving that, so the last value is taken without a query.
         divisor = self.term.arg(1) if z3.is_mod(self.term) else None
-        last = divisor.as_long() - 1 if isinstance(divisor, z3.IntNumRef) else None  # Z3 may give up on seeing that
+        last = divisor.as_long() - 1 if isinstance(divisor, z3.IntNumRef) else None
         for value in range(INDEX_MAX):
             if value == last or decide((self == value).term):
                 return value
@@ -258,6 +259,7 @@ class SymbolicSet:
         right = self.convert(other)
         if self.absent is None and right.absent is None:
             return self._each(right, and_)
+        # NONE has every bit, so it leaves the other set as it is.
         terms = (
             (or_(self.is_none(), a), or_(right.is_none(), b)) for a, b in zip(self.terms, right.terms, strict=True)
         )
