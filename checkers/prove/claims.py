@@ -91,15 +91,17 @@ def check_claim(claim: Claim) -> ClaimResult:
     path is possible.
     """
     if solver_with(claim.assumptions).check() != z3.sat:
-        return ClaimResult(claim.name, "unknown", 0, 0, "no numbers meet the assumptions")
+        return ClaimResult(claim.name, "unknown", obligations=0, paths=0, detail="no numbers meet the assumptions")
     paths = Paths((), claim.assumptions)
     try:
         goals = [(outcome.condition, claim_term(outcome.returned)) for outcome in paths.outcomes(claim.check)]
     except TooManyPaths as error:
-        return ClaimResult(claim.name, "unknown", 0, paths.paths_run, str(error))
+        return ClaimResult(claim.name, "unknown", obligations=0, paths=paths.paths_run, detail=str(error))
     goals += [((), fault.denial) for fault in paths.faults]
     if not goals:
-        return ClaimResult(claim.name, "unknown", 0, paths.paths_run, "the assumptions allow no path")
+        return ClaimResult(
+            claim.name, "unknown", obligations=0, paths=paths.paths_run, detail="the assumptions allow no path"
+        )
     for number, (condition, goal) in enumerate(goals):
         if z3.is_true(goal):
             continue  # the code has decided it on this path; other outcomes have paths of their own

@@ -84,4 +84,4 @@ def carry_out(proof: Proof, *, deep: bool) -> ProofResult:
         message = traceback.format_exception_only(error)[-1].strip()
         place = traceback.extract_tb(error.__traceback__)[-1]
         detail = f"the proof has failed with an error: {message} (at {place.filename}:{place.lineno}, in {place.name})"
-        return ProofResult("unknown", 0, 0, now() - started, (), detail)
+        return ProofResult("unknown", obligations=0, paths=0, seconds=now() - started, detail=detail)

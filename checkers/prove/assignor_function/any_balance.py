@@ -58,14 +58,14 @@ def progressions(period: int, start: Any, stop: Any, step: int) -> list[Progress
     result = []
     for index in range(period):
         first = start + index * step
-        distance = (zero + stop - first).term
+        distance = (zero + stop - first).term  # `zero` makes it symbolic even if both ends are ints
         length = z3.If(distance > 0, (distance + stride - 1) / stride, 0)  # Z3 rounds the quotient of ints down
         result.append(Progression(first, stride, SymbolicInt(length)))
     return result
 
 
 def kept_balances(group: Group, returned: Any, names: Collection[str]) -> dict[str, bool]:
-    """Whether a valid result keeps each of some balances that applies. They are stated in `promises`."""
+    """For each of the named balance rules of `promises` that applies, whether a valid result keeps it."""
     shares: dict[tuple[str, str], Any] = defaultdict(int)
     loads: dict[str, Any] = defaultdict(int)
     for member, pairs in returned.items():

@@ -17,6 +17,7 @@ from logproof.checkers.prove.symbolic.values import SymbolicInt
 from logproof.model.group.assignors.assignment import Group
 
 WITNESS: Final = "the partition"
+"""The name in Z3 of the witness: the arbitrary partition number that is followed."""
 PAIRS_MAX: Final = 64
 """The limit on the pairs of one member. Z3 must compare each with the witness."""
 

@@ -12,15 +12,15 @@ import ast
 from collections.abc import Iterator
 from typing import Final
 
-PURE: Final = frozenset({"len", "abs", "divmod", "range"})
-SIMPLE: Final = (
+PURE_FUNCTIONS: Final = frozenset({"len", "abs", "divmod", "range"})
+PURE_NODES: Final = (
     ast.Name, ast.Constant, ast.Attribute, ast.Subscript, ast.Tuple, ast.BinOp, ast.UnaryOp, ast.BoolOp, ast.IfExp,
     ast.Compare, ast.operator, ast.unaryop, ast.boolop, ast.cmpop, ast.expr_context,
 )  # fmt: skip
 
 
 def independent_ranges(function: ast.FunctionDef) -> set[int]:
-    """The lines with the `range` of such a loop, and with no other `range`."""
+    """The lines with the `range` of a loop that meets the three conditions, and with no other `range`."""
     result = write_only_result(function)
     if result is None:
         return set()
@@ -81,7 +81,7 @@ def added_to(result: str, node: ast.AST) -> ast.expr | None:
 def is_pure(expression: ast.expr) -> bool:
     """Whether an expression changes nothing."""
     return all(
-        ast.unparse(node.func) in PURE if isinstance(node, ast.Call) else isinstance(node, SIMPLE)
+        ast.unparse(node.func) in PURE_FUNCTIONS if isinstance(node, ast.Call) else isinstance(node, PURE_NODES)
         for node in ast.walk(expression)
     )
 

@@ -41,11 +41,11 @@ from logproof.model.group.assignors.assignment import Group
 from logproof.specs.language import SpecError
 
 SIZES: Final = ((2, (1,)), (2, (2,)), (2, (1, 1)), (3, (2,)), (3, (3, 3)), (4, (3, 3)))
-"""The members, and the partitions of each topic."""
+"""The groups to prove: the number of members, and the number of partitions of each topic."""
 SIZES_OF_ANY_PARTITIONS: Final = ((1, 1), (2, 1), (3, 1), (4, 1), (5, 1), (2, 2))
-"""The members and the topics."""
+"""The numbers of members and of topics."""
 PATHS: Final = 700
-"""For all sizes of one stage together."""
+"""The budget of paths for all sizes of one stage together."""
 INDEX_MAX: Final = 16
 """An unknown index has a path for each value. This many suffice to choose a member."""
 PARTITIONS_MAX: Final = 200_000
@@ -89,15 +89,17 @@ class FunctionProver:
         self._is_cooperative = is_cooperative
         self._attempt = ProofAttempt()
         self._open: list[str] = []
+        """The rules that are still to be proved. None is left once `ends` or `valid` has failed."""
         self._paths_left = 0
         self._file, self._tree = source_of(plain.function)
 
     def prove(self, rules: Sequence[str], factor: int = 1) -> ProofAttempt:
         """Try larger and larger sizes, within `factor` times the usual number of paths."""
         self._open = list(rules)
+        # Each stage, by how its note begins if it gives up.
         stages = {
             "Z3 stops": self._prove_sizes,
-            "The proof for any number of partitions stops": self._prove_any,
+            "The proof for any number of partitions stops": self._prove_any_validity,
             "The proof of balance for any number of partitions stops": self._prove_any_balance,
         }
         with (
@@ -125,7 +127,7 @@ class FunctionProver:
             size = f"{members} x {'+'.join(map(str, partitions))}"
             self._prove_size(size, UnknownGroup(members, partitions, FormerOwners.ANY), (), self._check_rules)
 
-    def _prove_any(self) -> None:
+    def _prove_any_validity(self) -> None:
         function = self._plain.function
         if not isinstance(function, FunctionType) or self._plain.takes_racks or "valid" not in self._open:
             return
@@ -156,7 +158,8 @@ class FunctionProver:
         function = self._plain.function
         assert isinstance(function, FunctionType)
         lines: set[int] = set()
-        for node in ast.walk(self._tree or ast.Pass()):
+        nodes = () if self._tree is None else ast.walk(self._tree)
+        for node in nodes:
             if isinstance(node, ast.FunctionDef) and node.lineno == function.__code__.co_firstlineno:
                 lines = independent_ranges(node)
         copy = PlainFunction(with_ranges(function, lines, stand_in))
@@ -169,7 +172,7 @@ class FunctionProver:
         return call
 
     def _prove_any_size(self, members: int, topics: int, check: Callable[[Group], dict[str, bool]]) -> None:
-        unknown = UnknownGroup(members, (0,) * topics, FormerOwners.ANY)
+        unknown = UnknownGroup(members, (0,) * topics, FormerOwners.ANY)  # `group_of` replaces the zeros
         self._prove_size(name_of_any_size(members, topics), unknown, numbers("partitions of t", topics), check)
 
     def _check_rules(self, group: Group) -> dict[str, bool]:
@@ -188,7 +191,7 @@ class FunctionProver:
     ) -> None:
         if "valid" not in self._open:
             return
-        fields_read = self._plain.fields_read - {"generation"}
+        fields_read = self._plain.fields_read - {"generation"}  # generations are always unknown
         unknown = replace(unknown, instances="instance_id" in fields_read, racks="rack" in fields_read)
         assumptions = assumptions_of(unknown, counts)
         make_group = partial(group_of, unknown, counts)
@@ -229,6 +232,7 @@ class FunctionProver:
         return kept
 
     def _suspect(self, make_group: Callable[[], Group], facts: list[z3.BoolRef], counts: Sequence[SymbolicInt]) -> None:
+        """Add a group that meets the facts to the suspects, with small topics if possible."""
         for limit in (8, 1000, PARTITIONS_MAX):
             solver = solver_with([*facts, *(count.term <= limit for count in counts)])
             if solver.check() == z3.sat:
@@ -270,7 +274,9 @@ def describe_stop(error: BaseException) -> str:
 def source_of(function: Callable[..., object]) -> tuple[str, ast.Module | None]:
     """The file of a function, and its syntax if that can be read."""
     try:
-        return inspect.getfile(function), ast.parse("".join(inspect.findsource(function)[0]))
+        file = inspect.getfile(function)
+        lines, _ = inspect.findsource(function)
+        return file, ast.parse("".join(lines))
     except (OSError, TypeError, SyntaxError):
         return "", None
 

@@ -83,7 +83,7 @@ def named_by(function: FunctionType) -> Iterator[object]:
     names = [name for code in with_nested(function.__code__) for name in code.co_names]
     values = [function.__globals__.get(name, sys.modules.get(name)) for name in names]
     modules = set()
-    for value in values:
+    for value in values:  # the list grows by the attributes of each module
         yield value
         if isinstance(value, ModuleType) and not is_standard(value.__name__) and value not in modules:
             modules.add(value)

@@ -79,9 +79,11 @@ def k_induction(
         unrolling = Unrolling(instance, properties, numbers)
         fault = unrolling.initial_fault()
     except TooManyPaths as error:
-        return BoundedResult(Unknown(str(error)), -1, None, 0)
+        return BoundedResult(Unknown(str(error)), steps=-1, k=None, paths=0)
     if fault is not None:
-        return BoundedResult(Unknown(f"an initial state may meet a fault: {fault}"), -1, None, unrolling.paths)
+        return BoundedResult(
+            Unknown(f"an initial state may meet a fault: {fault}"), steps=-1, k=None, paths=unrolling.paths
+        )
     return search(unrolling, steps_max, progress)
 
 
@@ -94,6 +96,7 @@ def search(unrolling: Unrolling, steps_max: int, progress: Callable[[int], None]
     for number in range(steps_max + 1):
         if number > 0:
             reached.add(unrolling.step(number - 1))
+        # A bad step from the last state would make a trace that is longer than `steps_max`.
         parts = (unrolling.holds,) if number == steps_max else (unrolling.holds, unrolling.steps_are_good)
         for part in parts:
             result = reached.check(z3.Not(unrolling.at(number, part)))
@@ -109,7 +112,7 @@ def search(unrolling: Unrolling, steps_max: int, progress: Callable[[int], None]
             vacuous = vacuity(unrolling, steps_max)
             if vacuous is not None:
                 return BoundedResult(Unknown(vacuous), steps_max, None, unrolling.paths)
-            return BoundedResult(Holds(), number, number + 1, unrolling.paths)
+            return BoundedResult(Holds(), steps=number, k=number + 1, paths=unrolling.paths)
     reason = f"no trace of up to {quantity(steps_max, 'step')} breaks it; longer ones were not searched"
     return BoundedResult(Unknown(reason), steps_max, None, unrolling.paths)
 
@@ -123,6 +126,7 @@ def vacuity(unrolling: Unrolling, steps_max: int) -> str | None:
         if number > 0:
             query.add(unrolling.step(number - 1))
         missing = {name: term for name, term in missing.items() if query.check(unrolling.at(number, term)) != z3.sat}
+    # CHANGE is named only if nothing more specific is missing.
     names = [name for name in missing if name != CHANGE] or list(missing)
     return f"vacuous: no trace of up to {quantity(steps_max, 'step')} has {', '.join(names)}" if missing else None
 
@@ -171,8 +175,8 @@ class Unrolling:
         for fault in start.faults:
             if query.check(z3.Not(fault.denial)) != z3.unsat:
                 return fault.message
-        inside = query.check(start.accepted, z3.Not(self.symbolic.ranges(self.state, start.values)))
-        return None if inside == z3.unsat else "a field is outside its range"
+        can_leave_range = query.check(start.accepted, z3.Not(self.symbolic.ranges(self.state, start.values)))
+        return None if can_leave_range == z3.unsat else "a field is outside its range"
 
     def initial(self) -> list[z3.BoolRef]:
         """The condition that the first state is initial."""
@@ -190,7 +194,7 @@ class Unrolling:
             renamed_parameters = [
                 (old, z3.Const(f"{old}@{number}", old.sort()))
                 for _, value in step.parameters
-                for old, _ in matching_terms(value, value)
+                for old, _ in matching_terms(value, value)  # each term of the value
             ]
             inside = self.symbolic.ranges(self.state, step.after)
             alternatives.append(
@@ -199,7 +203,7 @@ class Unrolling:
         return z3.And(*self.state_after(number + 1).in_range, z3.Or(*alternatives))
 
     def follows(self, inductive: z3.Solver, number: int) -> bool:
-        """Add one more good state, and say whether the next state, unlike all before, is good, too."""
+        """Add one more good state, and say whether a next state that differs from all before must be good, too."""
         inductive.add(self.at(number, self.holds), self.at(number, self.steps_are_good), self.step(number))
         inductive.add(*(self.differ(earlier, number + 1) for earlier in range(number + 1)))
         is_good = z3.And(self.at(number + 1, self.holds), self.at(number + 1, self.steps_are_good))
@@ -261,11 +265,11 @@ class Unrolling:
                     return Violated(invariant.__name__, trace, predicate.failing(last))
             except FAULT_ERRORS as error:
                 return verdict_on_fault(error, trace, invariant.__name__)
-        candidates = ((action, binding) for action in self.instance.actions for binding in action.bindings())
-        violation = next(filter(None, (self.broken_step(trace, last, *candidate) for candidate in candidates)), None)
-        if violation is None:
-            raise Disagreement(f"all properties hold in plain Python: {last}")
-        return violation
+        for action in self.instance.actions:
+            for binding in action.bindings():
+                if violation := self.broken_step(trace, last, action, binding):
+                    return violation
+        raise Disagreement(f"all properties hold in plain Python: {last}")
 
     def broken_step(
         self, trace: Trace, before: Record, action: BoundAction, binding: tuple[int, ...]

@@ -98,7 +98,7 @@ def find_counterexample(
     constants: list[z3.ArithRef] = []
     goal = skolemize(obligation.goal, constants)
     known = (*obligation.known, *conjuncts.values())
-    sizes = SIZES if symbolic.opened else SIZES[:1]
+    sizes = SIZES if symbolic.opened else SIZES[:1]  # without unbounded bounds, one query is enough
     for size in sizes:
         query = solver(RLIMIT, symbolic.numbers)
         values = [*constants, *(z3.IntVal(value) for value in range(size + 2))]
@@ -133,7 +133,7 @@ def replay_model(
     try:
         after = instance.fire(before, action, binding)
     except FAULT_ERRORS as error:
-        return CounterexampleToInduction(instance, obligation.name, before, step, None, message_of(error))
+        return CounterexampleToInduction(instance, obligation.name, before, step, fault=message_of(error))
     if after is None or not is_broken(instance, obligation, before, after):
         raise Disagreement(f"{step} does not break {obligation.name} in plain Python: {before}")
     return CounterexampleToInduction(instance, obligation.name, before, step, after)
@@ -178,7 +178,7 @@ def first_broken_initial_state(instance: Instance, obligation: Obligation) -> Co
         except FAULT_ERRORS as error:
             if obligation.predicate is None:
                 step = instance.step(instance.initial, binding)
-                return CounterexampleToInduction(instance, obligation.name, state, step, None, message_of(error))
+                return CounterexampleToInduction(instance, obligation.name, state, step, fault=message_of(error))
             continue
         if obligation.predicate is not None and not is_met(instance, obligation.predicate, state):
             return CounterexampleToInduction(instance, obligation.name, state)

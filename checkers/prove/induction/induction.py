@@ -113,8 +113,9 @@ class Induction:
         self.state = self.symbolic.state()
 
         self.conjuncts: dict[Predicate, z3.BoolRef] = {}
-        self._shared: tuple[object, Hypotheses] | None = None
-        """What the last obligation knew, and the hypotheses of first attempts that know the same."""
+        self._hypotheses: Hypotheses | None = None
+        """The hypotheses of the last first attempt. They are reused while obligations know `_last_known`."""
+        self._last_known: tuple[z3.BoolRef, ...] = ()
         self.too_many_paths: TooManyPaths | None = None
         """The error if the conjuncts have too many paths."""
         try:
@@ -212,7 +213,7 @@ class Induction:
         """
         if obligation.section != INITIAL and obligation.predicate is not None:
             assumed = self.conjuncts.get(obligation.predicate)
-            if assumed is not None and obligation.goal.eq(assumed):
+            if assumed is not None and obligation.goal.eq(assumed):  # the goal is itself a hypothesis
                 return None
         result, reason = self.run_solver(obligation)
         if result == z3.unsat:
@@ -240,17 +241,17 @@ class Induction:
         numbers = self.invariant.numbers
         if obligation.section == INITIAL:
             return check_entailment(obligation.known, obligation.goal, self.rlimit, numbers)
-        if self._shared is None or self._shared[0] is not obligation.known:
+        if self._hypotheses is None or self._last_known is not obligation.known:
             short = (term for predicate, term in self.conjuncts.items() if predicate in self.short_conjuncts)
             rlimit = min(RLIMIT_FEW_HYPOTHESES, self.rlimit)
-            self._shared = obligation.known, Hypotheses((*obligation.known, *short), rlimit, numbers)
+            self._hypotheses = Hypotheses((*obligation.known, *short), rlimit, numbers)
+            self._last_known = obligation.known
         own = (
             conjunct
             for predicate, conjunct in self.conjuncts.items()
             if predicate is obligation.predicate and predicate not in self.short_conjuncts
         )
-        _, hypotheses = self._shared
-        if hypotheses.entail(obligation.goal, *own):
+        if self._hypotheses.entail(obligation.goal, *own):
             return z3.unsat, ""
         return check_entailment((*obligation.known, *self.conjuncts.values()), obligation.goal, self.rlimit, numbers)
 

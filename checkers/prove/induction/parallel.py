@@ -20,6 +20,7 @@ from logproof.checkers.results.verdict import VerdictName, worst
 
 WORKERS_MAX = 2
 SHARES = 2
+"""The number of fresh processes to which the sections are dealt in turn."""
 _is_alone = ContextVar("is_alone", default=False)
 Build = Callable[[], Invariant]
 """Builds an invariant. It must be a function of a module, or a partial of one, so that other processes can import

@@ -28,13 +28,14 @@ Share = Callable[[Any, Any, Any], tuple[Any, Any]]
 Turn = Callable[[Any, Any, Any], Any]
 Ranges = Callable[[Sequence[Member], Any], Sequence[tuple[Member, Any, Any]]]
 
-FEW = 4
+FEW_MEMBERS = 4
 """The number of members of the groups that are run as a whole."""
 
 
 # ------------------------------------------------------------------------------------ range, for any number of members
 
 DIVISOR, QUOTIENT, REMAINDER = z3.Ints("members quota longer")
+"""The number of members, the partitions that each gets at least, and how many members get one more."""
 WHOLE = QUOTIENT * DIVISOR + REMAINDER
 """The number to divide, written as its quotient and remainder, so that Z3 need not divide by an unknown number."""
 IN_RANGE = (DIVISOR >= 1, QUOTIENT >= 0, REMAINDER >= 0, REMAINDER < DIVISOR)
@@ -57,6 +58,7 @@ def range_for_any_size(share: Share) -> dict[str, Claim]:
     members = SymbolicInt(DIVISOR)
     partitions = SymbolicInt(WHOLE)
     quota = SymbolicInt(QUOTIENT)
+    zero = SymbolicInt(z3.IntVal(0))
     here, there, partition = (SymbolicInt(term) for term in z3.Ints("here there partition"))
     inside = (*DIVIDED, here.term >= 0, here.term < DIVISOR)
     apart = (*inside, there.term > here.term, there.term < DIVISOR)
@@ -66,10 +68,15 @@ def range_for_any_size(share: Share) -> dict[str, Claim]:
         return first + count
 
     def begin(position: SymbolicInt) -> Any:
-        return share(members, partitions, position)[0]
+        first, _ = share(members, partitions, position)
+        return first
+
+    def length(position: SymbolicInt) -> Any:
+        _, count = share(members, partitions, position)
+        return count
 
     def quota_or_one_more() -> SymbolicBool:
-        count = share(members, partitions, here)[1]
+        count = length(here)
         return any_of([count == quota, count == quota + 1])
 
     def two_owners() -> SymbolicBool:
@@ -79,11 +86,7 @@ def range_for_any_size(share: Share) -> dict[str, Claim]:
     followed = (*inside, here.term + 1 < DIVISOR)
     claims = (
         Claim("quotient and remainder give back the number", division_gives_back, IN_RANGE),
-        Claim(
-            "the range of the first member begins with partition 0",
-            lambda: begin(SymbolicInt(z3.IntVal(0))) == 0,
-            DIVIDED,
-        ),
+        Claim("the range of the first member begins with partition 0", lambda: begin(zero) == 0, DIVIDED),
         Claim("no range begins before partition 0", lambda: begin(here) >= 0, inside),
         Claim("each range begins where the one before it ends", lambda: begin(here + 1) == end(here), followed),
         Claim("the last range ends with the last partition", lambda: end(here) == partitions, last),
@@ -122,13 +125,13 @@ def round_robin_for_any_size(turn: Turn) -> dict[str, Claim]:
     One more partition preserves this.
     """
     members = SymbolicInt(DIVISOR)
-    turns = SymbolicInt(REMAINDER)
+    next_position = SymbolicInt(REMAINDER)
     zero = SymbolicInt(z3.IntVal(0))
     position = z3.Int("position")
     inside = (*IN_RANGE, position >= 0, position < DIVISOR)
 
     def next_owner() -> Any:
-        return turn(turns, members, Everyone())
+        return turn(next_position, members, Everyone())
 
     def load_follows() -> SymbolicBool:
         gain = z3.If((next_owner() == SymbolicInt(position)).term, 1, 0)
@@ -144,7 +147,7 @@ def round_robin_for_any_size(turn: Turn) -> dict[str, Claim]:
             lambda: turn(members, members, Everyone()) == 0,
             IN_RANGE,
         ),
-        Claim("every member takes its turn", lambda: next_owner() == turns, IN_RANGE),
+        Claim("every member takes its turn", lambda: next_owner() == next_position, IN_RANGE),
         Claim("members before the next one have one partition more than the quota", load_follows, inside),
     )
     return {claim.name: claim for claim in claims}
@@ -163,14 +166,14 @@ def turn_after_next(start: Any, members: Any, subscribed: Any) -> Any:
 # ---------------------------------------------------------------- few members, any subscriptions, any order, any sizes
 
 
-class Wishes:
+class UnknownSubscriptions:
     """The topics of a member. It is unknown whether it subscribes to them."""
 
-    def __init__(self, of: dict[str, SymbolicBool]) -> None:
-        self.of = of
+    def __init__(self, by_topic: dict[str, SymbolicBool]) -> None:
+        self.by_topic = by_topic
 
     def __contains__(self, topic: str) -> bool:
-        return bool(self.of[topic])
+        return bool(self.by_topic[topic])
 
 
 def symbolic_members(ids: Sequence[SymbolicInt], topics: Sequence[str]) -> list[Member]:
@@ -178,7 +181,7 @@ def symbolic_members(ids: Sequence[SymbolicInt], topics: Sequence[str]) -> list[
     return [
         Member(
             name,  # type: ignore[arg-type]
-            Wishes({topic: unknown_bool(f"member {number} wants {topic}") for topic in topics}),  # type: ignore[arg-type]
+            UnknownSubscriptions({topic: unknown_bool(f"member {number} wants {topic}") for topic in topics}),  # type: ignore[arg-type]
         )
         for number, name in enumerate(ids)
     ]
@@ -222,10 +225,9 @@ def topic_is_right(
 
 def same_ranges(ranges: Sequence[tuple[Member, Any, Any]], others: Sequence[tuple[Member, Any, Any]]) -> SymbolicBool:
     """Every member has the same range in both assignments."""
-    range_of = {id(member): (first, count) for member, first, count in others}
-    return all_of(
-        (first == range_of[id(member)][0]) & (count == range_of[id(member)][1]) for member, first, count in ranges
-    )
+    first_of = {id(member): first for member, first, _ in others}
+    count_of = {id(member): count for member, _, count in others}
+    return all_of((first == first_of[id(member)]) & (count == count_of[id(member)]) for member, first, count in ranges)
 
 
 def ranges_as_they_come(subscribers: Sequence[Member], partitions: Any) -> list[tuple[Member, Any, Any]]:
@@ -280,19 +282,21 @@ def round_robin_any_size(*, deep: bool) -> ProofResult:  # noqa: ARG001 - there 
 
 def range_few_members(*, deep: bool) -> ProofResult:
     """Run the proof that `PROOFS` describes. A deep run also has two topics at once."""
-    claims = [range_of_few_members(topic_ranges, FEW, ("a",))]
+    claims = [range_of_few_members(topic_ranges, FEW_MEMBERS, ("a",))]
     if deep:
-        claims.append(range_of_few_members(topic_ranges, FEW - 1, ("a", "b")))
-    return prove_claims(claims, [("ranges_as_they_come", range_of_few_members(ranges_as_they_come, FEW - 1, ("a",)))])
+        claims.append(range_of_few_members(topic_ranges, FEW_MEMBERS - 1, ("a", "b")))
+    return prove_claims(
+        claims, [("ranges_as_they_come", range_of_few_members(ranges_as_they_come, FEW_MEMBERS - 1, ("a",)))]
+    )
 
 
 def round_robin_few_members(*, deep: bool) -> ProofResult:
     """Run the proof that `PROOFS` describes. A deep run has two more members."""
     broken = [
-        ("turn_without_regard", round_robin_of_few_members(turn_without_regard, FEW)),
-        ("turn_after_next", round_robin_of_few_members(turn_after_next, FEW)),
+        ("turn_without_regard", round_robin_of_few_members(turn_without_regard, FEW_MEMBERS)),
+        ("turn_after_next", round_robin_of_few_members(turn_after_next, FEW_MEMBERS)),
     ]
-    return prove_claims([round_robin_of_few_members(next_turn, FEW + 2 if deep else FEW)], broken)
+    return prove_claims([round_robin_of_few_members(next_turn, FEW_MEMBERS + 2 if deep else FEW_MEMBERS)], broken)
 
 
 PROOFS = (
@@ -317,16 +321,16 @@ PROOFS = (
         ("ASSIGN-1", "ASSIGN-2", "ASSIGN-4"),
         "`topic_ranges`, for any subscriptions: each partition has one owner, and the order of the members does not "
         "matter.",
-        {"members": FEW, "partitions": "any", "topics": "any, each by itself"},
+        {"members": FEW_MEMBERS, "partitions": "any", "topics": "any, each by itself"},
         range_few_members,
-        bounds_deep={"topics": f"any, each by itself; and two together of {FEW - 1} members"},
+        bounds_deep={"topics": f"any, each by itself; and two together of {FEW_MEMBERS - 1} members"},
     ),
     Proof(
         "round_robin_any_subscriptions",
         ("ASSIGN-1",),
         "`next_turn`, for any subscriptions: the next partition goes to the next subscriber, and none is skipped.",
-        {"members": FEW, "partitions": "any", "topics": "any"},
+        {"members": FEW_MEMBERS, "partitions": "any", "topics": "any"},
         round_robin_few_members,
-        bounds_deep={"members": FEW + 2},
+        bounds_deep={"members": FEW_MEMBERS + 2},
     ),
 )

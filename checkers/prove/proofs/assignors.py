@@ -41,7 +41,7 @@ from logproof.model.group.assignors.assignment import Assignment, Group
 class Part:
     """Groups for which an assignor is proved, and the promises that it keeps for them.
 
-    Without names: all its promises.
+    An empty `promises` stands for all promises of the assignor.
     """
 
     groups: UnknownGroup
@@ -81,11 +81,11 @@ def broken_claim(bug: InjectedBug) -> Claim:
     former = FormerOwners.ONE if catalogue.CATALOGUE[bug.assignor].is_sticky else FormerOwners.NOTHING
     part = Part(UnknownGroup(2, bug.partitions, former), (bug.breaks,))
 
-    def says() -> bool:
+    def check() -> bool:
         with patch(bug.place, bug.instead):
             return keeps_promises(bug.assignor, part)
 
-    return Claim(f"{bug.breaks}, {part.groups}", says, part.groups.assumptions())
+    return Claim(f"{bug.breaks}, {part.groups}", check, part.groups.assumptions())
 
 
 def injected_bugs_of(name: str) -> list[InjectedBug]:
@@ -105,7 +105,7 @@ def prove_assignor(name: str, parts: Sequence[Part], more: Sequence[Part], *, de
     return prove_claims([part.claim(name) for part in parts], broken)
 
 
-NEAR = ("ASSIGN-1", "ASSIGN-2", "ASSIGN-4")
+STICKY_PROMISES_WITH_RACKS = ("ASSIGN-1", "ASSIGN-2", "ASSIGN-4")
 """The promises of the sticky assignor with racks. It moves partitions to members in the same rack, so it lacks
 ASSIGN-3."""
 
@@ -124,7 +124,7 @@ PARTS = {
             Part(UnknownGroup(4, (1, 1), FormerOwners.ONE)),
             Part(UnknownGroup(2, (1, 1), FormerOwners.ANY)),
             Part(UnknownGroup(3, (2,), FormerOwners.ORDERLY)),
-            Part(UnknownGroup(2, (2,), FormerOwners.ONE, racks=True), NEAR),
+            Part(UnknownGroup(2, (2,), FormerOwners.ONE, racks=True), STICKY_PROMISES_WITH_RACKS),
         ],
     ),
     "cooperative-sticky": (
@@ -171,6 +171,7 @@ def proof_of(name: str) -> Proof:
     promises = PROMISES[name]
     parts, more = PARTS.get(name) or usual_parts(name)
     guarantees = tuple(dict.fromkeys(label.partition(" ")[0] for label in promises))
+    # The docstring of a promise has its guarantee, a colon, and its statement.
     summaries = (str(promise.__doc__).partition(": ")[2].removesuffix(".") for promise in promises.values())
     statement = f"`{catalogue.ASSIGNORS[name].__name__}`: {'; '.join(summaries)}."
     run = partial(prove_assignor, name, parts, more)

@@ -82,6 +82,7 @@ def jitter_claim(with_jitter: WithJitter) -> Claim:
     def check() -> object:
         wait = with_jitter(interval, max_ms, draw)
         without_jitter = min(power, max_ms)
+        # From 4/5 to 6/5 of the interval, without fractions. The 1 makes up for rounding down.
         return all_of([wait <= max_ms, 5 * (wait + 1) > 4 * without_jitter, 5 * wait <= 6 * without_jitter])
 
     assumptions = assumption_terms(
@@ -121,13 +122,19 @@ class Moment:
         self.now = unknown("now")
         self.created = unknown("created")
         self.deadline = unknown("deadline")
+        """When the request times out, or when the backoff of a waiting batch ends."""
         self.linger, self.request, self.delivery = (unknown(f"{name}_ms") for name in ("linger", "request", "delivery"))
         self.end = self.created + self.delivery
 
     def assumptions(self) -> tuple[z3.BoolRef, ...]:
         """No setting is negative, and delivery.timeout.ms is large enough, as Kafka demands."""
-        is_valid = self.linger >= 0, self.request >= 1, self.delivery >= self.linger + self.request
-        return assumption_terms(*is_valid, self.created >= 0, self.now >= self.created)
+        return assumption_terms(
+            self.linger >= 0,
+            self.request >= 1,
+            self.delivery >= self.linger + self.request,
+            self.created >= 0,
+            self.now >= self.created,
+        )
 
     def producer(self) -> Producer:
         """The producer at this time."""
@@ -138,13 +145,11 @@ class Moment:
             delivery_timeout_ms=self.delivery,
         )
         producer = self.make(settings)
-        created = self.created
-        deadline = self.deadline
-        batch = ProducerBatch(0, created, 0, failures=1, retry_ms=deadline)
+        batch = ProducerBatch(partition=0, created_ms=self.created, limit_bytes=0, failures=1, retry_ms=self.deadline)
         if self.is_sent:
-            producer.requests[1] = SentRequest(batch, 0, deadline)
+            producer.requests[1] = SentRequest(batch, broker=0, deadline_ms=self.deadline)
         else:
-            producer.accumulator.queues[0].append(batch)
+            producer.accumulator.queues[batch.partition].append(batch)
         return producer
 
 
@@ -161,7 +166,7 @@ def outcome_claim(make: MakeProducer, *, is_sent: bool) -> Claim:
 
 
 def wake_up_claim(make: MakeProducer, *, is_sent: bool) -> Claim:
-    """Before that time, the producer asks to be polled no later than then."""
+    """Until delivery.timeout.ms are over, the producer asks to be polled no later than at their end."""
     moment = Moment(make, is_sent=is_sent)
 
     def check() -> object:

@@ -66,7 +66,7 @@ PROOFS = (
         "With five voters too, an epoch has one leader, the newest leader has every committed record, and no "
         "committed record is replaced.",
         {"voters": 5, "log_size": 1, "max_epoch": "any", "steps": "any"},
-        partial(prove_quorum, 5, 1, 1),
+        partial(prove_quorum, voters=5, log_size=1, log_size_deep=1),
         deep_only=True,
     ),
 )

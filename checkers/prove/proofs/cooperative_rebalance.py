@@ -41,7 +41,8 @@ def prove_handovers(*, deep: bool) -> ProofResult:
     build = partial(handover_invariant, FIXED, MEMBERS, PARTITIONS_DEEP if deep else PARTITIONS)
     tasks = [Task(build, section) for section in build().sections]
     controls = [
-        Task(partial(handover_invariant, name, 2, 1), section, (goal,)) for name, (section, goal) in BREAKS.items()
+        Task(partial(handover_invariant, name, members=2, partitions=1), section, (goal,))
+        for name, (section, goal) in BREAKS.items()
     ]
     summaries = run_sections([*tasks, *controls])
     control_results = tuple(

@@ -240,12 +240,17 @@ def prove_index_search(*, deep: bool) -> ProofResult:
             refuted = [obligation.claim for obligation in prove_search(steps).obligations if not obligation.is_proved]
             controls.append(NegativeControl(name, claim in refuted, claim))
     except Unproved as error:
-        return ProofResult("unknown", 0, 0, now() - started, (), str(error))
+        return ProofResult("unknown", obligations=0, paths=0, seconds=now() - started, detail=str(error))
     failures = [
         f"{obligation.claim}: {obligation.counterexample}" for obligation in obligations if not obligation.is_proved
     ]
     return ProofResult(
-        "violated" if failures else "holds", len(obligations), 1, now() - started, tuple(controls), "\n".join(failures)
+        "violated" if failures else "holds",
+        len(obligations),
+        paths=1,
+        seconds=now() - started,
+        controls=tuple(controls),
+        detail="\n".join(failures),
     )
 
 

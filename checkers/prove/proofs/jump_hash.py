@@ -158,9 +158,9 @@ def last_below_even_number(increasing: Any, buckets: Any) -> Any:
 
 def prove_jump(*, deep: bool) -> ProofResult:
     """Any number of buckets, and a limited number of jumps."""
-    claims = [jump_increases(), jumps_follow(3), moves_to_new_bucket(8 if deep else 5)]
+    claims = [jump_increases(), jumps_follow(count=3), moves_to_new_bucket(jumps=8 if deep else 5)]
     broken = [
-        ("two buckets are added at once", moves_to_new_bucket(3, last_below_even_number)),
+        ("two buckets are added at once", moves_to_new_bucket(jumps=3, below=last_below_even_number)),
         ("whole numbers are rounded", jump_increases(whole_numbers_stay=False)),
     ]
     return prove_claims(claims, broken)

@@ -42,7 +42,7 @@ def prove_owners(*, deep: bool) -> ProofResult:
     controls = []
     for ablation in ablations:
         section, goal = BREAKS[ablation]
-        controls.append(Task(partial(ownership_invariant, ablation, 2, 1), section, (goal,)))
+        controls.append(Task(partial(ownership_invariant, ablation, members=2, partitions=1), section, (goal,)))
     summaries = run_sections([*tasks, *controls])
     control_results = tuple(
         control_of(ablation, summary) for ablation, summary in zip(ablations, summaries[len(tasks) :], strict=True)

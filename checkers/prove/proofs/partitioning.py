@@ -28,12 +28,14 @@ from logproof.model.theory import consistent_hashing as hashing
 
 Scored = tuple[Any, Any]
 """A hash, and the node that it belongs to."""
+HASH, NODE = range(2)
+"""The indexes in a `Scored`."""
 Choice = Callable[[Scored, Scored], Scored]
 
 
 def same_score(left: Scored, right: Scored) -> SymbolicBool:
     """Whether two scores are equal."""
-    return all_of([left[0] == right[0], left[1] == right[1]])
+    return all_of([left[HASH] == right[HASH], left[NODE] == right[NODE]])
 
 
 def rendezvous_claims(choice: Choice) -> list[Claim]:
@@ -43,7 +45,7 @@ def rendezvous_claims(choice: Choice) -> list[Claim]:
     before, or the new node.
     """
     a, b, c = zip(numbers("hash", 3), numbers("node", 3), strict=True)
-    distinct = tuple(bool_term(x[1] != y[1]) for x, y in combinations((a, b, c), 2))
+    distinct = tuple(bool_term(x[NODE] != y[NODE]) for x, y in combinations((a, b, c), 2))
     return [
         Claim("selective", lambda: any_of([same_score(choice(a, b), a), same_score(choice(a, b), b)]), distinct),
         Claim("commutative", lambda: same_score(choice(a, b), choice(b, a)), distinct),
@@ -58,20 +60,21 @@ def rendezvous_moves(nodes: int) -> Claim:
     def check() -> object:
         before = hashing.rendezvous(scores[:-1])
         after = hashing.rendezvous(scores)
-        return after in (before, nodes) and all_of(scores[after][0] >= score for score, _ in scores)
+        return after in (before, nodes) and all_of(scores[after][HASH] >= score for score, _ in scores)
 
     return Claim(f"{nodes} nodes", check)
 
 
 def first_if_equal(left: Scored, right: Scored) -> Scored:
     """Broken: of two equal scores, the first one wins."""
-    return left if left[0] >= right[0] else right
+    return left if left[HASH] >= right[HASH] else right
 
 
 def prove_rendezvous(*, deep: bool) -> ProofResult:
     """The lemmas for any number of nodes, and the loop over the nodes for small numbers."""
-    claims = [*rendezvous_claims(hashing.higher_score), rendezvous_moves(5 if deep else 3)]
-    return prove_claims(claims, [("the node met first wins a tie", rendezvous_claims(first_if_equal)[1])])
+    claims = [*rendezvous_claims(hashing.higher_score), rendezvous_moves(nodes=5 if deep else 3)]
+    _, commutative, _ = rendezvous_claims(first_if_equal)
+    return prove_claims(claims, [("the node met first wins a tie", commutative)])
 
 
 # ---------------------------------------------------------------------------------------------------------------- rings
@@ -114,15 +117,18 @@ def ring_owner(points: int) -> Claim:
 
 def owner_by_remainder(ring: Any, key: Any) -> int:
     """Broken: the remainder of the key is the index of its point, as in a hash table."""
-    return int(ring[int(key % len(ring))][1])
+    _, node = ring[int(key % len(ring))]
+    return int(node)
 
 
 def prove_ring(*, deep: bool) -> ProofResult:
     """Small rings with any positions. The new node comes before or after all others at equal positions."""
-    points, new_points = (5, 2) if deep else (3, 1)
+    points = 5 if deep else 3
+    new_points = 2 if deep else 1
     claims = [ring_moves(points, new_points, hashing.owner_on_ring, newest) for newest in (points, -1)]
     claims.append(ring_owner(points))
-    return prove_claims(claims, [("the remainder decides", ring_moves(2, 1, owner_by_remainder, 2))])
+    broken = ring_moves(points=2, new_points=1, owner=owner_by_remainder, newest=2)
+    return prove_claims(claims, [("the remainder decides", broken)])
 
 
 # -------------------------------------------------------------------------------------------------------- bounded loads
@@ -142,6 +148,7 @@ def bounded_loads_step(
     loads = numbers("load", nodes)
     new_loads = numbers("grown", nodes + 1)
     capacity = SymbolicInt(z3.Int("capacity"))
+    new_node = nodes  # the old nodes have the numbers below
     probe_order = [(home + k) % (nodes + 1) for k in range(nodes + 1)]
     assumptions = (
         *between(0, [*loads, *new_loads], capacity),
@@ -151,16 +158,17 @@ def bounded_loads_step(
 
     def check() -> Any:
         placed: Callable[..., Any] = place or hashing.first_with_room
-        before = placed([node for node in probe_order if node != nodes], loads, capacity)
+        before = placed([node for node in probe_order if node != new_node], loads, capacity)
         after = placed(probe_order, new_loads, capacity)
         if only_to_new:
-            return after in (before, nodes)
-        first = [
+            return after in (before, new_node)
+        is_first_with_room = [
             loads[before] < capacity,
-            *(loads[node] >= capacity for node in probe_order[: probe_order.index(before)] if node != nodes),
+            *(loads[node] >= capacity for node in probe_order[: probe_order.index(before)] if node != new_node),
         ]
         kept = [
-            *first,
+            *is_first_with_room,
+            # The node that gets the key has one more.
             *(new_loads[number] + (number == after) <= loads[number] + (number == before) for number in range(nodes)),
         ]
         return probe_order.index(after) <= probe_order.index(before) and all_of(kept)
@@ -204,9 +212,9 @@ def prove_bounded_loads(*, deep: bool) -> ProofResult:
     """
     nodes = 6 if deep else 3
     claims = [bounded_loads_step(nodes, home) for home in range(nodes + 1)]
-    claims.append(bounded_loads_run(3, 3 if deep else 2))
-    last = bounded_loads_step(2, 0, lambda nodes, *rest: hashing.first_with_room(nodes[::-1], *rest))
-    to_new = bounded_loads_step(2, 0, only_to_new=True)
+    claims.append(bounded_loads_run(keys=3, nodes=3 if deep else 2))
+    last = bounded_loads_step(nodes=2, home=0, place=lambda nodes, *rest: hashing.first_with_room(nodes[::-1], *rest))
+    to_new = bounded_loads_step(nodes=2, home=0, only_to_new=True)
     return prove_claims(
         claims, [("the last node with room is taken", last), ("keys move only to the new node", to_new)]
     )
@@ -214,9 +222,8 @@ def prove_bounded_loads(*, deep: bool) -> ProofResult:
 
 # --------------------------------------------------------------------------------------------------------- sticky turns
 
-NOW = 0
-"""The current partition."""
-NEXT = 1
+CURRENT_PARTITION = 0
+NEXT_PARTITION = 1
 """The partition that is drawn next."""
 
 
@@ -230,9 +237,9 @@ def sticky_claims() -> list[Claim]:
     sizes = (*between(0, [turn], batch + batch - 1), *between(1, [size], largest), bool_term(batch >= 1))
 
     def append_record(may_switch: Any) -> tuple[bool, SymbolicBool]:
-        sticky: Any = StickyBytes(batch, NOW, turn)  # type: ignore[arg-type]
-        after = sticky.after_append(size, [NEXT], lambda: 0, may_switch=may_switch)
-        has_switched = after.partition == NEXT
+        sticky: Any = StickyBytes(batch, CURRENT_PARTITION, turn)  # type: ignore[arg-type]
+        after = sticky.after_append(size, [NEXT_PARTITION], lambda: 0, may_switch=may_switch)
+        has_switched = after.partition == NEXT_PARTITION
         return has_switched, all_of(
             [after.produced_bytes == (0 if has_switched else turn + size), after.batch_bytes == batch]
         )
@@ -257,11 +264,11 @@ def sticky_claims() -> list[Claim]:
     ]
 
 
-def with_switch_rule(over: Callable[..., Any], claim: Claim) -> Claim:
+def with_switch_rule(should_switch: Callable[..., Any], claim: Claim) -> Claim:
     """The claim with another function in place of `should_switch_partition`."""
 
     def check() -> object:
-        with patch("logproof.model.client.partitioner.should_switch_partition", over):
+        with patch("logproof.model.client.partitioner.should_switch_partition", should_switch):
             return claim.check()
 
     return replace(claim, check=check)
@@ -273,11 +280,12 @@ def switch_only_when_ready(turn_bytes: Any, batch_bytes: Any, *, may_switch: Any
 
 
 def prove_sticky_turns(*, deep: bool) -> ProofResult:
-    """Prove this for any sizes."""
+    """Prove the lengths of turns for any sizes of records and batches."""
     del deep
     claims = sticky_claims()
+    with_delay, _ = claims
     return prove_claims(
-        claims, [("the partitioner never switches", with_switch_rule(switch_only_when_ready, claims[0]))]
+        claims, [("the partitioner never switches", with_switch_rule(switch_only_when_ready, with_delay))]
     )
 
 

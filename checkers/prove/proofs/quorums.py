@@ -130,6 +130,7 @@ class Election:
         elected_by = (self.epoch, self.voter, self.quorum)
         self.elected_by = z3.Function("elected_by", *elected_by)
         self.elected_by_after = z3.Function("elected_by'", *elected_by)
+        # The variables of the quantifiers.
         self.voters = z3.Consts("v w", self.voter)
         self.candidates = z3.Consts("c d", self.voter)
         self.epochs = z3.Consts("e f", self.epoch)
@@ -148,7 +149,8 @@ class Election:
 
     def leaders_have_quorums(self, *, after: bool) -> z3.BoolRef:
         """A whole quorum has voted for each leader of an epoch."""
-        vote, leads = (self.vote_after, self.leads_after) if after else (self.vote, self.leads)
+        vote = self.vote_after if after else self.vote
+        leads = self.leads_after if after else self.leads
         elected_by = self.elected_by_after if after else self.elected_by
         v, _ = self.voters
         c, _ = self.candidates
@@ -262,23 +264,32 @@ def prove_queries(
     for broken, broken_queries in controls:
         sat = [name for name, result in run_solver(broken_queries) if result == z3.sat]
         control_results.append(NegativeControl(broken, bool(sat), ", ".join(sat)))
-    return ProofResult(verdict, len(results), 0, now() - started, tuple(control_results), "; ".join(failing))
+    return ProofResult(
+        verdict,
+        len(results),
+        paths=0,
+        seconds=now() - started,
+        controls=tuple(control_results),
+        detail="; ".join(failing),
+    )
 
 
 def prove_intersection(*, deep: bool) -> ProofResult:
     """Two majorities of the same cluster."""
     del deep
-    return prove_queries(intersection_queries(is_majority, 0), [("half is enough", intersection_queries(is_half, 0))])
+    return prove_queries(
+        intersection_queries(is_majority, added=0), [("half is enough", intersection_queries(is_half, added=0))]
+    )
 
 
 def prove_reconfiguration(*, deep: bool) -> ProofResult:
     """Majorities before and after one voter is added. Read backwards, this also covers removal."""
     del deep
     controls = [
-        ("two voters at a time", intersection_queries(is_majority, 2)),
-        ("half is enough", intersection_queries(is_half, 1)),
+        ("two voters at a time", intersection_queries(is_majority, added=2)),
+        ("half is enough", intersection_queries(is_half, added=1)),
     ]
-    return prove_queries(intersection_queries(is_majority, 1), controls)
+    return prove_queries(intersection_queries(is_majority, added=1), controls)
 
 
 def prove_election(*, deep: bool) -> ProofResult:

@@ -27,6 +27,7 @@ from logproof.model.controller.replica_placement import Rounds, StripedPlacer, U
 Racks = tuple[int, ...]
 """The number of brokers in each rack."""
 Index = Callable[[Any, Any, int, Any], Any]
+"""Like `replica_index`: takes a partition, the number of a replica (0 for the leader), the brokers and the rounds."""
 
 START, SHIFT, FIRST, PARTITION = (SymbolicInt(z3.Int(name)) for name in ("start", "shift", "first", "partition"))
 
@@ -85,7 +86,7 @@ def index_off_by_one(partition: Any, number: Any, brokers: int, rounds: Any) -> 
 
 def rounds_claim(brokers: int) -> Claim:
     """Complete lists of `place_in_rounds`, for any start and shift: no broker twice, and leaders are even."""
-    names = list(range(10, 10 + brokers))
+    names = list(range(10, 10 + brokers))  # so that an index can't pass for a broker id
 
     def check() -> bool:
         for first in range(2):
@@ -149,14 +150,16 @@ def partition_over_racks(racks: Racks) -> Claim:
 
 
 def all_over_racks(racks: Racks) -> Claim:
-    """Complete lists of `place_over_racks`: each as above, and leaders differ by one at most."""
+    """Complete lists of `place_over_racks`: each is spread over the racks, and leaders differ by one at most."""
     rack_of = racks_of(racks)
 
     def check() -> bool:
         rounds: Any = Rounds(START, SHIFT, 0)  # type: ignore[arg-type]
         if sorted(replica_placement.alternate_racks(rack_of)) != sorted(rack_of):
             return False
-        lists = replica_placement.place_over_racks(rack_of, len(rack_of) + 1, 2, rounds)
+        partitions = len(rack_of) + 1
+        replication_factor = 2
+        lists = replica_placement.place_over_racks(rack_of, partitions, replication_factor, rounds)
         are_spread = all(is_spread_over_racks(replicas, rack_of) for replicas in lists)
         return are_spread and differ_by_one_at_most(leaders_of(lists, list(rack_of)))
 
@@ -242,9 +245,10 @@ def prove_rounds(*, deep: bool) -> ProofResult:
     sizes: Sequence[int] = range(2, 17) if deep else range(2, 7)
     claims = [claim for size in sizes for claim in index_claims(size, replica_placement.replica_index)]
     claims += [rounds_claim(number) for number in range(2, 6 if deep else 4)]
+    no_broker_twice, _ = index_claims(brokers=3, index=index_off_by_one)
     controls = [
-        ("followers are counted from the leader on", index_claims(3, index_off_by_one)[0]),
-        ("so in the code", with_replacement("replica_index", index_off_by_one, rounds_claim(3))),
+        ("followers are counted from the leader on", no_broker_twice),
+        ("so in the code", with_replacement("replica_index", index_off_by_one, rounds_claim(brokers=3))),
     ]
     return prove_claims(claims, controls)
 
@@ -266,20 +270,22 @@ def prove_racks(*, deep: bool) -> ProofResult:
 def prove_striped(*, deep: bool) -> ProofResult:
     """Any draws, for some racks."""
     claims = [
-        striped_claim((2,), 3),
-        striped_claim((3,), 4),
-        striped_claim((1, 1), 3),
-        striped_claim((2, 1), 2, fenced=1),
-        striped_claim((2, 2), 2),
+        striped_claim(racks=(2,), partitions=3),
+        striped_claim(racks=(3,), partitions=4),
+        striped_claim(racks=(1, 1), partitions=3),
+        striped_claim(racks=(2, 1), partitions=2, fenced=1),
+        striped_claim(racks=(2, 2), partitions=2),
     ]
     if deep:
         claims += [
-            striped_claim((3,), 7),
-            striped_claim((2, 2), 5),
-            striped_claim((1, 1, 1), 4),
-            striped_claim((2, 2), 3, fenced=1),
+            striped_claim(racks=(3,), partitions=7),
+            striped_claim(racks=(2, 2), partitions=5),
+            striped_claim(racks=(1, 1, 1), partitions=4),
+            striped_claim(racks=(2, 2), partitions=3, fenced=1),
         ]
-    broken = with_replacement("StripedPlacer.followers", followers_from_any_rack, striped_claim((2, 2), 1))
+    broken = with_replacement(
+        "StripedPlacer.followers", followers_from_any_rack, striped_claim(racks=(2, 2), partitions=1)
+    )
     return prove_claims(claims, [("the leader's rack is not passed over", broken)])
 
 

@@ -29,6 +29,9 @@ from logproof.specs.replication.state import EPOCH, REPLICA, State
 
 UNBOUNDED = ("max_records", "max_leader_epoch")
 REPLICAS = 3
+ELECTION_LOG_SIZE = 3
+USUAL_CONTROL_COUNT = 3
+"""How many of `BROKEN_VARIANTS`, from the first on, are negative controls in a run that is not deep."""
 
 
 @action(leader=REPLICA, epoch=EPOCH)
@@ -91,7 +94,7 @@ def election_invariant(log_size: int) -> Invariant:
 
 def unnamed_leaders_invariant() -> Invariant:
     """One leader per epoch, for the spec without the check of the leader."""
-    return replace(election_invariant(1), instance=at(UNNAMED_LEADERS, replicas=2, log_size=1))
+    return replace(election_invariant(log_size=1), instance=at(UNNAMED_LEADERS, replicas=2, log_size=1))
 
 
 def replication_invariant(variant: str, replicas: int, log_size: int) -> Invariant:
@@ -123,8 +126,10 @@ BROKEN_VARIANTS = (
     BrokenVariant("unfenced_fetch", "follower_fetch", "records_have_writers"),
     BrokenVariant("unfenced_isr_expand", "leader_expand_isr", "members_reached_commits"),
     BrokenVariant("unfenced_truncation_lookup", "become_follower", "leaders_come_first"),
-    BrokenVariant("isr_join_at_lagging_high_watermark", "leader_expand_isr", "leader_completeness", 3),
-    BrokenVariant("unfenced_high_watermark_advance", "leader_advance_high_watermark", "members_reached_commits", 3),
+    BrokenVariant("isr_join_at_lagging_high_watermark", "leader_expand_isr", "leader_completeness", replicas=3),
+    BrokenVariant(
+        "unfenced_high_watermark_advance", "leader_advance_high_watermark", "members_reached_commits", replicas=3
+    ),
     BrokenVariant("truncate_to_own_high_watermark", "become_follower", "follower_prefix"),
     BrokenVariant("no_truncation_for_same_leader", "become_follower", "follower_prefix"),
     BrokenVariant("kip_101_lookup", "become_follower", "follower_prefix", log_size=2),
@@ -139,27 +144,25 @@ BROKEN_VARIANTS = (
 
 
 def prove_elections(*, deep: bool) -> ProofResult:
-    """Prove it with logs of three records. A deep run does the same."""
+    """Prove that an epoch has at most one leader. A deep run does the same."""
     del deep
     started = now()
-    invariant = election_invariant(3)
-    summaries = run_sections(
-        [
-            *(Task(partial(election_invariant, 3), section) for section in invariant.sections),
-            Task(unnamed_leaders_invariant, anyone_becomes_leader.__name__, ("replicas_obey_requests",)),
-        ]
-    )
-    controls = (control_of(anyone_becomes_leader.__name__, summaries.pop()),)
+    invariant = election_invariant(ELECTION_LOG_SIZE)
+    tasks = [Task(partial(election_invariant, ELECTION_LOG_SIZE), section) for section in invariant.sections]
+    control = Task(unnamed_leaders_invariant, anyone_becomes_leader.__name__, ("replicas_obey_requests",))
+    *summaries, control_summary = run_sections([*tasks, control])
+    controls = (control_of(anyone_becomes_leader.__name__, control_summary),)
     return summarise(summaries, controls, started)
 
 
 def prove_replication(log_size: int, *, deep: bool) -> ProofResult:
     """All sections. A deep run has all ablations and versions as negative controls."""
     started = now()
-    breaks = BROKEN_VARIANTS if deep else BROKEN_VARIANTS[:3]
+    breaks = BROKEN_VARIANTS if deep else BROKEN_VARIANTS[:USUAL_CONTROL_COUNT]
     build = partial(replication_invariant, FIXED, REPLICAS, log_size)
-    sections = sorted(build().sections, key=lambda name: name in (INITIAL, SAFETY))
-    tasks = [Task(build, section) for section in reversed(sections)]
+    actions = [section for section in build().sections if section not in (INITIAL, SAFETY)]
+    # Any order is sound. It decides which sections share a process, and Z3's effort depends on its earlier terms.
+    tasks = [Task(build, section) for section in (SAFETY, INITIAL, *reversed(actions))]
     summaries = run_sections([*tasks, *(control.task for control in breaks)])
     controls = tuple(
         control_of(control.variant, summary) for control, summary in zip(breaks, summaries[len(tasks) :], strict=True)
@@ -172,7 +175,7 @@ PROOFS = (
         "replication_elections",
         ("REP-7",),
         "No two replicas believe that they are the leader in the same epoch.",
-        {"replicas": REPLICAS, "log_size": 3, "max_records": "any", "max_leader_epoch": "any", "steps": "any"},
+        {"replicas": REPLICAS, "log_size": ELECTION_LOG_SIZE, **dict.fromkeys(UNBOUNDED, "any"), "steps": "any"},
         prove_elections,
     ),
     Proof(
@@ -181,7 +184,7 @@ PROOFS = (
         "Every record below a high watermark is on every member of the true ISR, if it has any, and stays there; if "
         "two logs have a record of the same epoch at an offset, they are equal up to it (the first half of LOG-3).",
         {"replicas": REPLICAS, "log_size": 1, "max_records": "any", "max_leader_epoch": "any", "steps": "any"},
-        partial(prove_replication, 1),
+        partial(prove_replication, log_size=1),
     ),
     Proof(
         "replication_log_of_3",
@@ -189,7 +192,7 @@ PROOFS = (
         "With logs of three records too, every record below a high watermark is on every member of the true ISR, if "
         "it has any, and stays there; two logs with a record of the same epoch at an offset are equal up to it.",
         {"replicas": REPLICAS, "log_size": 3, "max_records": "any", "max_leader_epoch": "any", "steps": "any"},
-        partial(prove_replication, 3),
+        partial(prove_replication, log_size=3),
         deep_only=True,
     ),
 )

@@ -27,9 +27,9 @@ from logproof.model.group.assignors.sticky_constrained import keep_limit
 Room = Callable[[Any, Any, Any], Any]
 
 QUOTA, LONGER, OWNED, SURE, OVER, TAKEN = (SymbolicInt(term) for term in z3.Ints("quota longer owned sure over taken"))
-"""SURE is the sum of min(owned, quota) over the members so far, OVER how many own more, and TAKEN how many kept one
-more."""
-KNOWN = tuple((number >= 0).term for number in (QUOTA, LONGER, OWNED, SURE, OVER, TAKEN))
+"""OWNED is how many partitions the next member owns. Of the members before it, SURE is the sum of min(owned, quota),
+OVER how many own more than the quota, and TAKEN how many have kept one more."""
+NONE_NEGATIVE = tuple((number >= 0).term for number in (QUOTA, LONGER, OWNED, SURE, OVER, TAKEN))
 
 
 def keeping_claims(room: Room) -> list[Claim]:
@@ -45,8 +45,12 @@ def keeping_claims(room: Room) -> list[Claim]:
 
     so_far = z3.If(LONGER.term < OVER.term, LONGER.term, OVER.term)
     return [
-        Claim("before the first member nothing is kept", lambda: min(LONGER, SymbolicInt(z3.IntVal(0))) == 0, KNOWN),
-        Claim("a member more keeps as much as may be", with_one_more, (*KNOWN, TAKEN.term == so_far)),
+        Claim(
+            "before the first member nothing is kept",
+            lambda: min(LONGER, SymbolicInt(z3.IntVal(0))) == 0,
+            NONE_NEGATIVE,
+        ),
+        Claim("a member more keeps as much as may be", with_one_more, (*NONE_NEGATIVE, TAKEN.term == so_far)),
     ]
 
 
@@ -66,8 +70,8 @@ def bound_claims() -> list[Claim]:
     so_far = (all_kept.term <= SURE.term + used.term, used.term <= OVER.term, used.term >= 0)
     in_the_end = (*so_far, used.term <= LONGER.term)
     return [
-        Claim("no assignment lets a member more keep more", with_one_more, (*KNOWN, *at_most, *so_far)),
-        Claim("so none keeps more", lambda: all_kept <= SURE + min(LONGER, OVER), (*KNOWN, *in_the_end)),
+        Claim("no assignment lets a member more keep more", with_one_more, (*NONE_NEGATIVE, *at_most, *so_far)),
+        Claim("so none keeps more", lambda: all_kept <= SURE + min(LONGER, OVER), (*NONE_NEGATIVE, *in_the_end)),
     ]
 
 
@@ -82,9 +86,12 @@ def room_for_all(owned: Any, quota: Any, longer_left: Any) -> Any:  # noqa: ARG0
 
 
 def prove_stickiness(*, deep: bool) -> ProofResult:
-    """Prove this for any number of members and partitions."""
+    """Prove that `keep_limit` keeps the most, for any number of members and partitions."""
     del deep
-    broken = [(room.__name__, keeping_claims(room)[1]) for room in (room_without_one_more, room_for_all)]
+    broken = []
+    for room in (room_without_one_more, room_for_all):
+        _, induction_step = keeping_claims(room)
+        broken.append((room.__name__, induction_step))
     return prove_claims([*keeping_claims(keep_limit), *bound_claims()], broken)
 
 

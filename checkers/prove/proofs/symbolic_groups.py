@@ -18,7 +18,7 @@ from typing import Any, Generic, TypeVar
 
 import z3
 
-from logproof.checkers.assignors.groups import LETTERS
+from logproof.checkers.assignors.groups import LETTERS, NO_OWNER
 from logproof.checkers.prove.claims import between, numbers, unknown_bool
 from logproof.checkers.prove.symbolic.values import SymbolicBool, SymbolicInt
 from logproof.model.group.assignors.assignment import Group, Member, Topic, TopicPartition
@@ -27,7 +27,8 @@ from logproof.model.group.assignors.ownership import NO_GENERATION
 T = TypeVar("T")
 
 RACKS = (("x",), ("y",), ("x", "y"))
-"""The possible racks of a partition's replicas: either one, or both. A member is in one rack or in none."""
+"""The possible racks of a partition's replicas: either one, or both."""
+MEMBER_RACKS = ("x", "y", None)
 
 
 class FormerOwners(Enum):
@@ -101,7 +102,7 @@ class UnknownGroup:
         if self.former is FormerOwners.NOTHING:
             return []
         if self.former is FormerOwners.ONE:
-            return list(between(-1, [owner(partition) for partition in everything], self.members - 1))
+            return list(between(NO_OWNER, [owner(partition) for partition in everything], self.members - 1))
         facts = [generation.term >= NO_GENERATION for generation in self.generations]
         if self.former is FormerOwners.ORDERLY:
             facts += [
@@ -132,17 +133,18 @@ class UnknownGroup:
         return tuple(RACKS[choose_below(f"racks of {topic}-{partition}", len(RACKS))] for partition in range(count))
 
     def _member(self, member: int, owner_of: Callable[[TopicPartition], int | None]) -> Member:
-        ownership_tests: dict[FormerOwners, Callable[[TopicPartition], bool]] = {
-            FormerOwners.NOTHING: lambda _: False,
-            FormerOwners.ONE: lambda partition: owner_of(partition) == member,
-        }
-        owned: Any = SymbolicSubset(
-            self.all_partitions, ownership_tests.get(self.former, lambda partition: bool(claim(member, partition)))
-        )
+        has_any_claims = self.former in (FormerOwners.ORDERLY, FormerOwners.ANY)
+
+        def is_owned(partition: TopicPartition) -> bool:
+            if has_any_claims:
+                return bool(claim(member, partition))
+            return self.former is FormerOwners.ONE and owner_of(partition) == member
+
+        owned: Any = SymbolicSubset(self.all_partitions, is_owned)
         subscriptions: Any = SymbolicSubset(self.topics, lambda topic: bool(self.wish(member, topic)))
-        generation: Any = 1 if self.former in ownership_tests else self.generations[member]
+        generation: Any = self.generations[member] if has_any_claims else 1
         instance = LETTERS[-1 - member] if self.instances and unknown_bool(f"{LETTERS[member]} is static") else None
-        rack = ("x", "y", None)[choose_below(f"rack of {LETTERS[member]}", 3)] if self.racks else None
+        rack = MEMBER_RACKS[choose_below(f"rack of {LETTERS[member]}", len(MEMBER_RACKS))] if self.racks else None
         return Member(LETTERS[member], subscriptions, owned, generation, instance, rack)
 
 
@@ -153,7 +155,7 @@ def claim(member: int, partition: TopicPartition) -> SymbolicBool:
 
 
 def owner(partition: TopicPartition) -> SymbolicInt:
-    """The former owner of a partition, or -1."""
+    """The former owner of a partition, or NO_OWNER."""
     return SymbolicInt(z3.Int(f"owner of {partition.topic}-{partition.partition}"))
 
 

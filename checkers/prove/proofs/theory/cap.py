@@ -21,7 +21,8 @@ from logproof.model.theory.cap import Replicas, Run, every_run, steps
 
 STATE = z3.DeclareSort("State")
 VALUE = z3.DeclareSort("Value")
-INITIAL, ONE, OTHER = VALUES = z3.Consts("initial one other", VALUE)
+VALUES = z3.Consts("initial one other", VALUE)
+INITIAL, ONE, OTHER = VALUES
 REFUSES = z3.Function("refuses", STATE, z3.BoolSort())
 """Whether the second replica refuses an operation, in the negative control in which it may."""
 UNKNOWN = Replicas(
@@ -70,10 +71,12 @@ def protocol_exists(operations: int, messages: int, *, may_refuse: bool = False)
 def prove_cap(*, deep: bool) -> ProofResult:
     """There is no protocol unless a message arrives between any two operations."""
     del deep
-    outdated = (demand for run in every_run((ONE, OTHER), OPERATIONS) for demand in is_outdated_at_most(run, 0))
+    outdated = (
+        demand for run in every_run((ONE, OTHER), OPERATIONS) for demand in is_outdated_at_most(run, messages=0)
+    )
     controls = [
-        ("messages that arrive", [protocol_exists(OPERATIONS, OPERATIONS - 1)]),
-        ("a side that may refuse", [protocol_exists(OPERATIONS, 0, may_refuse=True)]),
+        ("messages that arrive", [protocol_exists(OPERATIONS, messages=OPERATIONS - 1)]),
+        ("a side that may refuse", [protocol_exists(OPERATIONS, messages=0, may_refuse=True)]),
         ("responses that may be outdated", [("outdated", z3.And(z3.Distinct(*VALUES), *outdated))]),
     ]
     too_few = [

@@ -28,7 +28,7 @@ EVENT = z3.DeclareSort("Event")
 PROCESS = z3.DeclareSort("Process")
 HAPPENED = z3.Function("happened", EVENT, z3.BoolSort())
 """Whether an event is one of the run. The event that stands for "none" never is."""
-OF = z3.Function("process_of", EVENT, PROCESS)
+PROCESS_OF = z3.Function("process_of", EVENT, PROCESS)
 LATEST = z3.Function("latest", PROCESS, EVENT)
 """The latest event of a process, or the event "none"."""
 KNOWN = z3.Function("known", EVENT, EVENT, z3.BoolSort())
@@ -36,9 +36,11 @@ KNOWN = z3.Function("known", EVENT, EVENT, z3.BoolSort())
 VECTOR = z3.Function("vector", EVENT, PROCESS, z3.IntSort())
 LAMPORT = z3.Function("lamport", EVENT, z3.IntSort())
 NONE, NEW, SENDER = z3.Consts("none new sender", EVENT)
+"""No event; the event by which the run grows; and the one whose message that receives, or NONE."""
 HERE, ANY = z3.Consts("here any", PROCESS)
+"""The process of the new event, and an arbitrary one."""
 E, F = z3.Consts("e f", EVENT)
-PROCESSES = HERE, ANY, OF(E), OF(F)
+PROCESSES = HERE, ANY, PROCESS_OF(E), PROCESS_OF(F)
 Query = tuple[str, z3.BoolRef]
 
 
@@ -109,21 +111,21 @@ def term_of(rule: Callable[[int, int], int]) -> Callable[[z3.ArithRef, z3.ArithR
 def invariant(run: Clocks, e: z3.ExprRef, f: z3.ExprRef, q: z3.ExprRef) -> Iterator[Query]:
     """The conjuncts for any two events and any process."""
     knows = run.known(e, f)
-    own = run.vector(e, OF(e))
+    own = run.vector(e, PROCESS_OF(e))
     both = z3.And(run.happened(e), run.happened(f))
     yield "no event is none", z3.Not(run.happened(NONE))
     yield "none has seen nothing", z3.And(run.vector(NONE, q) == 0, run.lamport(NONE) == 0, z3.Not(run.known(e, NONE)))
     yield "an event knows itself", z3.Implies(run.happened(e), z3.And(own >= 1, run.lamport(e) >= 1, run.known(e, e)))
     yield (
         "the latest event of a process",
-        z3.Or(run.latest(q) == NONE, z3.And(run.happened(run.latest(q)), OF(run.latest(q)) == q)),
+        z3.Or(run.latest(q) == NONE, z3.And(run.happened(run.latest(q)), PROCESS_OF(run.latest(q)) == q)),
     )
-    yield "events of a process are in order", z3.Implies(run.happened(e), run.known(e, run.latest(OF(e))))
+    yield "events of a process are in order", z3.Implies(run.happened(e), run.known(e, run.latest(PROCESS_OF(e))))
     yield (
         "nobody counts further than the process itself",
         z3.Implies(run.happened(f), run.vector(f, q) <= run.vector(run.latest(q), q)),
     )
-    yield "known exactly if counted", z3.Implies(both, (own <= run.vector(f, OF(e))) == knows)
+    yield "known exactly if counted", z3.Implies(both, (own <= run.vector(f, PROCESS_OF(e))) == knows)
     yield "clocks only grow", z3.Implies(z3.And(both, knows), run.vector(e, q) <= run.vector(f, q))
     yield "no circle", z3.Implies(z3.And(both, knows, run.known(f, e)), e == f)
     yield "Lamport clocks grow", z3.Implies(z3.And(both, knows, e != f), run.lamport(e) < run.lamport(f))
@@ -143,18 +145,23 @@ def vector_order(run: Clocks) -> list[Query]:
     """
     both = z3.And(run.happened(E), run.happened(F))
     before = z3.And(run.known(E, F), E != F)
-    below = run.vector(E, OF(E)) <= run.vector(F, OF(E))
+    below = run.vector(E, PROCESS_OF(E)) <= run.vector(F, PROCESS_OF(E))
     return [
         ("a lower vector happened before", z3.And(both, E != F, below, z3.Not(before))),
         ("what happened before has no larger entry", z3.And(both, before, run.vector(E, ANY) > run.vector(F, ANY))),
-        ("what happened before differs", z3.And(both, before, run.vector(E, OF(F)) == run.vector(F, OF(F)))),
+        (
+            "what happened before differs",
+            z3.And(both, before, run.vector(E, PROCESS_OF(F)) == run.vector(F, PROCESS_OF(F))),
+        ),
     ]
 
 
 def clock_queries(entry: Entry = vector_entry, time: Callable[[int, int], int] = lamport_time) -> list[Query]:
     """The obligations: the first event, each conjunct after one more event, and the order that follows."""
     after = AfterNewEvent(entry, time)
-    is_next = z3.And(z3.Not(HAPPENED(NEW)), NEW != NONE, OF(NEW) == HERE, z3.Or(SENDER == NONE, HAPPENED(SENDER)))
+    is_next = z3.And(
+        z3.Not(HAPPENED(NEW)), NEW != NONE, PROCESS_OF(NEW) == HERE, z3.Or(SENDER == NONE, HAPPENED(SENDER))
+    )
     empty = [z3.Not(HAPPENED(e)) for e in (E, F, NONE)] + [LATEST(q) == NONE for q in PROCESSES]
     empty += [VECTOR(NONE, q) == 0 for q in PROCESSES] + [LAMPORT(NONE) == 0, z3.Not(KNOWN(E, NONE))]
     return [
