@@ -73,17 +73,17 @@ class Account:
     @cached_property
     def jumps(self) -> Sequence[Evidence]:
         """The jumps in the offsets of readers that are no finding."""
-        return self._of_all(offset_jump)
+        return self._find_in_all_parts(offset_jump)
 
     @cached_property
     def rewinds(self) -> Sequence[Evidence]:
         """Where a group went on below its commit."""
-        return self._of_all(repeats.offset_rewind)
+        return self._find_in_all_parts(repeats.offset_rewind)
 
     @cached_property
     def repeated_payloads(self) -> Sequence[Evidence]:
         """The payloads that are at several offsets."""
-        return self._of_all(repeats.repeated_payload)
+        return self._find_in_all_parts(repeats.repeated_payload)
 
     @cached_property
     def damage(self) -> Sequence[str]:
@@ -105,13 +105,14 @@ class Account:
     @cached_property
     def not_examined(self) -> tuple[NotExamined, ...]:
         """What the options allow the files to leave open."""
+        # The jumps of all parts are reported once, with the first part.
         return tuple(
             omission
             for number, fates in enumerate(self.parts)
-            for omission in limits.not_examined(fates, 0 if number else len(self.jumps))
+            for omission in limits.not_examined(fates, len(self.jumps) if number == 0 else 0)
         )
 
-    def _of_all(self, find: Callable[[Fates], Sequence[Evidence]]) -> Sequence[Evidence]:
+    def _find_in_all_parts(self, find: Callable[[Fates], Sequence[Evidence]]) -> Sequence[Evidence]:
         return chain_findings([(np.arange(len(result)), result.__getitem__) for result in map(find, self.parts)])
 
 
@@ -211,28 +212,26 @@ def offset_jump(fates: Fates) -> Findings:
     runs = fates.runs
     messages = fates.messages
     ledger = fates.ledger
-    is_open = ledger.logs_with(Offsets.EXACT)
+    may_lack_sends = ledger.logs_with(Offsets.EXACT)
     if not fates.settings.partial:
-        is_open[ledger.sends.log[ledger.sends.status != Status.FAILED]] = False
-    rows = np.flatnonzero(
-        runs.goes_forward & is_open[runs.log] & (runs.first_offset - 1 > np.roll(runs.last_offset, 1))
-    )
+        may_lack_sends[ledger.sends.log[ledger.sends.status != Status.FAILED]] = False
+    follows_gap = runs.first_offset - 1 > np.roll(runs.last_offset, 1)
+    rows = np.flatnonzero(runs.goes_forward & may_lack_sends[runs.log] & follows_gap)
     first = runs.last_offset[rows - 1] + 1
     last = runs.first_offset[rows] - 1
     low = runs.high[rows - 1]
     high = runs.low[rows]
     group = fates.group_of[runs.client[rows]]
-    is_reported = messages.is_void | (fates.is_passed & messages.is_acknowledged) if len(rows) else messages.is_void
-    kept = count_in(is_reported & ~messages.is_rival, low, high) <= last - first
+    is_reported = messages.is_void
+    if len(rows):  # `is_passed` is only computed if there is a jump
+        is_reported = is_reported | (fates.is_passed & messages.is_acknowledged)
+    has_unknown_offset = count_in(is_reported & ~messages.is_rival, low, high) <= last - first
     summarises = np.array([client.summarises for client in ledger.clients], bool)[runs.client[rows]]
-    kept &= ~summarises | (runs.end[rows - 1] != runs.begin[rows])
+    is_within_summary = summarises & (runs.end[rows - 1] == runs.begin[rows])
     shares = runs.shares[rows] | ~runs.keeps_assignment[rows]
-    kept &= ~shares | (fates.given_to_groups.count_between(group * fates.size + low, group * fates.size + high) == 0)
-    rows = rows[kept]
-    first = first[kept]
-    last = last[kept]
-    low = low[kept]
-    high = high[kept]
+    given_to_group = fates.given_to_groups.count_between(group * fates.size + low, group * fates.size + high)
+    kept = has_unknown_offset & ~is_within_summary & (~shares | (given_to_group == 0))
+    rows, first, last, low, high = (column[kept] for column in (rows, first, last, low, high))
 
     def show(number: int) -> Evidence:
         run = int(rows[number])

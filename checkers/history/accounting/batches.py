@@ -20,7 +20,7 @@ COPY, LOG, BASE, LAST, EPOCH, CRC, PRODUCER, PRODUCER_EPOCH, SEQUENCE, TIME, PLA
 """The columns of `Ledger.batches`. COPY tells the replicas apart. CRC is NONE if it can't be compared."""
 
 
-def _of_logs(ledger: Ledger) -> Ints:
+def _comparable_batches(ledger: Ledger) -> Ints:
     """The batches, but for those of topics that were created again."""
     recreated = [log.part_of for log in ledger.logs if log.offsets is Offsets.RESTARTED]
     rows: Ints = ledger.batches[~np.isin(ledger.batches[:, LOG], np.array(recreated, np.int64))]
@@ -32,18 +32,21 @@ def _differences(ledger: Ledger) -> tuple[Ints, Ints, Bools]:
 
     A replica may have a tail of an older epoch, which it will truncate. It is no tail if the replicas agree behind it.
     """
-    rows = _of_logs(ledger)
+    rows = _comparable_batches(ledger)
     rows = rows[np.lexsort((rows[:, EPOCH], rows[:, BASE], rows[:, LOG]))]
     one = rows[:-1]
     other = rows[1:]
     overlaps = (one[:, LOG] == other[:, LOG]) & (one[:, LAST] >= other[:, BASE]) & (one[:, COPY] != other[:, COPY])
     has_crcs = (one[:, CRC] != NONE) & (other[:, CRC] != NONE)
-    is_same = (one[:, BASE:CRC] == other[:, BASE:CRC]).all(axis=1) & ((one[:, CRC] == other[:, CRC]) | ~has_crcs)
+    header = [BASE, LAST, EPOCH]
+    is_same = (one[:, header] == other[:, header]).all(axis=1) & ((one[:, CRC] == other[:, CRC]) | ~has_crcs)
     agreed = one[overlaps & is_same]
     last_agreed = last_in_groups(agreed[:, LOG], len(ledger.logs), agreed[:, BASE], NONE)
     one = one[overlaps & ~is_same]
     other = other[overlaps & ~is_same]
-    copies = np.bincount(np.unique(rows[:, : LOG + 1], axis=0)[:, LOG], minlength=len(ledger.logs))
+    _, log_of_copy = np.unique(rows[:, [COPY, LOG]], axis=0).T
+    copies = np.bincount(log_of_copy, minlength=len(ledger.logs))
+    # With more than two replicas, those that agree later may not be the two that differ here.
     has_met_again = (one[:, BASE] < last_agreed[one[:, LOG]]) & (copies[one[:, LOG]] == 2)
     return one, other, (one[:, EPOCH] == other[:, EPOCH]) | has_met_again
 
@@ -56,7 +59,7 @@ def divergent_leaders(ledger: Ledger) -> Findings:
         pair = np.stack((one[row], other[row]))
         return {
             "key": ledger.logs[pair[0, LOG]].name,
-            "offset": int(pair[1, BASE]),
+            "offset": int(other[row, BASE]),
             "leader_epochs": pair[:, EPOCH].tolist(),
             "checksums": pair[:, CRC].tolist(),
             "places": [*map(ledger.locate, pair[:, PLACE])],
@@ -79,7 +82,7 @@ def undecided_differences(ledger: Ledger) -> Iterator[NotExamined]:
 
 def sequence_repeated(ledger: Ledger) -> Findings:
     """The batches whose sequence or epoch goes back. A producer that was forgotten begins at 0."""
-    rows = _of_logs(ledger)
+    rows = _comparable_batches(ledger)
     is_internal = np.array([log.topic.startswith("__") for log in ledger.logs], bool)  # coordinators always send 0
     rows = rows[(rows[:, PRODUCER] >= 0) & (rows[:, SEQUENCE] >= 0) & ~is_internal[rows[:, LOG]]]
     writer_columns = [PRODUCER, LOG, COPY]

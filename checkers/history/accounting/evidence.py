@@ -26,6 +26,7 @@ VALUES_MAX = 32
 
 
 def _send_of(fates: Fates, message: int) -> int:
+    """The row of the send that wrote a message, or NONE."""
     row = fates.messages.acknowledgement[message]
     return int(fates.writer[message] if row == NONE and len(fates.ledger.sends) else row)
 
@@ -115,7 +116,7 @@ def passed_over(fates: Fates) -> list[Evidence] | Findings:
     messages = fates.messages
     ledger = fates.ledger
     steps = fates.steps
-    if not len(fates.skipped_by_clients) + len(fates.skipped_by_groups):
+    if len(fates.skipped_by_clients) == 0 and len(fates.skipped_by_groups) == 0:
         return []
     chosen = messages.is_seen & fates.is_committed & ~fates.removal.is_compacted & ~fates.is_contested
     # The index NONE (-1) selects the appended value.
@@ -125,7 +126,8 @@ def passed_over(fates: Fates) -> list[Evidence] | Findings:
         order = np.argsort(steps.low)  # so that the ranges between two steps, which are reduced too, don't overlap
         bounds = np.column_stack((steps.low[order], steps.high[order]))
         steps = steps.where(order)
-        steps = steps.where(np.minimum.reduceat(first_seen, bounds.ravel())[::2] < steps.place)
+        earliest_sighting = np.minimum.reduceat(first_seen, bounds.ravel())[::2]  # odd entries lie between steps
+        steps = steps.where(earliest_sighting < steps.place)
     alone = steps.where(~steps.shares)
     shared = steps.where(steps.shares)
     by_clients = fates.of_clients(alone.client, alone.low, alone.high) & fates.skipped_by_clients
@@ -134,13 +136,17 @@ def passed_over(fates: Fates) -> list[Evidence] | Findings:
     high = np.append(by_clients.high, by_groups.high)
 
     def show(row: int) -> Evidence:
-        who, first = divmod(int(low[row]), fates.size)
+        client_or_group, first = divmod(int(low[row]), fates.size)
         numbers = first + np.flatnonzero(chosen[first : high[row] % fates.size])
         first = int(numbers[0])
         described = _describe_all(fates, numbers)
-        is_client = row < len(by_clients)
-        clients = (np.arange(len(ledger.clients)) if is_client else fates.group_of) == who
-        name: Evidence = {"process": ledger.clients[who].name} if is_client else {"group": ledger.groups[who].label}
+        name: Evidence
+        if row < len(by_clients):
+            clients = np.arange(len(ledger.clients)) == client_or_group
+            name = {"process": ledger.clients[client_or_group].name}
+        else:
+            clients = fates.group_of == client_or_group
+            name = {"group": ledger.groups[client_or_group].label}
         reader = first_move(fates, first, steps.where(clients[steps.client]))
         return {**name, **described, "seen": seen_at(fates, first), "reader": reader}
 

@@ -108,12 +108,12 @@ class Fates:
         ]
 
     def of_groups(self, client: Ints, low: Ints, high: Ints, times: int = 1) -> Ranges:
-        """Ranges of messages, each for the group of a client."""
+        """Ranges of messages, each for the group of a client. Kept is what at least `times` of them cover."""
         base = self.group_of[client] * self.size
         return union(base + low, base + high, times)
 
     def of_clients(self, client: Ints, low: Ints, high: Ints, times: int = 1) -> Ranges:
-        """Ranges of messages, each for a client."""
+        """Ranges of messages, each for a client. Kept is what at least `times` of them cover."""
         return union(client * self.size + low, client * self.size + high, times)
 
     def to_groups(self, ranges: Ranges) -> Ranges:
@@ -186,8 +186,8 @@ class Fates:
         ranges = NO_RANGES
         group = self.group_of[runs.client]
         committing = self.group_of[commits.client]
-        has_no_group = ~np.array([group.is_group for group in groups], bool)[group]
-        names_no_members = ~np.array([group.names_members for group in groups], bool)[group]
+        has_no_group = ~np.array([entry.is_group for entry in groups], bool)[group]
+        names_no_members = ~np.array([entry.names_members for entry in groups], bool)[group]
         chosen = np.append(group[names_no_members | (has_no_group & runs.shares)], committing)
         if not has_no_group.any():
             return ranges
@@ -291,14 +291,13 @@ class Fates:
         high = self.committed[order]
         base = group[order] * self.size
         log = self.messages.log[high]
-        start = np.append(self.starts, np.iinfo(np.int64).max)[
-            np.searchsorted(self.starts, base + self.messages.begin[log])
-        ]
+        start_index = np.searchsorted(self.starts, base + self.messages.begin[log])
+        start = np.append(self.starts, np.iinfo(np.int64).max)[start_index]  # the index may be past the last start
         is_first = is_group_start(base, log)
         # A move begins at the next lower commit, but not before the group began.
         low = np.maximum(np.minimum(start - base, high), np.where(is_first, 0, np.roll(high, 1)))
         after = np.where(is_first, NONE, np.roll(place, 1))
-        moves = Moves(client, low, high, after, place, np.ones(len(low), bool))
+        moves = Moves(client, low, high, after, place, shares=np.ones(len(low), bool))
         if self.settings.partial:
             members = np.bincount(self.group_of[np.unique(self.runs.client)], minlength=len(self.ledger.groups))
             moves = moves.where(members[self.group_of[client]] > 1)
@@ -311,10 +310,12 @@ class Fates:
             return NO_RANGES
         runs = self.runs
         run, since = self.run_of_commit
-        first = ~runs.follows & (runs.since == NONE)
-        early = (run == NONE) & (since == NONE) & ~self.is_fetched
-        client = np.append(runs.client[first], self.commits.client[early])
-        points = self.group_of[client] * self.size + np.append(runs.low[first], self.committed[early])
+        is_initial_run = ~runs.follows & (runs.since == NONE)
+        is_initial_commit = (run == NONE) & (since == NONE) & ~self.is_fetched
+        client = np.append(runs.client[is_initial_run], self.commits.client[is_initial_commit])
+        points = self.group_of[client] * self.size + np.append(
+            runs.low[is_initial_run], self.committed[is_initial_commit]
+        )
         message = points % self.size
         log_start = points - message + self.messages.begin[self.messages.log[message]]
         # From a member's first position back to the last recorded delivery of its group, or to the start of the log.
@@ -324,28 +325,29 @@ class Fates:
     @cached_property
     def _outside_files(self) -> Ranges:
         """What members may have been given outside their files, in groups that have several files."""
+        if not self.settings.partial:
+            return NO_RANGES
         clients = self.ledger.clients
         runs = self.runs
-        begin = self.messages.begin
+        first_of_log = self.messages.begin[:-1]
+        last_of_log = self.messages.begin[1:] - 1
         ranges = NO_RANGES
-        members = (
-            np.unique(np.append(runs.client, self.ledger.assignments.client)).tolist() if self.settings.partial else []
-        )
+        members = np.unique(np.append(runs.client, self.ledger.assignments.client)).tolist()
         files = Counter(group for group, _ in {(clients[member].group, clients[member].file) for member in members})
         for member in members:
-            if files[clients[member].group] <= 1:
-                continue
             client = clients[member]
+            if files[client.group] <= 1:
+                continue
             is_own = runs.client == member
-            base = clients[member].group * self.size
-            lowest = begin[1:] - 1
-            highest = begin[:-1].copy()
+            base = client.group * self.size
+            lowest = last_of_log.copy()
+            highest = first_of_log.copy()
             np.minimum.at(lowest, runs.log[is_own], runs.low[is_own])
             np.maximum.at(highest, runs.log[is_own], runs.high[is_own])
             if not client.has_start:
-                ranges |= union(base + begin[:-1], base + lowest)
+                ranges |= union(base + first_of_log, base + lowest)
             if not client.has_end:
-                ranges |= union(base + highest, base + begin[1:] - 1)
+                ranges |= union(base + highest, base + last_of_log)
         return ranges
 
     def _missed_unless(self, unrecorded: Ranges) -> Ranges:
@@ -517,7 +519,8 @@ class Fates:
         # file shows both, or if the first was acknowledged, too.
         is_earlier = ~messages.is_seen | (file == file[first]) | messages.is_acknowledged[first]
         stays = ~(messages.is_rival & is_earlier)
-        stays = stays if self.payloads is None else self.payloads.with_equals(stays)
+        if self.payloads is not None:
+            stays = self.payloads.with_equals(stays)
         gone: Bools = messages.is_acknowledged & (self.is_lost | ~stays)
         return gone
 
@@ -544,7 +547,8 @@ class Fates:
             seen = np.flatnonzero(messages.is_known)
             log = messages.log[seen]
             begins = is_group_start(log) | (np.diff(messages.offset[seen], prepend=0) > 1)
-            committed[seen[seen >= last_in_groups(log[begins], len(self.ledger.logs), seen[begins], NONE)[log]]] = True
+            after_last_gap = last_in_groups(log[begins], len(self.ledger.logs), seen[begins], NONE)
+            committed[seen[seen >= after_last_gap[log]]] = True
         return committed & ~messages.is_void
 
     # --------------------------------------------------------------------------------------------------------- evidence
@@ -561,7 +565,7 @@ class Fates:
     @cached_property
     def reader(self) -> Ints:
         """For each message, the first row in which it or a copy was read, or NONE."""
-        if self.is_read is self.messages.is_seen:
+        if self.is_read is self.messages.is_seen:  # the same array if there are no copies and no failed polls
             return self.messages.sighting
         rows = np.flatnonzero(self.ledger.is_successful)
         read = self.first_copy[self.messages.of_delivery[rows]]

@@ -33,7 +33,15 @@ from logproof.checkers.history.accounting.ledger import (
     marks_of,
     records_of,
 )
-from logproof.checkers.history.grouping import Bools, Ints, first_in_groups, last_before, last_in_groups, number_pairs
+from logproof.checkers.history.grouping import (
+    Bools,
+    DistinctPairs,
+    Ints,
+    first_in_groups,
+    last_before,
+    last_in_groups,
+    number_pairs,
+)
 from logproof.checkers.history.history import INTERNED, NIL, NONE, Codes, EventType, History, Json, Kind
 from logproof.checkers.history.message_ids import OFFSET
 from logproof.checkers.history.outcomes import Outcomes, outcomes, rows_at_outcomes
@@ -112,7 +120,7 @@ def ledger_of(history: History, settings: Settings) -> Ledger:
 
 def _payloads(history: History, settings: Settings, rows: Ints) -> Ints:
     if settings.id is None:
-        return np.maximum(history.value[rows], NULL)
+        return np.maximum(history.value[rows], NULL)  # turns NIL, which would mean UNKNOWN here, into NULL
     return np.full(len(rows), UNKNOWN) if settings.id == OFFSET else history.value[rows]  # a null has no id
 
 
@@ -120,23 +128,26 @@ class _Clients:
     """The clients of a history, which are its processes in each of their groups, and the client of each event."""
 
     def __init__(self, history: History, shared: NDArray[Any], polls: NDArray[Any], settings: Settings) -> None:
+        """`polls` has the event of each delivery, and `shared` those of the deliveries to subscribers."""
         self._history = history
+        self._polls = polls
+        self._shared_polls = shared
         names = Codes()
-        label = np.full(len(history) + 1, NONE)
+        label = np.full(len(history) + 1, NONE)  # a partner of NONE (-1) writes to the extra entry
         for event, fields in history.fields.items():
             if isinstance(fields.get("group"), str):
                 label[event] = label[history.partner[event]] = names.code(fields["group"])
         label = label[:-1]
         commits = np.unique(history.event[(history.kind == Kind.COMMIT) | (history.kind == Kind.FETCH)])
         group = self._inherit(label)
-        bare = commits[group[commits] == NONE]
-        if len(bare):
-            label[bare] = names.code(UNNAMED_GROUP)
+        commits_without_group = commits[group[commits] == NONE]
+        if len(commits_without_group):
+            label[commits_without_group] = names.code(UNNAMED_GROUP)
             group = self._inherit(label)
         naming = set(np.unique(label[polls]).tolist())
         subscribing = set[int]() if settings.partial else set(label[choices_of_partitions(history)].tolist()) - naming
         naming |= subscribing
-        self._adopt(group, commits, (naming, subscribing), (shared, polls))
+        self._adopt(group, commits, naming, subscribing)
         self.groups = [Group(str(name), names_members=code in naming) for code, name in enumerate(names.names)]
         alone = np.unique(history.process[polls[group[polls] == NONE]])
         if len(alone) <= SINGLE_READERS_MAX and not (group[shared] == NONE).any():
@@ -147,14 +158,27 @@ class _Clients:
         self.groups.append(Group(NO_GROUP, is_group=False))
         pairs = number_pairs(history.process, group)
         self.of_event = pairs.number.astype(np.int32)
-        started, ended = _starts_and_ends(history)
         self.clients: list[Client] = []
         self.of_process: dict[int, list[int]] = {}
+        self._add_clients(pairs, settings)
+
+    def _add_clients(self, pairs: DistinctPairs, settings: Settings) -> None:
+        """Add a client for each pair of a process and a group."""
+        history = self._history
+        started, ended = _starts_and_ends(history)
         declared = None if settings.subscribed == subscribes(history) else settings.subscribed
         for process, number in zip(pairs.major.tolist(), pairs.minor.tolist(), strict=True):
             self.of_process.setdefault(process, []).append(len(self.clients))
-            shown = {"has_start": process in started, "has_end": process in ended, "shows_order": True}
-            self.clients.append(Client(history.processes.names[process], 0, number, is_subscribed=declared, **shown))
+            client = Client(
+                history.processes.names[process],
+                file=0,
+                group=number,
+                shows_order=True,
+                has_start=process in started,
+                has_end=process in ended,
+                is_subscribed=declared,
+            )
+            self.clients.append(client)
 
     def _inherit(self, label: Ints) -> Ints:
         """The group of each event, from its own label or from other events of its process."""
@@ -165,26 +189,29 @@ class _Clients:
         process = history.process
         count = len(history.processes.names)
         is_poll = events_of(history, "poll")
-        is_open = label == NONE
-        is_open &= ~(is_poll & np.isin(process, process[is_poll & ~is_open]))
+        may_inherit = label == NONE
+        # If a process names a group in some of its polls, its other polls have none.
+        may_inherit &= ~(is_poll & np.isin(process, process[is_poll & ~may_inherit]))
         for source_events in (choices_of_partitions(history), np.flatnonzero(label != NONE)):
-            events = np.flatnonzero(is_open & np.isin(process, process[source_events[label[source_events] != NONE]]))
+            events = np.flatnonzero(
+                may_inherit & np.isin(process, process[source_events[label[source_events] != NONE]])
+            )
             previous = last_before(process[events], events, process[source_events], source_events)
             first = first_in_groups(process[source_events], count, source_events, NONE)[process[events]]
             # The index NONE (-1) selects the appended value.
             group[events] = label[np.where(previous == NONE, first, np.append(source_events, NONE)[previous])]
-            is_open[events] = False
+            may_inherit[events] = False
         return group
 
-    def _adopt(self, group: Ints, commits: Ints, named: tuple[set[int], set[int]], polls: tuple[Ints, Ints]) -> None:
+    def _adopt(self, group: Ints, commits: Ints, naming: set[int], subscribing: set[int]) -> None:
         """Give readers without a group the group that they must belong to, if there is just one.
 
-        `named` has the groups that name their members, and those that do so only when these subscribe. A process that
-        continues the subscription of another one belongs to such a group. `polls` has those of subscribers, and all.
+        `naming` has the groups that name their members, and `subscribing` those that do so only when these subscribe.
+        A process that continues the subscription of another one belongs to such a group.
         """
         history = self._history
-        naming, subscribing = named
-        shared, all_polls = polls
+        shared = self._shared_polls
+        all_polls = self._polls
         choices = choices_of_partitions(history)
         committing = set(group[commits].tolist())
         reading = set(np.unique(group[all_polls]).tolist())
@@ -204,7 +231,9 @@ def _starts_and_ends(history: History) -> tuple[set[int], set[int]]:
     events = np.flatnonzero(events_of(history, *ASSIGNING, *REBALANCING, "poll", "txn", "commit"))
     process = history.process[events]
     count = len(history.processes.names)
-    first, last = (pick(process, count, events, NONE) for pick in (first_in_groups, last_in_groups))
+    first = first_in_groups(process, count, events, NONE)
+    last = last_in_groups(process, count, events, NONE)
+    # The index NONE (-1) selects the appended value.
     starts = np.append(events_of(history, "assign", "subscribe"), False)[first]
     ends = np.append(events_of(history, "unsubscribe", "close", "crash"), False)[last]
     return set(np.flatnonzero(starts).tolist()), set(np.flatnonzero(ends).tolist())
@@ -213,16 +242,16 @@ def _starts_and_ends(history: History) -> tuple[set[int], set[int]]:
 def _assignments(history: History, outcome: Outcomes, clients: _Clients) -> Iterator[tuple[int, int, int, int]]:
     """Yield the marks of all events after which a process may have another position."""
 
-    def everywhere(event: int, key: int = NONE, delay: int = 0) -> Iterator[tuple[int, int, int, int]]:
+    def marks_of_process(event: int, key: int = NONE, delay: int = 0) -> Iterator[tuple[int, int, int, int]]:
         return ((client, key, 0, event + delay) for client in clients.of_process[history.process[event]])
 
     is_over = (outcome != EventType.INVOKE) & (history.type != EventType.INVOKE)
     moves = events_of(history, *ASSIGNING) & is_over & (outcome != EventType.FAIL)
     for event in np.flatnonzero(moves | (_is_blind(history, outcome) & is_over)).tolist():
-        yield from everywhere(event)
+        yield from marks_of_process(event)
     rows = np.flatnonzero((events_of(history, *REBALANCING) & is_over)[history.event] & (history.key != NONE))
     for event, key in zip(history.event[rows].tolist(), history.key[rows].tolist(), strict=True):
-        yield from everywhere(event, key)
+        yield from marks_of_process(event, key)
     rows = np.flatnonzero(moves[history.event] & ((history.kind == Kind.SUBSCRIBE) | (history.kind == Kind.ASSIGN)))
     for event, key in zip(history.event[rows].tolist(), history.key[rows].tolist(), strict=True):
         client = int(clients.of_event[event])
@@ -231,7 +260,9 @@ def _assignments(history: History, outcome: Outcomes, clients: _Clients) -> Iter
     for event, fields in history.fields.items():
         for name in rebalanced_keys(fields):
             for key in history.keys.namesakes(name):
-                yield from (*everywhere(event, key), *everywhere(event, key, 1))
+                # The rebalance is within a poll, so it may come before or after the records of that event.
+                yield from marks_of_process(event, key)
+                yield from marks_of_process(event, key, delay=1)
 
 
 def _resets(history: History, outcome: Outcomes, clients: _Clients) -> Marks:
@@ -265,6 +296,7 @@ def _is_blind(history: History, outcome: Outcomes) -> Bools:
 
 
 def _blind_spots(history: History, outcome: Outcomes, clients: _Clients) -> Iterator[tuple[int, int, int, int]]:
+    """Yield the marks for `Ledger.blind_spots`: the offset is where a transaction ends, the place where it begins."""
     is_unknown = events_of(history, "txn") & (outcome == EventType.INFO)
     if not is_unknown.any():
         return
@@ -298,5 +330,5 @@ def _with_keys(history: History, records: Records, rows: Ints) -> Records:
         value: Json = history.decode_value(int(codes[index]))
         if isinstance(value, dict) and value.get("key") is not None:
             key[index] = digest(value["key"])
-            is_tombstone[index] = value.get("value", True) is None
+            is_tombstone[index] = "value" in value and value["value"] is None
     return replace(records, key=key[number], is_tombstone=is_tombstone[number])

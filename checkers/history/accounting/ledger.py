@@ -117,8 +117,9 @@ class Client:
     shows_order: bool = False
     """Whether the client's file shows in which order it sent, or each assignment that may have moved its position."""
     has_start: bool = False
+    """Whether the client's file shows how it starts."""
     has_end: bool = False
-    """Whether the client's file shows how it starts, and how it stops reading."""
+    """Whether the client's file shows how it stops reading."""
     summarises: bool = False
     """Whether a line of its file may give only the first and the last of several offsets."""
     is_share_consumer: bool = False
@@ -171,9 +172,10 @@ class Records(Marks):
     is_guessed: Bools  # whether the offset was not recorded, and is that of an equal payload
 
 
-USUAL: dict[str, NDArray[Any]] = {
-    name: np.broadcast_to(value, LINES)
-    for name, value in (("key", np.int64(UNKNOWN)), ("turn", np.int32(0)), ("is_guessed", np.False_))
+DEFAULT_COLUMNS: dict[str, NDArray[Any]] = {
+    "key": np.broadcast_to(np.int64(UNKNOWN), LINES),
+    "turn": np.broadcast_to(np.int32(0), LINES),
+    "is_guessed": np.broadcast_to(np.False_, LINES),
 }
 """The columns of records that most files don't fill, with the value that they have then. They take no memory."""
 
@@ -190,7 +192,7 @@ def records_of(marks: Marks, payload: Ints, status: Status | NDArray[Any], *, sh
         status=np.full(count, status, np.int8),
         shares=np.full(count, shares, bool),
         is_tombstone=np.zeros(count, bool),
-        **{name: column[:count] for name, column in USUAL.items()},
+        **{name: column[:count] for name, column in DEFAULT_COLUMNS.items()},
     )
 
 

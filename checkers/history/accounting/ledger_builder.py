@@ -12,10 +12,10 @@ import numpy as np
 
 from logproof.checkers.history.accounting.ledger import (
     BATCH_COLUMNS,
+    DEFAULT_COLUMNS,
     LINE_BITS,
     LINES,
     UNKNOWN,
-    USUAL,
     Client,
     Group,
     Ledger,
@@ -50,10 +50,10 @@ class Summary:
 
 
 class RecordColumns:
-    """Records that grow in place, so that no row is in memory twice. A column takes none while it is `USUAL`."""
+    """Records that grow in place, so that no row is in memory twice. A column of defaults takes no memory."""
 
     def __init__(self) -> None:
-        self._none = records_of(marks_of([]), np.empty(0, np.int64), Status.CERTAIN)
+        self._empty = records_of(marks_of([]), np.empty(0, np.int64), Status.CERTAIN)  # has each column's dtype
         self._columns = {column.name: bytearray() for column in fields(Records)}
         self._count = 0
 
@@ -61,20 +61,20 @@ class RecordColumns:
         """Add rows."""
         for name, column in self._columns.items():
             values = getattr(rows, name)
-            if name in USUAL and not column:
-                # A stride of 0 means that the column is a view of `USUAL`, so nothing needs to be compared.
-                if values.strides == (0,) or np.all(values == USUAL[name][0]):
+            if name in DEFAULT_COLUMNS and not column:
+                # A stride of 0 means that the column is a view of `DEFAULT_COLUMNS`, so nothing needs to be compared.
+                if values.strides == (0,) or np.all(values == DEFAULT_COLUMNS[name][0]):
                     continue
-                column.extend(USUAL[name][: self._count].tobytes())
-            column.extend(np.ascontiguousarray(values, getattr(self._none, name).dtype).data)
+                column.extend(DEFAULT_COLUMNS[name][: self._count].tobytes())
+            column.extend(np.ascontiguousarray(values, getattr(self._empty, name).dtype).data)
         self._count += len(rows)
 
     def build(self) -> Records:
         """All rows. No more can be added afterwards."""
         columns: dict[str, Any] = {
-            name: np.frombuffer(data, getattr(self._none, name).dtype) for name, data in self._columns.items()
+            name: np.frombuffer(data, getattr(self._empty, name).dtype) for name, data in self._columns.items()
         }
-        columns |= {name: column[: self._count] for name, column in USUAL.items() if not self._columns[name]}
+        columns |= {name: column[: self._count] for name, column in DEFAULT_COLUMNS.items() if not self._columns[name]}
         return Records(**columns)
 
 
@@ -105,7 +105,7 @@ class LedgerBuilder:
         """The clients whose payloads are the last of some columns without labels, and whether there are several."""
         self.notes: list[str] = []
         self.strips_line_ends = False
-        """See `FileOptions`."""
+        """Whether payloads are compared without their trailing line ends, because some file can't show these."""
         self._compacted: set[str] = set()
         self._has_polls = False
         self._logs: dict[str, int] = {}
@@ -157,7 +157,7 @@ class LedgerBuilder:
             for group in ledger.groups
         ]
         clients = [self.client(replace(client, file=file, group=groups[client.group])) for client in ledger.clients]
-        client = np.array([*clients, NONE], np.int32)
+        client_number = np.array([*clients, NONE], np.int32)
         values = dict[int, Json]()
 
         def digests(codes: Ints) -> Iterator[int]:
@@ -170,14 +170,13 @@ class LedgerBuilder:
         for parts, rows in ((self.sends, ledger.sends), (self.deliveries, ledger.deliveries)):
             codes, number = np.unique(rows.payload, return_inverse=True)
             payload = np.fromiter(digests(codes), np.int64, len(codes))[number]
-            parts.append(
-                replace(rows, client=client[rows.client], log=logs[rows.log], place=rows.place + base, payload=payload)
-            )
+            client = client_number[rows.client]
+            parts.append(replace(rows, client=client, log=logs[rows.log], place=rows.place + base, payload=payload))
         for kind in MARKS:
             marks: Marks = getattr(ledger, kind)
             # The `offset` of a blind spot is a place in the file, too.
             offset = marks.offset + base if kind == "blind_spots" else marks.offset
-            self.marks[kind].append(Marks(client[marks.client], logs[marks.log], offset, marks.place + base))
+            self.marks[kind].append(Marks(client_number[marks.client], logs[marks.log], offset, marks.place + base))
         self.values[file] = lambda _, payload: values.get(payload)
         self._compacted |= ledger.compacted
         self._has_polls |= ledger.has_polls
@@ -198,9 +197,7 @@ class LedgerBuilder:
             for number, source in enumerate(self.sources)
         ]
         self._note_assumed_groups(deliveries)
-        commits, fetches, assignments, removals, blind_spots, ends, failed, resets = (
-            Marks.join(self.marks[name]) for name in MARKS
-        )
+        marks = {name: Marks.join(self.marks[name]) for name in MARKS}
         return Ledger(
             sources,
             self.logs,
@@ -208,23 +205,23 @@ class LedgerBuilder:
             self.clients,
             sends,
             deliveries,
-            commits,
-            fetches,
-            assignments,
-            removals,
-            blind_spots,
+            commits=marks["commits"],
+            fetches=marks["fetches"],
+            assignments=marks["assignments"],
+            removals=marks["removals"],
+            blind_spots=marks["blind_spots"],
             compacted=frozenset(self._compacted),
             value_at=lambda place, payload: values[place >> LINE_BITS](place, payload),
             unread=tuple(self.unread),
             notes=tuple(dict.fromkeys(self.notes)),
-            resets=resets,
-            ends=ends,
+            resets=marks["resets"],
+            ends=marks["ends"],
             log_ends=self.log_ends,
             open_transactions=self.open_transactions,
             damage=self.damage,
-            failed_polls=failed,
+            failed_polls=marks["failed_polls"],
             batches=np.frombuffer(self.batches, np.int64).reshape(-1, BATCH_COLUMNS),
-            has_polls=self._has_polls or bool(len(deliveries) > len(failed)),
+            has_polls=self._has_polls or len(deliveries) > len(marks["failed_polls"]),
         )
 
     def _note_assumed_groups(self, deliveries: Records) -> None:
@@ -239,31 +236,29 @@ class LedgerBuilder:
         place, first, last = self.gaps[log]
         name = self.logs[log].name
         is_compacted = log in self.rewritten or removable(self.logs[log]) or self.logs[log].topic.startswith("__")
-        return NotExamined(
-            f"offsets {first} to {last} of {name}",
-            f"{self.sources[place >> LINE_BITS].name} has no batch for them before line {place & LINES}"
-            + ("" if is_compacted else f"; if compaction explains that, use --compacted {self.logs[log].topic}"),
-            "the topic is compacted" if is_compacted else "",
-        )
+        subject = f"offsets {first} to {last} of {name}"
+        reason = f"{self.sources[place >> LINE_BITS].name} has no batch for them before line {place & LINES}"
+        if is_compacted:
+            return NotExamined(subject, reason, "the topic is compacted")
+        return NotExamined(subject, f"{reason}; if compaction explains that, use --compacted {self.logs[log].topic}")
 
     def _compare_columns(self, client: int, sends: Records, deliveries: Records, *, has_columns: bool) -> None:
         """Forget a client's payloads if none matches the other files, and its last column may be keys or headers."""
         is_own = (deliveries.client == client) & (deliveries.payload != UNKNOWN)
         client_rows = deliveries.where(is_own)
-        others = Records.join([sends, deliveries.where(deliveries.client != client)])
-        others = others.where(others.payload != UNKNOWN)
-        slot = number_tuples(np.append(client_rows.log, others.log), np.append(client_rows.offset, others.offset))
-        client_slot, other_slot = np.split(slot, [len(client_rows)])
-        row = last_in_groups(other_slot, len(slot), np.arange(len(others)), NONE)[client_slot]
-        client_rows = client_rows.where(row != NONE)
-        others = others.where(row[row != NONE])
-        if not len(client_rows) or (client_rows.payload == others.payload).any():
-            return
-        has_keys = bool(
-            np.where(
-                others.key == UNKNOWN, client_rows.payload == digest(None), client_rows.payload == others.key
-            ).all()
+        other_rows = Records.join([sends, deliveries.where(deliveries.client != client)])
+        other_rows = other_rows.where(other_rows.payload != UNKNOWN)
+        slot = number_tuples(
+            np.append(client_rows.log, other_rows.log), np.append(client_rows.offset, other_rows.offset)
         )
+        client_slot, other_slot = np.split(slot, [len(client_rows)])
+        row = last_in_groups(other_slot, len(slot), np.arange(len(other_rows)), NONE)[client_slot]
+        client_rows = client_rows.where(row != NONE)
+        other_rows = other_rows.where(row[row != NONE])
+        if not len(client_rows) or (client_rows.payload == other_rows.payload).any():
+            return
+        printed_keys = np.where(other_rows.key == UNKNOWN, digest(None), other_rows.key)
+        has_keys = bool((client_rows.payload == printed_keys).all())
         if has_keys or has_columns or (client_rows.payload == digest("NO_HEADERS")).all():
             deliveries.payload[is_own] = UNKNOWN
             reason = "its last column is never the value of the other files; print the value, and no key or headers"
@@ -285,8 +280,9 @@ class LedgerBuilder:
                 logs = np.flatnonzero(np.bincount(log))
                 low = int(offset.min())
                 where = quantity(len(logs), "partition") if len(logs) > 1 else str(self.logs[logs[0]].name)
-                offsets = f", offsets {low} to {offset.max()}" if offset.max() > low else f", offset {low}"
-                offsets = offsets if len(logs) == 1 and low != NIL else ""
+                offsets = ""
+                if len(logs) == 1 and low != NIL:
+                    offsets = f", offsets {low} to {offset.max()}" if offset.max() > low else f", offset {low}"
                 phrases.append(f"{quantity(len(log), 'message')} {verb} in {where}{offsets}")
         if self.sources[file].contents:
             phrases.append(self.sources[file].contents)
@@ -301,7 +297,7 @@ class LedgerBuilder:
         bounds = np.searchsorted(known.log[rows], np.arange(len(self.logs) + 1))
         marks = []
         unknown = 0
-        short = []
+        short_summaries = []
         for summary in self.summaries:
             begin, end = bounds[summary.log : summary.log + 2]
             low, high = begin + np.searchsorted(offset[begin:end], (summary.first + 1, summary.last))
@@ -312,9 +308,9 @@ class LedgerBuilder:
             unknown += max(summary.count - 2 - int(high - low), 0)
             acknowledged_between = np.count_nonzero(rows[low:high] < len(acknowledged))
             if acknowledged_between > summary.count - 2 and not removable(self.logs[summary.log]):
-                short.append(summary)
-        if short:
-            first = short[0]
+                short_summaries.append(summary)
+        if short_summaries:
+            first = short_summaries[0]
             name = self.sources[first.place >> LINE_BITS].name
             reason = (
                 f"{name} has {quantity(first.count, 'message')} from offset {first.first} to {first.last} of "
@@ -328,6 +324,6 @@ class LedgerBuilder:
             )
         both = Records.join([deliveries, records_of(marks_of(marks), np.full(len(marks), UNKNOWN), Status.UNCERTAIN)])
         is_summarised = np.isin(both.client, [summary.client for summary in self.summaries])
-        return both.where(
-            np.lexsort((both.offset, np.where(is_summarised, both.place, np.arange(len(both))), both.client))
-        )
+        # The rows of a summary share a place, and are sorted by offset. Other clients keep the order of their rows.
+        rank = np.where(is_summarised, both.place, np.arange(len(both)))
+        return both.where(np.lexsort((both.offset, rank, both.client)))

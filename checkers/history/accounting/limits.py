@@ -16,8 +16,8 @@ from logproof.checkers.history.open_transactions import HANGING, OPEN
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import NotExamined
 
-WINDOW = "the recording covers only part of a running system (--partial)"
-GROUPS = "whether a group has missed messages"
+PARTIAL_RULE = "the recording covers only part of a running system (--partial)"
+GROUPS_SUBJECT = "whether a group has missed messages"
 
 
 def doubts(fates: Fates) -> Iterator[NotExamined]:
@@ -43,7 +43,7 @@ def doubts(fates: Fates) -> Iterator[NotExamined]:
         beyond -= fates.of_clients(fates.runs.client, fates.runs.low, fates.runs.high)
         if messages.count(fates.is_due, fates.to_groups(beyond) & fates.given_to_groups).any():
             yield NotExamined(
-                GROUPS,
+                GROUPS_SUBJECT,
                 "A consumer committed beyond messages that only the consumer of another file received. That is a loss "
                 "if they are in different groups: name the group of each file with --group FILE=NAME.",
             )
@@ -128,10 +128,11 @@ def _unread_files(fates: Fates) -> Iterator[NotExamined]:
     is_compared[messages.log[messages.is_acknowledged & (messages.is_seen | fates.is_gone)]] = True
     is_read = np.isin(topic, topic[is_compared])
     file_of = np.array([client.file for client in ledger.clients], np.int64)
-    has_sent, has_read = np.zeros((2, len(ledger.clients)), bool)
+    has_sent = np.zeros(len(ledger.clients), bool)
+    was_read = np.zeros(len(ledger.clients), bool)
     has_sent[sends.client[sends.status == Status.CERTAIN]] = True
-    has_read[sends.client[is_read[sends.log]]] = True
-    for file in np.setdiff1d(file_of[has_sent], file_of[has_read]).tolist():
+    was_read[sends.client[is_read[sends.log]]] = True
+    for file in np.setdiff1d(file_of[has_sent], file_of[was_read]).tolist():
         yield NotExamined(
             f"the messages of {ledger.sources[file].name}",
             "No reader has reached any acknowledged message, so the recording does not show what became of them.",
@@ -150,7 +151,8 @@ def _unread_ends(fates: Fates) -> Iterator[NotExamined]:
     if not len(ends):
         return
     pair = number_tuples(np.append(ends.client, runs.client), np.append(ends.log, runs.log))
-    last = last_in_groups(pair[len(ends) :], len(pair), runs.last_offset, NONE)[pair[: len(ends)]]
+    pair_of_end, pair_of_run = np.split(pair, [len(ends)])
+    last = last_in_groups(pair_of_run, len(pair), runs.last_offset, NONE)[pair_of_end]
     low = messages.find(ends.log, np.where(last == NONE, ends.offset, last + 1))
     is_unread = messages.is_acknowledged & ~messages.is_seen & ~fates.is_gone & ~fates.removal.is_compacted
     counts = np.where(last < ends.offset, count_in(is_unread, low, messages.end_of(ends.log)), 0)
@@ -170,9 +172,10 @@ def _unread_between(fates: Fates) -> Iterator[NotExamined]:
     rows = fates.unplaced[~fates.removal.logs[sends.log[fates.unplaced]]]
     if not len(rows):
         return
-    track = number_tuples(sends.client, sends.log)
+    producer_and_log = number_tuples(sends.client, sends.log)
     read = np.flatnonzero(np.append(fates.is_read, False)[fates.messages.of_send])
-    first, last = (pick(track[read], len(track), read, NONE)[track[rows]] for pick in (first_in_groups, last_in_groups))
+    first = first_in_groups(producer_and_log[read], len(producer_and_log), read, NONE)[producer_and_log[rows]]
+    last = last_in_groups(producer_and_log[read], len(producer_and_log), read, NONE)[producer_and_log[rows]]
     rows = rows[(first < rows) & (rows < last)]
     if len(rows):
         count = quantity(len(rows), "acknowledged message")
@@ -212,7 +215,7 @@ def _describe_gap(fates: Fates, ranges: Ranges, reason: str) -> Iterator[NotExam
         group, message = divmod(int(ranges.low[np.argmax(counts > 0)]), fates.size)
         first = evidence.describe(fates, message + int(np.argmax(fates.is_due[message:])))
         yield NotExamined(
-            GROUPS,
+            GROUPS_SUBJECT,
             f"{fates.ledger.groups[group].label} skipped {quantity(int(counts.sum()), 'acknowledged message')} "
             f"without receiving any, first at offset {first['offset']} of {first['key']}. {reason}",
         )
@@ -224,22 +227,23 @@ def not_examined(fates: Fates, jumps: int) -> Iterator[NotExamined]:
     messages = fates.messages
     settings = fates.settings
     is_unread = messages.is_acknowledged & ~messages.is_seen & ~fates.is_gone
-    is_early = (settings.partial or not settings.drained) and not any(_unread_messages(fates))
-    early = WINDOW if settings.partial else "the consumers stopped early (--ends-early)"
+    may_be_unread = (settings.partial or not settings.drained) and not any(_unread_messages(fates))
+    unread_rule = PARTIAL_RULE if settings.partial else "the consumers stopped early (--ends-early)"
+    is_removable = fates.removal.is_removable
+    is_only_seen = messages.is_seen & ~messages.is_acknowledged
     for chosen, subject, reason, rule in (
-        (is_unread & fates.removal.is_removable, "acknowledged message", "nobody read that", "it may be removed"),
-        (is_unread & ~fates.removal.is_removable & is_early, "acknowledged message", "nobody read that", early),
-        (messages.is_seen & ~messages.is_acknowledged & settings.partial, "delivered message",
-         "no acknowledgement is recorded", WINDOW),
-    ):  # fmt: skip
+        (is_unread & is_removable, "acknowledged message", "nobody read that", "it may be removed"),
+        (is_unread & ~is_removable & may_be_unread, "acknowledged message", "nobody read that", unread_rule),
+        (is_only_seen & settings.partial, "delivered message", "no acknowledgement is recorded", PARTIAL_RULE),
+    ):
         if count := int(np.count_nonzero(chosen)):
             first = evidence.describe(fates, int(np.argmax(chosen)))
             yield NotExamined(
                 f"{quantity(count, subject)}, from offset {first['offset']} of {first['key']}", reason, rule
             )
-    if is_early and len(fates.unplaced):
+    if may_be_unread and len(fates.unplaced):
         subject = f"{quantity(len(fates.unplaced), 'acknowledged message')} without an offset"
-        yield NotExamined(subject, "nobody read that", early)
+        yield NotExamined(subject, "nobody read that", unread_rule)
     rows = ledger.deliveries
     files = rows.place[(rows.payload == UNKNOWN) & (rows.status != Status.POSITION)] >> LINE_BITS
     for file, count in enumerate(np.bincount(files).tolist()):
@@ -257,4 +261,4 @@ def not_examined(fates: Fates, jumps: int) -> Iterator[NotExamined]:
         rule = "offsets have gaps of their own, unless --fail-on names offset_jump"
         yield NotExamined(f"what is in {quantity(jumps, 'jump')} of a reader", "no file has these offsets", rule)
     if settings.partial:
-        yield NotExamined("what is before and after the offsets of each file", "it was not recorded", WINDOW)
+        yield NotExamined("what is before and after the offsets of each file", "it was not recorded", PARTIAL_RULE)

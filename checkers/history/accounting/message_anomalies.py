@@ -101,13 +101,13 @@ def phantom_read(fates: Fates) -> Sequence[Evidence]:
     kept = is_unsent[payloads.of_copy] & ~messages.is_void[payloads.copies]
     if not kept.any():
         return []
-    number = np.full(len(messages) + 1, NONE)
+    number = np.full(len(messages) + 1, NONE)  # the index NONE (-1) selects the extra entry
     number[payloads.copies[kept]] = payloads.of_copy[kept]
     rows = np.flatnonzero(number[messages.of_delivery] != NONE)
     _, first, count = np.unique(number[messages.of_delivery[rows]], return_index=True, return_counts=True)
 
     def show(payload: int) -> Evidence:
-        return _of_delivery(fates, int(rows[first[payload]]), count=int(count[payload]))
+        return _describe_delivery(fates, int(rows[first[payload]]), count=int(count[payload]))
 
     return Findings(np.lexsort((first, -count)), show)
 
@@ -121,32 +121,33 @@ def aborted_read(fates: Fates) -> Sequence[Evidence]:
     messages = fates.messages
     payloads = fates.payloads
     is_aborted = messages.is_void & messages.is_seen
-    writer = None
+    failed_send_of: dict[int, int] = {}
     if payloads is not None and payloads.is_failed.any():
         spare = payloads.count_sends(~payloads.is_failed)
-        is_loose = (messages.of_send[payloads.sends] == NONE) | (spare == 0)[payloads.of_send]
-        rows = np.flatnonzero(payloads.is_failed & is_loose)
+        # A failed send can be blamed for a copy if it has no offset, or if all sends of its payload failed.
+        is_suspect = (messages.of_send[payloads.sends] == NONE) | (spare == 0)[payloads.of_send]
+        rows = np.flatnonzero(payloads.is_failed & is_suspect)
         failed = first_in_groups(payloads.of_send[rows], len(payloads), payloads.sends[rows], NONE)
-        spare -= payloads.count_copies(messages.is_written)
-        kept = ~(messages.is_written | messages.is_void)[payloads.copies]
-        copies = payloads.copies[kept]
-        number = payloads.of_copy[kept]
-        kept = (rank_in_groups(number) >= spare[number]) & (payloads.has_all_sends & (failed != NONE))[number]
-        is_aborted[copies[kept]] = True
-        writer = dict(zip(copies[kept].tolist(), failed[number[kept]].tolist(), strict=True))
+        spare -= payloads.count_copies(messages.is_written)  # leaves the sends that explain no copy yet
+        has_no_send = ~(messages.is_written | messages.is_void)[payloads.copies]
+        copies = payloads.copies[has_no_send]
+        number = payloads.of_copy[has_no_send]
+        is_surplus = (rank_in_groups(number) >= spare[number]) & (payloads.has_all_sends & (failed != NONE))[number]
+        is_aborted[copies[is_surplus]] = True
+        failed_send_of = dict(zip(copies[is_surplus].tolist(), failed[number[is_surplus]].tolist(), strict=True))
     if not is_aborted.any():
         return []
 
     def show(row: int) -> Evidence:
         message = int(messages.of_delivery[row])
-        send = (writer or {}).get(message, fates.writer[message])
-        return _of_delivery(fates, row, writer=ledger.locate(ledger.sends.place[send]))
+        send = failed_send_of.get(message, fates.writer[message])
+        return _describe_delivery(fates, row, writer=ledger.locate(ledger.sends.place[send]))
 
     is_given = (ledger.deliveries.status == Status.CERTAIN) & ledger.is_successful
     return Findings(np.flatnonzero(is_given & is_aborted[messages.of_delivery]), show)
 
 
-def _of_delivery(fates: Fates, row: int, **more: int | str) -> Evidence:
+def _describe_delivery(fates: Fates, row: int, **more: int | str) -> Evidence:
     ledger = fates.ledger
     evidence = describe(fates, int(fates.messages.of_delivery[row]))
     names = ["key", "value", "offset"]
@@ -162,8 +163,8 @@ def lost_write(fates: Fates) -> Sequence[Evidence]:
 
     def show(message: int) -> Evidence:
         evidence = describe(fates, message)
-        proof = fates.last_read[messages.log[message]]
-        reader = None if proof == NONE else ledger.locate(ledger.deliveries.place[fates.reader[proof]])
+        last_read = fates.last_read[messages.log[message]]
+        reader = None if last_read == NONE else ledger.locate(ledger.deliveries.place[fates.reader[last_read]])
         if ledger.is_one_history:
             first = fates.first_copy[message]
             return {
@@ -171,7 +172,7 @@ def lost_write(fates: Fates) -> Sequence[Evidence]:
                 "value": evidence["value"],
                 "offset": int(messages.offset[first]),
                 "index": int(fates.index[first]),
-                "max_read_index": None if proof == NONE else int(fates.index[proof]),
+                "max_read_index": None if last_read == NONE else int(fates.index[last_read]),
                 "writer": evidence["writer"],
                 "reader": first_move(fates, message) if reader is None else reader,
             }
@@ -220,3 +221,4 @@ def unseen(fates: Fates) -> Sequence[Evidence]:
 OF_MESSAGES: Mapping[str, Callable[[Fates], Sequence[Evidence]]] = {
     find.__name__: find for find in (inconsistent_offsets, duplicate, phantom_read, aborted_read, lost_write, unseen)
 }
+"""The function that finds each anomaly of messages, by the anomaly's name."""

@@ -22,6 +22,7 @@ from logproof.checkers.history.grouping import Bools, Ints, count_in, first_in_g
 from logproof.checkers.history.history import NIL, NONE
 
 CELLS_MAX = 2.0**62
+"""Below this sum of the spans of their offsets, the logs can be laid end to end within an int64."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -67,6 +68,7 @@ class Messages:
         """The first message of each log at or after an offset, or else the end of the log."""
         low: Ints = self.begin[log]
         high = self.end_of(log)
+        # A binary search for all rows at once.
         while (undecided := low < high).any():
             middle = (low + high) >> 1
             is_before = undecided & (self.offset[middle] < offset)
@@ -95,6 +97,7 @@ def _lay_out(log_count: int, slot_log: Ints, slot_offset: Ints, rival_slot: Ints
 
 def _numbers_of(slot_log: Ints, rival_slot: Ints) -> tuple[Ints, Ints]:
     """The number of the first message in each slot, and that of each rival."""
+    # Before a message come the earlier slots, the earlier rivals, and one extra number for each earlier log.
     first = np.arange(len(slot_log)) + slot_log
     if len(rival_slot):
         first += np.searchsorted(rival_slot, np.arange(len(slot_log)))
@@ -116,12 +119,12 @@ def number_messages(ledger: Ledger) -> Messages:
     slot, slot_log, slot_offset = _number_slots(both("log"), both("offset"), len(ledger.logs))
     payload = both("payload")
     acknowledged = np.flatnonzero(sends.status[has_offset] == Status.CERTAIN)
-    rivals, rival = _find_rivals(slot, payload, acknowledged, send_count, len(slot_log))
-    rival_slot = np.zeros(rival.max(initial=NONE) + 1, np.int64)
-    rival_slot[rival] = slot[rivals]
+    rival_rows, rival_of_row = _find_rivals(slot, payload, acknowledged, send_count, len(slot_log))
+    rival_slot = np.zeros(rival_of_row.max(initial=NONE) + 1, np.int64)
+    rival_slot[rival_of_row] = slot[rival_rows]
     first, rival_number = _numbers_of(slot_log, rival_slot)
     number = first[slot]
-    number[rivals] = rival_number[rival]
+    number[rival_rows] = rival_number[rival_of_row]
     del slot, first
     begin, offset, is_rival = _lay_out(len(ledger.logs), slot_log, slot_offset, rival_slot)
     size = len(offset)
@@ -156,7 +159,7 @@ def _number_slots(log: Ints, offset: Ints, logs: int) -> tuple[Ints, Ints, Ints]
     high = np.full(logs, -1)
     np.minimum.at(low, log, offset)
     np.maximum.at(high, log, offset)
-    low = np.minimum(low, np.maximum(high, 0))
+    low = np.minimum(low, np.maximum(high, 0))  # a log without rows spans 0 to -1, which is empty
     if (high.astype(float) - low).sum() >= CELLS_MAX:
         pairs = number_pairs(log, offset)
         return pairs.number, pairs.major, pairs.minor
@@ -173,15 +176,18 @@ def _find_rivals(slot: Ints, payload: Ints, acknowledged: Ints, sent: int, slots
 
     The first `sent` rows are sends, and the others deliveries.
     """
-    first = np.full(slots, UNKNOWN)
+    first_payload = np.full(slots, UNKNOWN)
+    # The last assignment wins: a delivery over an acknowledgement, and that over any other send.
     for rows in (slice(sent), acknowledged, slice(sent, None)):
         known = payload[rows] != UNKNOWN
-        first[slot[rows][known]] = payload[rows][known]
-    is_rival = (payload != first[slot]) & (payload != UNKNOWN)
-    again = acknowledged[np.bincount(slot[acknowledged], minlength=slots)[slot[acknowledged]] > 1]
-    same = number_pairs(slot[again], np.where(is_rival[again], payload[again], UNKNOWN))
-    again = again[last_in_groups(same.number, len(same), again, NONE)[same.number] != again]
-    is_rival[again] = True
+        first_payload[slot[rows][known]] = payload[rows][known]
+    is_rival = (payload != first_payload[slot]) & (payload != UNKNOWN)
+    # Of several acknowledgements of one payload in a slot, each but the last is a rival of its own.
+    sharing_slot = acknowledged[np.bincount(slot[acknowledged], minlength=slots)[slot[acknowledged]] > 1]
+    same = number_pairs(slot[sharing_slot], np.where(is_rival[sharing_slot], payload[sharing_slot], UNKNOWN))
+    last_of_same = last_in_groups(same.number, len(same), sharing_slot, NONE)[same.number]
+    repeated = sharing_slot[last_of_same != sharing_slot]
+    is_rival[repeated] = True
     rivals = np.flatnonzero(is_rival)
-    kinds = number_pairs(slot[rivals], payload[rivals]).number
-    return rivals, number_pairs(kinds, np.where(np.isin(rivals, again), rivals, NONE)).number
+    slot_and_payload = number_pairs(slot[rivals], payload[rivals]).number
+    return rivals, number_pairs(slot_and_payload, np.where(np.isin(rivals, repeated), rivals, NONE)).number

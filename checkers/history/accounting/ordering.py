@@ -52,7 +52,7 @@ class Steps(Columns):
     after: Ints
     start: Ints  # the messages at their positions
     end: Ints
-    delta: Ints
+    delta: Ints  # from `start` to `end`, counted in known offsets
     is_internal: Bools  # whether they are of one transaction
 
 
@@ -65,12 +65,12 @@ class Order:
         self._ledger = fates.ledger
         self._other = other if other and other.fates.settings.partial == fates.settings.partial else None
         clients = fates.ledger.clients
-        first = dict[object, int]()
+        first_client = dict[object, int]()
         self._in_history = np.array([fates.ledger.sources[client.file].index is not None for client in clients], bool)
         self._shows_order = np.array([client.shows_order and not client.is_share_consumer for client in clients], bool)
         self._process = np.arange(len(clients))
         for number in np.flatnonzero(self._in_history).tolist():  # a process has a client for each of its groups
-            self._process[number] = first.setdefault((clients[number].file, clients[number].name), number)
+            self._process[number] = first_client.setdefault((clients[number].file, clients[number].name), number)
 
     @cached_property
     def _all_polls(self) -> Steps:
@@ -91,9 +91,11 @@ class Order:
         is_due = (np.bincount(fates.first_at_offset[is_due], minlength=len(messages)) > 0) & ~fates.is_removed
         is_due &= messages.offset >= 0
         is_first = count_in(is_due, messages.begin[messages.log[steps.end]], steps.end) == 0
-        starts_over = is_first & (self._count(Reset.DISCARDS, rows, steps, in_all_logs=True) > 0)
-        is_moved = np.where(steps.is_internal, self._count(Reset.REBALANCES, rows, steps) > 0, starts_over)
-        return steps.where(~is_moved & ((steps.delta < 1) | (count_in(is_due, steps.start + 1, steps.end) > 0)))
+        starts_over = is_first & (self._count_resets(Reset.DISCARDS, rows, steps, in_all_logs=True) > 0)
+        is_moved = np.where(steps.is_internal, self._count_resets(Reset.REBALANCES, rows, steps) > 0, starts_over)
+        goes_back = steps.delta < 1
+        skips_due_message = count_in(is_due, steps.start + 1, steps.end) > 0
+        return steps.where(~is_moved & (goes_back | skips_due_message))
 
     @cached_property
     def sends(self) -> Steps:
@@ -109,10 +111,9 @@ class Order:
         """Whether a rebalance may have moved the consumer of each step, because it had the key from a subscription."""
         rows = self._ledger.deliveries
         subscribed = [client.is_subscribed for client in self._ledger.clients]
-        is_undeclared, is_declared = (
-            np.array([is_subscribed is wanted for is_subscribed in subscribed], bool)[rows.client[steps.after]]
-            for wanted in (None, True)
-        )
+        consumer = rows.client[steps.after]
+        is_undeclared = np.array([is_subscribed is None for is_subscribed in subscribed], bool)[consumer]
+        is_declared = np.array([is_subscribed is True for is_subscribed in subscribed], bool)[consumer]
         explained: Bools = is_declared | (is_undeclared & (rows.shares[steps.before] | rows.shares[steps.after]))
         return explained & ~steps.is_internal
 
@@ -127,7 +128,10 @@ class Order:
 
     def poll_findings(self, *, internal: bool, skips: bool) -> Findings:
         """The polls of one kind."""
-        steps = _of_kind(self.polls, internal=True, skips=skips) if internal else self.gravest_polls(skips=skips)[0]
+        if internal:
+            steps = _of_kind(self.polls, internal=True, skips=skips)
+        else:
+            steps, _ = self.gravest_polls(skips=skips)
         return self._findings(self._ledger.deliveries, steps)
 
     def send_findings(self, *, internal: bool, skips: bool) -> Findings:
@@ -138,6 +142,7 @@ class Order:
         """The steps in some rows. The first row of a transaction follows the last row that did not fail."""
         is_chosen = self._shows_order[rows.client] & (rows.status != Status.POSITION)
         order = np.flatnonzero(is_chosen & ~self._ledger.logs_with(Offsets.RESTARTED)[rows.log])
+        # A track is the rows of one process in one log.
         track = (self._process[rows.client] * len(self._ledger.logs) + rows.log)[order]
         if (by_track := sort_order(track)) is not None:
             order = order[by_track]
@@ -162,6 +167,7 @@ class Order:
         end = position[here]
         in_history = self._in_history[rows.client[after]]
         steps = Steps(before, after, start, end, end - start, in_history & (rows.place[before] == rows.place[after]))
+        # Of the steps of tools, only those that go back count here.
         steps = steps.where((start != NONE) & (end != NONE) & (in_history | (end <= start)))
         if len(steps.delta) == 0:
             return steps
@@ -177,11 +183,14 @@ class Order:
         is_there = np.append(messages.is_known & ~messages.is_rival & (messages.offset >= 0), False)
         is_loose = ~is_there[message] | rows.is_guessed
         positions = np.where(is_loose, NONE, message)
-        repeated = messages.payload[fates.payloads.equals[0] if fates.payloads is not None else slice(0)]
-        wanted = np.append(rows.payload[is_loose & (rows.payload != UNKNOWN)], repeated)
+        wanted = rows.payload[is_loose & (rows.payload != UNKNOWN)]
+        if fates.payloads is not None:
+            repeated, _, _ = fates.payloads.equals
+            wanted = np.append(wanted, messages.payload[repeated])
         if len(wanted) == 0:
             return positions
-        own, sent = (np.flatnonzero(np.isin(records.payload, wanted)) for records in (rows, sends))
+        own = np.flatnonzero(np.isin(rows.payload, wanted))
+        sent = np.flatnonzero(np.isin(sends.payload, wanted))
         copies = np.flatnonzero(is_there[:-1] & np.isin(messages.payload, wanted))
         content = number_tuples(
             np.concatenate((rows.log[own], sends.log[sent], messages.log[copies])),
@@ -200,28 +209,33 @@ class Order:
     @cached_property
     def _resets(self) -> Marks:
         """The resets in histories, and the assignments of the tools, which discard a position."""
+        # The offset of an assignment is 0, which is `Reset.DISCARDS`.
         assigned = self._ledger.assignments
         return Marks.join([self._ledger.resets, assigned.where(~self._in_history[assigned.client])])
 
     def _is_forgotten(self, rows: Records, steps: Steps) -> Bools:
         """Whether the process lost its position in the log of each step, because of an assignment in between."""
-        lost = self._count(Reset.DISCARDS, rows, steps) + self._count(Reset.DISCARDS, rows, steps, in_all_logs=True)
-        return lost > (0 if self.fates.settings.partial else self._count(Reset.KEEPS, rows, steps))
+        lost = self._count_resets(Reset.DISCARDS, rows, steps)
+        lost += self._count_resets(Reset.DISCARDS, rows, steps, in_all_logs=True)
+        return lost > (0 if self.fates.settings.partial else self._count_resets(Reset.KEEPS, rows, steps))
 
-    def _count(self, kind: Reset, rows: Records, steps: Steps, *, in_all_logs: bool = False) -> Ints:
+    def _count_resets(self, kind: Reset, rows: Records, steps: Steps, *, in_all_logs: bool = False) -> Ints:
         """How many resets of a kind the process of each step has had during it: of its log, or else of all logs."""
         marks = self._resets.where((self._resets.offset == kind) & ((self._resets.log == NONE) == in_all_logs))
         if len(marks) == 0:
             return np.zeros(len(steps.delta), np.int64)
         client = rows.client[steps.after]
         log = np.where(in_all_logs, NONE, rows.log[steps.after])
+        # A step within one event begins a place earlier, so that it includes the resets of that event.
+        begin = rows.place[steps.before] - np.where(steps.is_internal, 1, 0)
         number = number_tuples(
             self._process[np.concatenate((client, client, marks.client))],
             np.concatenate((log, log, marks.log)),
-            np.concatenate((rows.place[steps.before] - steps.is_internal, rows.place[steps.after], marks.place)),
+            np.concatenate((begin, rows.place[steps.after], marks.place)),
         )
-        ends = np.searchsorted(np.sort(number[2 * len(log) :]), number[: 2 * len(log)], "right")
-        return ends[len(log) :] - ends[: len(log)]
+        of_begin, of_end, of_reset = np.split(number, (len(log), 2 * len(log)))
+        resets = np.sort(of_reset)
+        return np.searchsorted(resets, of_end, "right") - np.searchsorted(resets, of_begin, "right")
 
     def _findings(self, rows: Records, steps: Steps) -> Findings:
         """Evidence for steps of one kind. Those that skip the most, or go back the farthest, come first."""
@@ -230,22 +244,21 @@ class Order:
 
         def show(step: int) -> Evidence:
             pair = rows.where(np.array([steps.before[step], steps.after[step]]))
-            start = steps.start
-            end = steps.end
+            start = steps.start[step]
+            end = steps.end[step]
             known = zip(pair.place.tolist(), pair.payload.tolist(), strict=True)
             evidence: Evidence = {
                 "key": ledger.logs[pair.log[0]].name,
-                "values": [None if payload == UNKNOWN else ledger.value_at(at, payload) for at, payload in known],
+                "values": [None if payload == UNKNOWN else ledger.value_at(place, payload) for place, payload in known],
                 "delta": int(steps.delta[step]),
                 "operations": list(dict.fromkeys(map(ledger.locate, pair.place))),
             }
             if not ledger.is_one_history:
-                evidence["offsets"] = fates.messages.offset[[start[step], end[step]]].tolist()
+                evidence["offsets"] = fates.messages.offset[[start, end]].tolist()
             if steps.delta[step] > 1:
-                skipped = start[step] + np.flatnonzero(np.diff(fates.index[start[step] : end[step] + 1]))
-                evidence["skipped"] = [
-                    value_of(fates, message) for message in fates.first_at_offset[skipped[1:][:VALUES_MAX]]
-                ]
+                passed = start + np.flatnonzero(np.diff(fates.index[start : end + 1]))
+                skipped = fates.first_at_offset[passed[1:]]  # without the offset at which the step starts
+                evidence["skipped"] = [value_of(fates, message) for message in skipped[:VALUES_MAX]]
             return evidence
 
         return Findings(descending_order(np.abs(steps.delta)), show)
@@ -264,3 +277,4 @@ OF_ORDER: Mapping[str, Callable[[Order], Findings]] = {
     "int_send_skip": lambda order: order.send_findings(internal=True, skips=True),
     "int_nonmonotonic_send": lambda order: order.send_findings(internal=True, skips=False),
 }
+"""The function that finds each anomaly of order, by the anomaly's name."""

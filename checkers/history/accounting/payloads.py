@@ -25,9 +25,9 @@ class Payloads:
     """The payloads that have a copy without an acknowledgement, numbered from 0."""
 
     copies: Ints  # the messages that have these payloads, in ascending order
-    of_copy: Ints
+    of_copy: Ints  # by copy: the number of its payload
     sends: Ints  # the rows of their sends
-    of_send: Ints
+    of_send: Ints  # by send: the number of its payload
     is_failed: Bools  # by send
     has_all_sends: Bools  # by payload
 
@@ -49,7 +49,8 @@ class Payloads:
         kept = (is_one & (np.bincount(self.of_copy, minlength=len(self)) > 1))[self.of_copy]
         copies = self.copies[kept]
         number = self.of_copy[kept]
-        first, last = (pick(number, len(self), copies, NONE)[number] for pick in (first_in_groups, last_in_groups))
+        first = first_in_groups(number, len(self), copies, NONE)[number]
+        last = last_in_groups(number, len(self), copies, NONE)[number]
         return copies, first, last
 
     def with_equals(self, chosen: Bools) -> Bools:
@@ -62,7 +63,7 @@ class Payloads:
 
 def pipeline_outputs(ledger: Ledger, settings: Settings) -> Bools:
     """The logs that pipelines write."""
-    outputs = [parse_pipeline(text)[1] for text in settings.pipelines]
+    outputs = [output for _, output, _ in map(parse_pipeline, settings.pipelines)]
     return np.array([any(map(log.is_named, outputs)) for log in ledger.logs], bool)
 
 
@@ -83,12 +84,14 @@ def find_payloads(ledger: Ledger, messages: Messages, settings: Settings) -> Pay
         return None
     copies = np.flatnonzero(is_there & np.isin(messages.payload, wanted))
     sent = np.flatnonzero(np.isin(sends.payload, wanted))
-    log = np.append(messages.log[copies], sends.log[sent])
-    in_topic = number_tuples(topic[log], np.append(messages.payload[copies], sends.payload[sent]))
+    log_of_row = np.append(messages.log[copies], sends.log[sent])
+    in_topic = number_tuples(topic[log_of_row], np.append(messages.payload[copies], sends.payload[sent]))
     partitioned = {log.topic for log in ledger.logs if str(log.name) != log.topic}
-    is_topic = np.array([str(log.name) == log.topic and log.topic in partitioned for log in ledger.logs], bool)
-    is_anywhere = np.isin(in_topic, in_topic[is_topic[log]]) | (settings.partial and settings.id is not None)
-    number = number_tuples(in_topic, np.where(is_anywhere, NONE, log))
+    is_bare_topic = np.array([str(log.name) == log.topic and log.topic in partitioned for log in ledger.logs], bool)
+    is_anywhere = np.isin(in_topic, in_topic[is_bare_topic[log_of_row]]) | (
+        settings.partial and settings.id is not None
+    )
+    number = number_tuples(in_topic, np.where(is_anywhere, NONE, log_of_row))
     of_copy = number[: len(copies)]
     is_complete = np.bincount(of_copy[is_whole[copies]], minlength=number.max() + 1) > 0
     return Payloads(copies, of_copy, sent, number[len(copies) :], sends.status[sent] == Status.FAILED, is_complete)
@@ -105,7 +108,9 @@ def has_all_sends(ledger: Ledger, messages: Messages, settings: Settings) -> Boo
     is_sent = (sends.payload != UNKNOWN) & ((sends.status != Status.FAILED) | is_history[file])
     has_sends = np.bincount(file[is_sent], minlength=len(ledger.sources) + 1) > 0
     # The index NONE (-1) selects the appended value.
-    reader = np.append(ledger.deliveries.place >> LINE_BITS, NONE)[messages.sighting]
+    reader_file = np.append(ledger.deliveries.place >> LINE_BITS, NONE)[messages.sighting]
     is_written = np.isin(topic, topic[np.flatnonzero(np.bincount(sends.log[is_sent]))])
-    complete: Bools = is_written[messages.log] | (has_sends[reader] & ~pipeline_outputs(ledger, settings)[messages.log])
+    complete: Bools = is_written[messages.log] | (
+        has_sends[reader_file] & ~pipeline_outputs(ledger, settings)[messages.log]
+    )
     return complete

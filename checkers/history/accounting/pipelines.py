@@ -64,33 +64,35 @@ class Pipeline:
         self._inputs = np.flatnonzero(self._in_logs[messages.log] & is_known & fates.is_committed)
         self._outputs = np.flatnonzero(self._out_logs[messages.log] & is_known)
         self._payloads, self._number = np.unique(messages.payload[self._inputs], return_inverse=True)
-        is_open = self._out_logs[sends.log] & ~np.append(messages.is_known, False)[messages.of_send]
-        acknowledged, uncertain = (
-            self._count(sends.payload[is_open & np.isin(sends.status, statuses)])
-            for statuses in ((Status.CERTAIN,), (Status.UNCERTAIN, Status.PROVED))
-        )
+        is_unplaced = self._out_logs[sends.log] & ~np.append(messages.is_known, False)[messages.of_send]
+        is_uncertain = np.isin(sends.status, (Status.UNCERTAIN, Status.PROVED))
+        # These four count outputs for each payload of the inputs. The first two are sends without a known message.
+        acknowledged = self._count(sends.payload[is_unplaced & (sends.status == Status.CERTAIN)])
+        uncertain = self._count(sends.payload[is_unplaced & is_uncertain])
         certain = self._count(messages.payload[self._outputs[fates.is_committed[self._outputs]]]) + acknowledged
         present = self._count(messages.payload[self._outputs]) + acknowledged
-        self._times = np.bincount(self._number, minlength=len(self._payloads))
-        self._is_ambiguous = fates.settings.partial and fates.settings.id is None and bool((self._times > 1).any())
+        self._input_counts = np.bincount(self._number, minlength=len(self._payloads))
+        has_equal_inputs = bool((self._input_counts > 1).any())
+        self._is_ambiguous = fates.settings.partial and fates.settings.id is None and has_equal_inputs
         is_due = self._find_due()[self._inputs]
         order = np.argsort(~is_due, kind="stable")  # the inputs that must have an output take the outputs first
         rank = np.empty(len(order), np.int64)
         rank[order] = rank_in_groups(self._number[order])
         self._has_output = rank < present[self._number]
-        self._due = int(np.count_nonzero(is_due))
+        self._due_count = int(np.count_nonzero(is_due))
         missing = self._inputs[is_due & (rank >= (present + uncertain)[self._number])]
-        nameless = self._out_logs[messages.log] & messages.is_known & ~messages.is_void & ~is_known
-        self._may_be_nameless = 0 < len(missing) <= np.count_nonzero(nameless)
-        self.missing: Ints = missing[:0] if self._may_be_nameless else missing
+        # Outputs whose payloads are not recorded may be the missing ones, if there are enough of them.
+        lacks_payload = self._out_logs[messages.log] & messages.is_known & ~messages.is_void & ~is_known
+        self._may_be_unrecorded = 0 < len(missing) <= np.count_nonzero(lacks_payload)
+        self.missing: Ints = missing[:0] if self._may_be_unrecorded else missing
         """The inputs that lack their output."""
-        is_repeated = (certain > self._times) & (not self._is_ambiguous)
+        is_repeated = (certain > self._input_counts) & (not self._is_ambiguous)
         repeated, first_inputs = np.unique(self._number[is_repeated[self._number]], return_index=True)
         self.repeated: Ints = repeated[np.argsort(first_inputs)]
         """The numbers of the payloads that have more outputs than inputs."""
 
     def _find_group(self, named: str | None) -> int:
-        """The group that commits the inputs, or NONE."""
+        """The group that commits the inputs, or NONE. An empty name asks for no group, as in a mirror."""
         fates = self._fates
         labels = [group.label for group in self._fates.ledger.groups]
         committers = np.unique(fates.group_of[fates.commits.client[self._in_logs[fates.commits.log]]]).tolist()
@@ -103,8 +105,8 @@ class Pipeline:
             reading = sorted({*committers, *fates.group_of[readers].tolist()})
             candidates = [group for group in reading if labels[group] == named]
             if not candidates:
-                others = ", ".join(labels[group] for group in reading) or "none"
-                raise UserError(f"{self._option}: no group {named} reads {self._input}; these do: {others}")
+                reading_groups = ", ".join(labels[group] for group in reading) or "none"
+                raise UserError(f"{self._option}: no group {named} reads {self._input}; these do: {reading_groups}")
         else:
             candidates = [group for group in senders if fates.ledger.groups[group].is_group] or committers
         if len(candidates) > 1:
@@ -112,13 +114,15 @@ class Pipeline:
             raise UserError(f"{self._option}: several groups have committed {self._input}: {known_groups}; {advice}")
         return int(candidates[0]) if candidates else NONE
 
-    def _find(self, payload: Ints) -> Ints:
+    def _payload_numbers(self, payload: Ints) -> Ints:
         """The number of each payload among those of the inputs, or NONE."""
         index = np.searchsorted(self._payloads, payload)
         return np.where((np.append(self._payloads, UNKNOWN)[index] == payload) & (payload != UNKNOWN), index, NONE)
 
     def _count(self, payload: Ints) -> Ints:
-        return np.bincount(self._find(payload) + 1, minlength=len(self._payloads) + 1)[1:]
+        """How often each payload of the inputs occurs among some payloads."""
+        numbers = self._payload_numbers(payload)
+        return np.bincount(numbers[numbers != NONE], minlength=len(self._payloads))
 
     def _find_due(self) -> Bools:
         """The messages that must have their output."""
@@ -137,7 +141,7 @@ class Pipeline:
         return is_due & (self._processed_inputs() | self._enclosed_inputs())
 
     def _processed_inputs(self) -> Bools:
-        """The inputs that a recorded process which sends outputs was given, and committed in the same turn."""
+        """The inputs that a recorded process which sends outputs was given, and committed under one assignment."""
         fates = self._fates
         runs = self._fates.runs
         run, _ = fates.run_of_commit
@@ -151,32 +155,36 @@ class Pipeline:
         fates = self._fates
         messages = self._fates.messages
         runs = self._fates.runs
+        # The origin of an output is the only input with its payload. The index NONE (-1) selects the extra entry.
         source = np.full(len(self._payloads) + 1, NONE)
-        source[self._number] = np.where(self._times[self._number] == 1, self._inputs, NONE)
-        origin = source[self._find(messages.payload[self._outputs])]
+        source[self._number] = np.where(self._input_counts[self._number] == 1, self._inputs, NONE)
+        origin = source[self._payload_numbers(messages.payload[self._outputs])]
         kept = (origin != NONE) & fates.is_committed[self._outputs]
         output = self._outputs[kept]
         origin = origin[kept]
         if self._is_ambiguous or len(output) == 0 or fates.removal.is_removable[self._outputs].any():
             return np.zeros(len(messages), bool)
-        first = group_starts(runs.turn)
-        low, high = np.searchsorted(
-            output, (runs.low[first], runs.high[np.append(first[1:], len(runs))[: len(first)] - 1])
-        )
+        # Under each assignment, a reader went over `output[low:high]`.
+        first_run = group_starts(runs.turn)
+        last_run = np.append(first_run, len(runs))[1:] - 1
+        low = np.searchsorted(output, runs.low[first_run])
+        high = np.searchsorted(output, runs.high[last_run])
         by_log: dict[int, list[Ints]] = {}
         for begin, end in np.unique(np.column_stack((low, high))[low < high], axis=0).tolist():
             inputs = origin[begin:end][np.argsort(messages.log[origin[begin:end]], kind="stable")]
             is_first = is_group_start(messages.log[inputs])
-            by_log.setdefault(int(messages.log[output[begin]]), []).append(
-                np.stack((inputs[is_first], inputs[np.roll(is_first, -1)] + 1))
-            )
+            is_last = np.roll(is_first, -1)
+            output_log = int(messages.log[output[begin]])
+            by_log.setdefault(output_log, []).append(np.stack((inputs[is_first], inputs[is_last] + 1)))
         enclosed = [union(*np.concatenate(ranges, axis=1)) for ranges in by_log.values()]
         partitions = np.array([str(log.name).rpartition("-")[2] for log in fates.ledger.logs])
-        logs = np.flatnonzero(self._out_logs & (np.diff(messages.begin) > 1))
-        pairs = np.unique(np.column_stack((messages.log[origin], messages.log[output])), axis=0)
-        times = 1 if np.array_equal(partitions[pairs[:, 0]], partitions[pairs[:, 1]]) else len(logs)
-        lows = [output[:0], *(each.low for each in enclosed)]
-        highs = [output[:0], *(each.high for each in enclosed)]
+        used_logs = np.flatnonzero(self._out_logs & (np.diff(messages.begin) > 1))  # an empty log has one number
+        from_log, to_log = np.unique(np.column_stack((messages.log[origin], messages.log[output])), axis=0).T
+        keeps_partitions = np.array_equal(partitions[from_log], partitions[to_log])
+        times = 1 if keeps_partitions else len(used_logs)
+        empty = np.empty(0, np.int64)  # np.concatenate needs at least one array
+        lows = [empty, *(ranges.low for ranges in enclosed)]
+        highs = [empty, *(ranges.high for ranges in enclosed)]
         return union(np.concatenate(lows), np.concatenate(highs), times).fold(len(messages))
 
     def throughput(self) -> Throughput:
@@ -185,17 +193,26 @@ class Pipeline:
         inputs = len(self._inputs)
         done = int(np.count_nonzero(self._has_output))
         missing = len(self.missing)
-        counts = (inputs, done, len(self.repeated), missing, inputs - done - missing)
-        return Throughput(self._input, self._output, group, self._fates.settings.promise, *counts)
+        return Throughput(
+            input=self._input,
+            output=self._output,
+            group=group,
+            promise=self._fates.settings.promise,
+            inputs=inputs,
+            with_output=done,
+            more_than_once=len(self.repeated),
+            missing=missing,
+            pending=inputs - done - missing,
+        )
 
     def doubt(self) -> str | None:
         """Why the recording does not show that the promise is kept, although nothing is found."""
         counts = self.throughput()
         if self._is_ambiguous and (counts.pending or counts.promise == EXACTLY_ONCE):
             return f"{self._option}: inputs have equal payloads, and the recording is partial. Name their id with --id."
-        if self._may_be_nameless:
+        if self._may_be_unrecorded:
             return f"{self._option}: some inputs have no output, unless it is one whose payload or id is not recorded."
-        if self._due == 0 and (counts.pending or not counts.inputs):
+        if self._due_count == 0 and (counts.pending or not counts.inputs):
             reason = (
                 f"{self._option}: the recording does not show that any input was processed. If outputs have other "
                 "payloads than their inputs, use --id."

@@ -20,7 +20,7 @@ def prove_sends(ledger: Ledger, *, partial: bool) -> Ledger:
     sends = ledger.sends
     deliveries = ledger.deliveries
     is_uncertain = sends.status == Status.UNCERTAIN
-    is_worth_proving = is_uncertain if len(ledger.failed_polls) else sends.offset[is_uncertain] != NIL
+    is_worth_proving = is_uncertain if len(ledger.failed_polls) else is_uncertain & (sends.offset != NIL)
     if not is_worth_proving.any():
         return ledger
     wanted = sends.payload[is_uncertain]
@@ -31,7 +31,7 @@ def prove_sends(ledger: Ledger, *, partial: bool) -> Ledger:
     both = Records.join([sends.where(rows), read])
     content = number_tuples(both.log, both.payload)
     is_unique = (np.bincount(content[: len(rows)], minlength=len(both)) == 1)[content] & (both.payload != UNKNOWN)
-    offset = np.where(is_unique & (not partial), 0, both.offset)
+    offset = np.where(is_unique & (not partial), 0, both.offset)  # where the payload is enough, all offsets match
     message = number_tuples(content, offset)
     is_read = np.isin(message[: len(rows)], message[len(rows) :]) & (offset[: len(rows)] != NIL)
     is_proved = is_uncertain & np.isin(sends.place, sends.place[rows[is_read]])
@@ -61,14 +61,18 @@ def invent_offsets(ledger: Ledger) -> Ledger:
     both = Records.join([replace(sent, offset=np.where(_is_written(sent), sent.offset, NIL)), deliveries.where(given)])
     content = number_tuples(both.log, both.payload)
     placed = np.flatnonzero(both.offset != NIL)
-    placed = placed[np.unique(number_tuples(content[placed], both.offset[placed]), return_index=True)[1]]
-    own = content[len(sent) :]
-    known, times = (
-        np.bincount(contents, minlength=len(both))[own] for contents in (content[placed], content[: len(sent)])
-    )
-    turn = rank_in_groups(number_tuples(deliveries.client[given], own)) % np.maximum(np.maximum(known, times), 1)
-    real = np.append(both.offset[placed], NIL)[np.where(turn < known, np.searchsorted(content[placed], own) + turn, -1)]
-    offsets = np.where(turn < known, real, -1 - number_tuples(own, turn))
+    _, distinct = np.unique(number_tuples(content[placed], both.offset[placed]), return_index=True)
+    placed = placed[distinct]  # one row for each known offset of a payload, sorted by payload and offset
+    sent_content, given_content = np.split(content, [len(sent)])
+    known_copies = np.bincount(content[placed], minlength=len(both))[given_content]
+    times_sent = np.bincount(sent_content, minlength=len(both))[given_content]
+    copies = np.maximum(np.maximum(known_copies, times_sent), 1)
+    # A reader that has been given all copies starts again with the first.
+    copy = rank_in_groups(number_tuples(deliveries.client[given], given_content)) % copies
+    is_known = copy < known_copies
+    placed_index = np.searchsorted(content[placed], given_content) + copy
+    offsets = -1 - number_tuples(given_content, copy)
+    offsets[is_known] = both.offset[placed[placed_index[is_known]]]
     offset = deliveries.offset.copy()
     offset[given] = np.where(offset[given] == NIL, offsets, offset[given])
     names = ", ".join(str(ledger.logs[log].name) for log in np.flatnonzero(lacking)[:5])
@@ -94,20 +98,21 @@ def place_acknowledgements(ledger: Ledger) -> Ledger:
     unplaced = np.flatnonzero((sends.offset == NIL) & _is_written(sends) & (sends.payload != UNKNOWN))
     if len(unplaced) == 0:
         return ledger
-    unplaced = unplaced[np.argsort(sends.status[unplaced], kind="stable")]
+    unplaced = unplaced[np.argsort(sends.status[unplaced], kind="stable")]  # acknowledged sends before proved ones
     placed = sends.where((sends.offset != NIL) & np.isin(sends.payload, sends.payload[unplaced]))
     both = Records.join([placed, deliveries.where(np.isin(deliveries.payload, sends.payload[unplaced]))])
     _, first = np.unique(number_tuples(both.log, both.offset, both.payload), return_index=True)
-    unclaimed = both.where(first[first >= len(placed)])
+    unclaimed = both.where(first[first >= len(placed)])  # the delivered messages that no placed send has written
     content = number_tuples(
         np.append(sends.log[unplaced], unclaimed.log), np.append(sends.payload[unplaced], unclaimed.payload)
     )
-    turns = np.append(rank_in_groups(content[: len(unplaced)]), rank_in_groups(content[len(unplaced) :]))
-    pair = number_tuples(content, turns)
-    offsets = np.full(len(pair), NIL)
+    # The n-th unplaced send of a payload is paired with its n-th unclaimed message.
+    ranks = np.append(rank_in_groups(content[: len(unplaced)]), rank_in_groups(content[len(unplaced) :]))
+    pair_of_send, pair_of_message = np.split(number_tuples(content, ranks), [len(unplaced)])
+    offset_of_pair = np.full(len(content), NIL)
+    offset_of_pair[pair_of_message] = unclaimed.offset
     offset = sends.offset.copy()
-    offsets[pair[len(unplaced) :]] = unclaimed.offset
-    offset[unplaced] = offsets[pair[: len(unplaced)]]
+    offset[unplaced] = offset_of_pair[pair_of_send]
     return replace(ledger, sends=replace(sends, offset=offset, is_guessed=sends.offset == NIL))
 
 
@@ -136,22 +141,23 @@ def separate_lifetimes(ledger: Ledger, topics: Sequence[str]) -> Ledger:
         return replace(rows, log=log)
 
     is_split = chosen[sends.log] & (sends.offset != NIL)
-    before = sends.where(is_split)
-    before = before.where(np.lexsort((before.log, before.client)))
-    sent = split(before)
+    unsplit = sends.where(is_split)
+    unsplit = unsplit.where(np.lexsort((unsplit.log, unsplit.client)))
+    sent = split(unsplit)
     given = deliveries.where(chosen[deliveries.log] & (deliveries.status != Status.POSITION))
-    delivery, send = _equal_records(given, before)
+    delivery, send = _equal_records(given, unsplit)
     matches = np.bincount(delivery, minlength=len(given))
-    unsure = given.where((matches > 1) | _may_cross(given, before))
+    unsure = given.where((matches > 1) | _may_cross(given, unsplit))
+    # An assignment before and after each unsure delivery keeps the steps to and from it from counting as skips.
     unsure_at = np.concatenate((unsure.place, unsure.place + 1))
     cuts = Marks(np.tile(unsure.client, 2), np.tile(unsure.log, 2), np.zeros_like(unsure_at), unsure_at)
     matched = replace(given.where(delivery), log=sent.log[send])
-    others = split(given.where(matches == 0))
+    unmatched = split(given.where(matches == 0))
     return replace(
         _without_commits(ledger, chosen),
         logs=logs,
         sends=Records.join([sends.where(~is_split), sent]),
-        deliveries=Records.join([deliveries.where(~chosen[deliveries.log]), matched, others]),
+        deliveries=Records.join([deliveries.where(~chosen[deliveries.log]), matched, unmatched]),
         assignments=Marks.join([ledger.assignments, cuts]),
     )
 
@@ -161,29 +167,30 @@ def _may_cross(given: Records, sent: Records) -> Bools:
 
     The reader goes back, or another payload was acknowledged at this offset, or this payload is at other offsets too.
     """
-    log, offset, payload = (
-        np.append(getattr(given, name), getattr(sent, name)) for name in ("log", "offset", "payload")
-    )
+    log = np.append(given.log, sent.log)
+    offset = np.append(given.offset, sent.offset)
+    payload = np.append(given.payload, sent.payload)
     _, first = np.unique(number_tuples(payload, offset), return_index=True)
     payloads, times = np.unique(payload[first], return_counts=True)
-    is_repeated = np.isin(given.payload, payloads[times > 1])
-    slot = number_tuples(log, offset)
-    content = number_tuples(log, offset, payload)
-    at_slot, same = (
-        np.bincount(column[len(given) :], minlength=len(log))[column[: len(given)]] for column in (slot, content)
-    )
-    is_repeated |= (at_slot > same) & (given.payload != UNKNOWN)
+    may_cross = np.isin(given.payload, payloads[times > 1])
+    given_slot, sent_slot = np.split(number_tuples(log, offset), [len(given)])
+    given_content, sent_content = np.split(number_tuples(log, offset, payload), [len(given)])
+    sends_at_offset = np.bincount(sent_slot, minlength=len(log))[given_slot]
+    equal_sends = np.bincount(sent_content, minlength=len(log))[given_content]
+    may_cross |= (sends_at_offset > equal_sends) & (given.payload != UNKNOWN)
     order = np.lexsort((given.log, given.client))
     goes_back = np.diff(given.offset[order], prepend=-1) <= 0
-    is_repeated[order] |= ~is_group_start(given.client[order], given.log[order]) & goes_back
-    return is_repeated
+    may_cross[order] |= ~is_group_start(given.client[order], given.log[order]) & goes_back
+    return may_cross
 
 
 def _equal_records(given: Records, sent: Records) -> tuple[Ints, Ints]:
     """All pairs of a delivery and a send with the same log, offset and payload, in the order of the deliveries."""
     slot = number_tuples(np.append(given.log, sent.log), np.append(given.offset, sent.offset))
-    order = np.argsort(slot[len(given) :], kind="stable")
-    low, high = (np.searchsorted(slot[len(given) :][order], slot[: len(given)], side) for side in ("left", "right"))
+    given_slot, sent_slot = np.split(slot, [len(given)])
+    order = np.argsort(sent_slot, kind="stable")
+    low = np.searchsorted(sent_slot[order], given_slot, "left")
+    high = np.searchsorted(sent_slot[order], given_slot, "right")
     delivery = np.repeat(np.arange(len(given)), high - low)
     send = order[low[delivery] + rank_in_groups(delivery)]
     same = (given.payload[delivery] == sent.payload[send]) | (given.payload[delivery] == UNKNOWN)

@@ -43,7 +43,8 @@ class Ranges:
 
         def count_below(points: Ints) -> Ints:
             ranges_below = np.searchsorted(self.low, points)
-            counts: Ints = before[ranges_below] - np.maximum(np.append(0, self.high)[ranges_below] - points, 0)
+            overhang = np.maximum(np.append(0, self.high)[ranges_below] - points, 0)  # of a range around the point
+            counts: Ints = before[ranges_below] - overhang
             return counts
 
         return count_below(high) - count_below(low)

@@ -48,7 +48,8 @@ class Removal:
         for file in np.unique(files).tolist():
             rows = np.flatnonzero(files == file)
             rows = rows[np.lexsort((self.marks.place[rows], self.marks.log[rows]))]
-            line = np.where((place >> LINE_BITS == file), place & LINES, LINES)
+            # Files have no order among each other, so all marks of another file count as earlier.
+            line = np.where(place >> LINE_BITS == file, place & LINES, LINES)
             row = last_before(log, line, self.marks.log[rows], self.marks.place[rows] & LINES)
             starts = np.maximum(starts, np.append(np.maximum.accumulate(self.start[rows]), 0)[row])
         return starts
@@ -77,7 +78,7 @@ def find_removal(ledger: Ledger, messages: Messages, settings: Settings) -> Remo
 
 def _parse_retention(ledger: Ledger, text: str) -> Marks:
     name, has_offset, digits = text.partition("=")
-    if has_offset and not (digits.isascii() and digits.isdigit() and len(digits) < 19):
+    if has_offset and not (digits.isascii() and digits.isdigit() and len(digits) < 19):  # 18 digits fit an int64
         raise UserError(
             f"--retention {text}: must be TOPIC, or PARTITION=OFFSET with its log start offset: orders-0=500"
         )
@@ -101,11 +102,12 @@ def _is_newest(ledger: Ledger, messages: Messages) -> Bools:
     logs = len(ledger.logs)
     same = number_tuples(log, key[stored])
     is_newest = last_in_groups(same, len(stored), stored, NONE)[same] == stored
+    # A later message whose key is unknown may have the same key. The last message of a log is the newest anyway.
     keyless = key[stored] == UNKNOWN
     is_newest &= stored > last_in_groups(log[keyless], logs, stored[keyless], NONE)[log]
     is_newest |= stored == last_in_groups(log, logs, stored, NONE)[log]
     unsure = {ledger.logs[number].topic for number in np.unique(unplaced.log[unplaced.key == UNKNOWN])}
-    is_sure = np.array([log.topic not in unsure and log.offsets is Offsets.EXACT for log in ledger.logs], bool)
+    is_sure = np.array([entry.topic not in unsure and entry.offsets is Offsets.EXACT for entry in ledger.logs], bool)
     newest = np.zeros(size, bool)
     newest[stored] = is_newest & is_sure[log] & ~np.isin(key[stored], unplaced.key[unplaced.key != UNKNOWN])
     return newest & ~is_tombstone

@@ -27,7 +27,9 @@ def offset_rewind(fates: Fates) -> Findings:
     place = np.append(runs.begin[rows], commits.place)
     # Each (group, log, file) gets a number. Those of the runs come first, then those of the commits.
     key = number_tuples(fates.group_of[client], np.append(runs.log[rows], commits.log), place >> LINE_BITS)
-    commit = last_before(key[: len(rows)], runs.begin[rows] & LINES, key[len(rows) :], (commits.place & LINES) + 1)
+    run_key, commit_key = np.split(key, [len(rows)])
+    in_force_from = (commits.place & LINES) + 1  # a commit does not count for a poll of its own event
+    commit = last_before(run_key, runs.begin[rows] & LINES, commit_key, in_force_from)
     # The index NONE (-1) selects the appended value.
     distance = np.append(commits.offset, NONE)[commit] - runs.first_offset[rows]
 
@@ -50,7 +52,7 @@ def repeated_payload(fates: Fates) -> Findings:
     ledger = fates.ledger
     messages = fates.messages
     is_there = messages.is_known & ~messages.is_void & ~fates.is_gone
-    is_there &= (messages.payload > NULL) & (messages.payload != digest(None))
+    is_there &= (messages.payload > NULL) & (messages.payload != digest(None))  # UNKNOWN is below NULL
     ordered = messages.payload[is_there]
     ordered.sort()
     repeated = ordered[1:][ordered[1:] == ordered[:-1]]

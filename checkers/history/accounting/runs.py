@@ -31,7 +31,7 @@ class Runs:
     begin: Ints  # the places of the first and the last delivery
     end: Ints
     since: Ints  # the line of the assignment under which it was read; NONE if that was before the recording
-    shares: Bools
+    shares: Bools  # whether other members may have had the partition meanwhile, by an unrecorded rebalance
     is_ordered: Bools  # whether the offsets say anything about the order
 
     def __len__(self) -> int:
@@ -66,11 +66,11 @@ def assigned_since(ledger: Ledger, client: NDArray[Any], log: NDArray[Any], line
         log = np.array(
             [number if named_log.part_of is None else named_log.part_of for number, named_log in enumerate(ledger.logs)]
         )[log]
-    for is_general in (True, False):
-        marks = ledger.assignments.where((ledger.assignments.log == NONE) == is_general)
+    for for_all_logs in (True, False):
+        marks = ledger.assignments.where((ledger.assignments.log == NONE) == for_all_logs)
         if len(marks):
-            wanted = client if is_general else client.astype(np.int64) * logs + log
-            mark_keys = marks.client if is_general else marks.client.astype(np.int64) * logs + marks.log
+            wanted = client if for_all_logs else client.astype(np.int64) * logs + log
+            mark_keys = marks.client if for_all_logs else marks.client.astype(np.int64) * logs + marks.log
             lines = marks.place & LINES
             # The index NONE (-1) selects the appended value.
             np.maximum(since, np.append(lines, NONE)[last_before(wanted, line, mark_keys, lines)], out=since)
@@ -82,14 +82,15 @@ def find_runs(ledger: Ledger, messages: Messages) -> Runs:
     rows = ledger.deliveries
     pair = rows.client.astype(np.int64) * len(ledger.logs) + rows.log
     order = sort_order(pair)
-    order = np.arange(len(rows)) if order is None else order
+    if order is None:
+        order = np.arange(len(rows))
     since = assigned_since(ledger, rows.client, rows.log, rows.place & LINES)[order]
     message = messages.of_delivery[order]
     offset = rows.offset[order]
     is_first = is_group_start(pair[order], since, rows.shares[order]) | (message == NONE)
     is_first[1:] |= (np.diff(message) != 1) | (np.diff(offset) != 1) | (message[:-1] == NONE)
     first = np.flatnonzero(is_first)
-    last = np.append(first[1:], len(rows))[: len(first)] - 1
+    last = np.append(first, len(rows))[1:] - 1
     heads = rows.where(order[first])
     is_position = heads.status == Status.POSITION
     low = message[first]
@@ -112,7 +113,7 @@ def find_runs(ledger: Ledger, messages: Messages) -> Runs:
 
 
 def run_before(ledger: Ledger, runs: Runs, marks: Marks) -> tuple[Ints, Ints]:
-    """For each mark, the last run of its client and log under the same assignment or NONE, and the line of this."""
+    """For each mark, the last run of its client and log under the same assignment or NONE; and `assigned_since`."""
     logs = len(ledger.logs)
     line = marks.place & LINES
     since = assigned_since(ledger, marks.client, marks.log, line)

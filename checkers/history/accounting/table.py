@@ -80,10 +80,25 @@ def balances_of(fates: Fates) -> tuple[Balance, ...]:
             unacknowledged=delivered[cell] - confirmed[cell],
         )
         rows.append(balance)
-    for topic in acknowledged.keys() - {topic for _, topic in readers}:
-        unread = acknowledged[topic]
-        rows.append(Balance(topic, None, unread, 0, 0, 0, unread, 0, 0, 0))
+    unread_topics = acknowledged.keys() - {topic for _, topic in readers}
+    rows.extend(_unread_balance(topic, acknowledged[topic]) for topic in unread_topics)
     return tuple(sorted(rows, key=lambda row: (row.topic, row.group or "")))
+
+
+def _unread_balance(topic: str, acknowledged: int) -> Balance:
+    """The row of a topic that nobody has read."""
+    return Balance(
+        topic,
+        group=None,
+        acknowledged=acknowledged,
+        delivered=0,
+        delivered_more_than_once=0,
+        missed=0,
+        not_read_yet=acknowledged,
+        before_start=0,
+        removed=0,
+        unacknowledged=0,
+    )
 
 
 def _acknowledged_by_topic(fates: Fates) -> Counter[str]:
@@ -99,6 +114,7 @@ def _readers(fates: Fates) -> list[tuple[int, str]]:
     """The groups with each topic that they read, committed or were assigned."""
     ledger = fates.ledger
     assigned = fates.ledger.assignments
+    # A log without messages has one number. The log NONE (-1) selects the appended value.
     is_used = np.append(np.diff(fates.messages.begin) > 1, False)
     assigned = assigned.where(is_used[assigned.log] & (assigned.client != NONE))
     client = np.concatenate((fates.runs.client, fates.commits.client, assigned.client), dtype=np.int64)
