@@ -161,9 +161,11 @@ class Analysis:
         if not fates.is_lost.any():
             return np.empty(0, np.int64)
         lost = fates.ledger.sends.where(fates.writer[fates.is_lost])
-        place = sends.event.astype(np.int64) + ((self.others.file if self.others else 0) << LINE_BITS)
+        file = self.others.file if self.others else 0
+        place = sends.event.astype(np.int64) + (file << LINE_BITS)
         rows = np.flatnonzero(np.isin(place, lost.place))
         seen_at = np.append(self.orders.offset, NIL)[self.first_place[sends.message[rows]]]
+        # The accounting has other numbers for messages, so sends are matched by their place, log and offset.
         number = number_tuples(
             np.append(place[rows], lost.place),
             np.append(self.log_of_key[sends.key[rows]], lost.log),
@@ -222,13 +224,13 @@ def analyse(history: History, settings: Settings, others: OtherFiles | None = No
     read_rows = np.flatnonzero((history.kind == Kind.RECORD) & (history.value != NIL))
     read_rows = read_rows[outcome[history.event[read_rows]] != EventType.INVOKE]
     rows = np.concatenate((send_rows, read_rows))
-    count = len(send_rows)
+    send_count = len(send_rows)
     contents = number_pairs(history.key[rows], history.value[rows])
     is_foreign_key = foreign_keys(history, settings, others.topics if others else ())
     messages = identify(contents, history.offset[rows], outcome[send_event] == EventType.OK, is_foreign_key)
-    sends = MessageRefs(send_event, history.key[send_rows], history.offset[send_rows], messages.number[:count])
+    sends = MessageRefs(send_event, history.key[send_rows], history.offset[send_rows], messages.number[:send_count])
     reads = MessageRefs(
-        history.event[read_rows], history.key[read_rows], history.offset[read_rows], messages.number[count:]
+        history.event[read_rows], history.key[read_rows], history.offset[read_rows], messages.number[send_count:]
     )
     ok = outcome[reads.event] == EventType.OK
     reader_of = first_in_groups(reads.message[ok], len(messages), reads.event[ok], NONE)
@@ -255,7 +257,7 @@ def writers(sends: MessageRefs, outcome: NDArray[np.int8], messages: int) -> Int
     If there are several, it is the one most certain to have taken effect.
     """
     writer = np.full(messages, NONE, np.int64)
-    for certainty in (EventType.FAIL, EventType.INFO, EventType.OK):
+    for certainty in (EventType.FAIL, EventType.INFO, EventType.OK):  # the last assignment wins
         rows = np.flatnonzero(outcome[sends.event] == certainty)
         writer[sends.message[rows]] = sends.event[rows]
     return writer

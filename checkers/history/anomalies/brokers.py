@@ -96,27 +96,28 @@ def sequence_steps(batches: Batches, among: Ints) -> tuple[Ints, Ints, Ints]:
 
     Returns these batches, the previous ones, and by how much the sequence number is off.
     """
-    near = np.flatnonzero(batches.producer[among[1:]] == batches.producer[among[:-1]])
-    before = among[near]
-    after = among[near + 1]
+    same_producer = np.flatnonzero(batches.producer[among[1:]] == batches.producer[among[:-1]])
+    before = among[same_producer]
+    after = among[same_producer + 1]
     expected = (batches.base[before] + batches.count[before]) % SEQUENCES
     # Sequence numbers wrap around, so the signed difference is taken the shorter way.
-    missed = (batches.base[after] - expected + SEQUENCES // 2) % SEQUENCES - SEQUENCES // 2
-    is_gap = missed != 0
-    return after[is_gap], before[is_gap], missed[is_gap]
+    delta = (batches.base[after] - expected + SEQUENCES // 2) % SEQUENCES - SEQUENCES // 2
+    is_gap = delta != 0
+    return after[is_gap], before[is_gap], delta[is_gap]
 
 
 def find_repeats(batches: Batches) -> tuple[Ints, Ints]:
     """The batches with a sequence number that an earlier batch of their producer has, and those earlier batches."""
-    after, _, missed = sequence_steps(batches, np.arange(len(batches)))
-    suspect = np.unique(batches.producer[after[missed < 0]])
+    after, _, delta = sequence_steps(batches, np.arange(len(batches)))
+    suspect = np.unique(batches.producer[after[delta < 0]])
     rows = np.flatnonzero(np.isin(batches.producer, suspect))
     rows = rows[np.lexsort((batches.offset[rows], batches.base[rows], batches.producer[rows]))]
     end = batches.base[rows] + batches.count[rows]
-    packed = batches.producer[rows] * (2 * SEQUENCES)
-    reach = np.maximum.accumulate(packed + end) if len(rows) else end
-    farthest = np.maximum.accumulate(np.where(packed + end == reach, np.arange(len(rows)), 0)) if len(rows) else rows
-    repeats = np.flatnonzero((packed + batches.base[rows])[1:] < reach[:-1]) + 1
+    # With the producer in the high digits, one running maximum serves all producers.
+    shift = batches.producer[rows] * (2 * SEQUENCES)
+    reach = np.maximum.accumulate(shift + end)
+    farthest = np.maximum.accumulate(np.where(shift + end == reach, np.arange(len(rows)), 0))  # who set the reach
+    repeats = np.flatnonzero((shift + batches.base[rows])[1:] < reach[:-1]) + 1
     pairs = np.stack((rows[farthest[repeats - 1]], rows[repeats]))
     earlier, later = np.sort(pairs, axis=0)
     order = np.argsort(later, kind="stable")
@@ -133,11 +134,12 @@ def sequence_repeated(analysis: Analysis) -> Findings:
 def sequence_out_of_order(analysis: Analysis) -> Findings:
     """Batches whose sequence numbers neither continue those of the producer's previous batch nor repeat any."""
     batches = analysis.compute_once(Batches)
-    fresh = np.setdiff1d(np.arange(len(batches)), find_repeats(batches)[0])
-    after, before, missed = sequence_steps(batches, fresh)
+    repeats, _ = find_repeats(batches)
+    fresh = np.setdiff1d(np.arange(len(batches)), repeats)
+    after, before, delta = sequence_steps(batches, fresh)
 
     def show(row: int) -> Evidence:
-        return batches.evidence(int(before[row]), int(after[row])) | {"delta": int(missed[row])}
+        return batches.evidence(int(before[row]), int(after[row])) | {"delta": int(delta[row])}
 
     return Findings(np.arange(len(after)), show)
 
@@ -161,13 +163,14 @@ def find_regressions(analysis: Analysis, function: str) -> Findings:
     view = view[order]
     offset = history.offset[rows]
     ranks = number_pairs(np.zeros(len(offset), np.int64), offset)
+    # A view is a broker, a key and an epoch. With it in the high digits, one running maximum serves all views.
     packed = view * (len(ranks) + 1) + ranks.number
     highest = np.maximum.accumulate(packed)
-    holder = np.maximum.accumulate(np.where(packed == highest, np.arange(len(packed)), 0))
+    row_of_highest = np.maximum.accumulate(np.where(packed == highest, np.arange(len(packed)), 0))
     regressions = np.flatnonzero(packed < highest)
 
     def show(row: int) -> Evidence:
-        pair = (int(holder[row]), row)
+        pair = (int(row_of_highest[row]), row)
         event = int(history.event[rows[row]])
         return {
             "key": history.decode_key(int(history.key[rows[row]])),

@@ -35,7 +35,7 @@ class PositionOperation:
     end: int | None  # None: it may take effect at any time after its begin
     offset: int
     commits: bool
-    is_checked: bool
+    is_checked: bool  # whether it succeeded, so that its offset must not go back
 
 
 @dataclass(slots=True)
@@ -94,9 +94,11 @@ def position_operations(analysis: Analysis) -> Iterator[tuple[tuple[str | None, 
             end = event if ok else None
             if not ok and reader_of_event[event] != NONE:
                 end = max(begin, int(reader_of_event[event]))
-            offset = NOWHERE if offset == NIL else offset
+            if offset == NIL:
+                offset = NOWHERE
             group_and_key = (string_field(history, event, "group"), int(history.key[row]))
-            yield group_and_key, PositionOperation(event, begin, end, offset, kind == Kind.COMMIT, bool(ok))
+            operation = PositionOperation(event, begin, end, offset, commits=kind == Kind.COMMIT, is_checked=bool(ok))
+            yield group_and_key, operation
 
 
 def first_readers(analysis: Analysis) -> Ints:
@@ -104,7 +106,7 @@ def first_readers(analysis: Analysis) -> Ints:
     reader_of_event = np.full(len(analysis.history), NONE, np.int64)
     reader = analysis.reader_of[analysis.sends.message]
     rows = np.flatnonzero(reader != NONE)
-    rows = rows[np.argsort(-reader[rows], kind="stable")]
+    rows = rows[np.argsort(-reader[rows], kind="stable")]  # the earliest reader is assigned last, and so stays
     reader_of_event[analysis.sends.event[rows]] = reader[rows]
     return reader_of_event
 

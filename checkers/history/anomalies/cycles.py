@@ -31,7 +31,6 @@ STEPS_MAX = 200_000
 SORTED_MAX = 100
 """The number of cycles that are sorted by length. They come from the smallest components; the others follow unsorted.
 """
-DATA = (Edge.WW, Edge.WR)
 Hop = tuple[int, int]
 """The target of an edge, and the row of the edge, or NONE for a realtime edge."""
 
@@ -42,24 +41,28 @@ class CycleClass:
 
     type: str
     kinds: tuple[Edge, ...]
-    focus: tuple[Edge, ...]
-    smaller: tuple[tuple[Edge, ...], ...] = ()
+    focus: tuple[Edge, ...]  # a reported cycle goes through an edge of one of these kinds
+    smaller: tuple[tuple[Edge, ...], ...] = ()  # that edge is on no cycle that has only one of these sets of kinds
 
 
-WW = (Edge.WW,)
-WR = (Edge.WW, Edge.WR)
-WW_PROCESS = (*WW, Edge.PROCESS)
-WR_PROCESS = (*WR, Edge.PROCESS)
-WW_REALTIME = (*WW_PROCESS, Edge.REALTIME)
-WR_REALTIME = (*WR_PROCESS, Edge.REALTIME)
+WRITES = (Edge.WW,)
+DATA = (Edge.WW, Edge.WR)
+WRITES_PROCESS = (*WRITES, Edge.PROCESS)
+DATA_PROCESS = (*DATA, Edge.PROCESS)
+WRITES_REALTIME = (*WRITES_PROCESS, Edge.REALTIME)
+DATA_REALTIME = (*DATA_PROCESS, Edge.REALTIME)
 CLASSES: Mapping[str, CycleClass] = {
-    "write_cycle": CycleClass("G0", WW, WW),
-    "write_cycle_process": CycleClass("G0-process", WW_PROCESS, WW, (WW,)),
-    "write_cycle_realtime": CycleClass("G0-realtime", WW_REALTIME, WW, (WW_PROCESS,)),
-    "circular_information_flow": CycleClass("G1c", WR, (Edge.WR,)),
-    "circular_information_flow_process": CycleClass("G1c-process", WR_PROCESS, DATA, (WR, WW_PROCESS)),
-    "circular_information_flow_realtime": CycleClass("G1c-realtime", WR_REALTIME, DATA, (WR_PROCESS, WW_REALTIME)),
-    "read_write_cycle": CycleClass("G2", (*WR, Edge.RW), (Edge.RW,)),
+    "write_cycle": CycleClass("G0", WRITES, focus=WRITES),
+    "write_cycle_process": CycleClass("G0-process", WRITES_PROCESS, focus=WRITES, smaller=(WRITES,)),
+    "write_cycle_realtime": CycleClass("G0-realtime", WRITES_REALTIME, focus=WRITES, smaller=(WRITES_PROCESS,)),
+    "circular_information_flow": CycleClass("G1c", DATA, focus=(Edge.WR,)),
+    "circular_information_flow_process": CycleClass(
+        "G1c-process", DATA_PROCESS, focus=DATA, smaller=(DATA, WRITES_PROCESS)
+    ),
+    "circular_information_flow_realtime": CycleClass(
+        "G1c-realtime", DATA_REALTIME, focus=DATA, smaller=(DATA_PROCESS, WRITES_REALTIME)
+    ),
+    "read_write_cycle": CycleClass("G2", (*DATA, Edge.RW), focus=(Edge.RW,)),
 }
 
 
@@ -79,9 +82,12 @@ def find_cycles(name: str, analysis: Analysis) -> Findings:
     parts = FocusComponents(graph, rows, rows[focus])
     show = partial(cycle_evidence, analysis, parts, wanted.type)
     count = len(parts)
-    shortest = cache(
-        lambda: sorted(map(show, range(min(count, SORTED_MAX))), key=lambda cycle: len(cycle_edges(cycle)))
-    )
+
+    @cache
+    def shortest() -> list[Evidence]:
+        cycles = map(show, range(min(count, SORTED_MAX)))
+        return sorted(cycles, key=lambda cycle: len(cycle_edges(cycle)))
+
     return Findings(np.arange(count), lambda number: shortest()[number] if number < SORTED_MAX else show(number))
 
 
@@ -96,12 +102,12 @@ class EdgesOnCycles:
 
     def __init__(self, analysis: Analysis) -> None:
         self._graph = analysis.compute_once(dependency_graph)
-        self._without = () if analysis.settings.ww_deps else (Edge.WW,)
+        self._ignored_kinds = () if analysis.settings.ww_deps else (Edge.WW,)
         self._known: dict[tuple[Edge, ...], Ints] = {}
 
     def of(self, kinds: tuple[Edge, ...]) -> Ints:
         """The rows of the edges that are on a cycle with edges of these kinds only."""
-        kinds = tuple(kind for kind in kinds if kind not in self._without)
+        kinds = tuple(kind for kind in kinds if kind not in self._ignored_kinds)
         if kinds not in self._known:
             self._known[kinds] = self._search(kinds)
         return self._known[kinds]
@@ -112,7 +118,7 @@ class EdgesOnCycles:
         If those of a superset are known, only their edges are considered.
         """
         graph = self._graph
-        widest = tuple(kind for kind in WR_REALTIME if kind not in self._without)
+        widest = tuple(kind for kind in DATA_REALTIME if kind not in self._ignored_kinds)
         wanted = np.isin(np.arange(len(Edge)), kinds)
         if Edge.RW in kinds or kinds == widest:
             rows = np.flatnonzero(wanted[graph.edges.kind])
@@ -179,11 +185,12 @@ class ComponentWalker:
         nodes = np.unique(np.concatenate((sources, targets)))
         nodes = nodes[nodes < len(graph.event)]
         self.size = len(nodes)
-        self._late: list[int] = []
+        self._by_invocation: list[int] = []
         """The nodes in the order of their invocations. Realtime edges lead to those from `_after[node]` on."""
+        self._after: dict[int, int] = {}
         if len(explicit) < len(rows):
             by_begin = nodes[np.argsort(graph.begin[nodes], kind="stable")]
-            self._late = by_begin.tolist()
+            self._by_invocation = by_begin.tolist()
             after = np.searchsorted(graph.begin[by_begin], graph.event[nodes], "right")
             over: Bools = graph.is_over[nodes]
             self._after = dict(zip(nodes[over].tolist(), after[over].tolist(), strict=True))
@@ -193,7 +200,7 @@ class ComponentWalker:
         """A shortest walk with fewer than `limit` hops, each as (source, hop), or None if there is none."""
         came_from: dict[int, tuple[int, Hop]] = {}
         queue = deque([(start, 0)])
-        reached = len(self._late)
+        reached = len(self._by_invocation)  # realtime edges have been followed to all nodes from this index on
         while queue:
             node, length = queue.popleft()
             if node == goal:
@@ -201,8 +208,9 @@ class ComponentWalker:
             if length + 1 >= limit:
                 continue
             hops = self._hops.get(node, [])
-            if self._late and (after := self._after.get(node, reached)) < reached:
-                hops = [*hops, *((late, NONE) for late in self._late[after:reached])]
+            after = self._after.get(node, reached) if self._by_invocation else reached
+            if after < reached:
+                hops = [*hops, *((later, NONE) for later in self._by_invocation[after:reached])]
                 reached = after
             self.steps += 1 + len(hops)
             for hop in hops:
@@ -213,13 +221,13 @@ class ComponentWalker:
         return None
 
 
-def reconstruct_walk(came: Mapping[int, tuple[int, Hop]], start: int, goal: int) -> list[tuple[int, Hop]]:
+def reconstruct_walk(came_from: Mapping[int, tuple[int, Hop]], start: int, goal: int) -> list[tuple[int, Hop]]:
     """The hops from start to goal."""
     walk: list[tuple[int, Hop]] = []
     node = goal
     while node != start:
-        walk.append(came[node])
-        node, _ = came[node]
+        walk.append(came_from[node])
+        node, _ = came_from[node]
     return walk[::-1]
 
 
@@ -234,7 +242,8 @@ def shortest_cycle(parts: FocusComponents, number: int) -> tuple[list[tuple[int,
     focus.sort(key=lambda edge: (edge[1], edge[0]) not in pairs)
     best: list[tuple[int, Hop]] = []
     for source, target, row in focus:
-        walk = walker.shortest(target, source, len(best) - 1 if best else walker.size + 1)
+        limit = len(best) - 1 if best else walker.size + 1  # with its edge in focus, a walk must beat the best cycle
+        walk = walker.shortest(target, source, limit)
         if walk is not None:
             best = [(source, (target, row)), *walk]
         if best and (len(best) == 2 or walker.steps > STEPS_MAX):
@@ -250,7 +259,7 @@ def cycle_evidence(analysis: Analysis, parts: FocusComponents, kind: str, number
     cycle = cycle[first:] + cycle[:first]
     event = parts.graph.event
     names = {node: f"T{place}" for place, (node, _) in enumerate(cycle, 1)}
-    edges = [edge_evidence(analysis, parts.graph, (node, *hop), names) for node, hop in cycle]
+    edges = [edge_evidence(analysis, parts.graph, node, hop, names) for node, hop in cycle]
     if kind == "G2" and sum(edge["kind"] == "rw" for edge in edges) == 1:
         kind = "G-single"
     operations = [analysis.index(int(event[node])) for node, _ in cycle]
@@ -269,11 +278,9 @@ SENTENCES: Mapping[Edge, str] = {
 }
 
 
-def edge_evidence(
-    analysis: Analysis, graph: Graph, edge: tuple[int, int, int], names: Mapping[int, str]
-) -> dict[str, Json]:
-    """An edge (source, target, row) between named nodes: its kind, its operations, its message and a sentence."""
-    source, target, row = edge
+def edge_evidence(analysis: Analysis, graph: Graph, source: int, hop: Hop, names: Mapping[int, str]) -> dict[str, Json]:
+    """An edge between named nodes: its kind, its operations, its message and a sentence."""
+    target, row = hop
     kind = Edge.REALTIME if row == NONE else Edge(int(graph.edges.kind[row]))
     evidence: Evidence = {
         "kind": kind.name.lower(),

@@ -1,4 +1,4 @@
-"""The graph of dependencies between operations, and its strongly connected components.
+"""The graph of dependencies between operations.
 
 Nodes are the outcomes of operations that sent or polled something. The edges are those of Adya, as in Jepsen's workload
 for Kafka:
@@ -69,12 +69,12 @@ def dependency_graph(analysis: Analysis) -> Graph:
     partner = analysis.history.partner[event]
     complete = analysis.history.type[event] != EventType.INVOKE
     begin = np.where(complete, partner, event).astype(np.int64)
-    over = analysis.outcome[event] == EventType.OK
+    is_over = analysis.outcome[event] == EventType.OK
     data = [write_write(analysis), write_read(analysis), read_write(analysis)]
-    edges = [Edges(node[edges.source], node[edges.target], edges.kind, edges.message) for edges in data]
-    edges.append(process_edges(analysis.history.process[event], over))
-    edges.append(real_time_edges(event, begin, over))
-    return Graph(event, begin, over, Edges.join(edges), len(event) + int(over.sum()))
+    edges = [Edges(node[part.source], node[part.target], part.kind, part.message) for part in data]
+    edges.append(process_edges(analysis.history.process[event], is_over))
+    edges.append(real_time_edges(event, begin, is_over))
+    return Graph(event, begin, is_over, Edges.join(edges), len(event) + int(is_over.sum()))
 
 
 def between_writers(kind: Edge, source: Ints, target: Ints, message: Ints) -> Edges:
@@ -88,7 +88,7 @@ def write_write(analysis: Analysis) -> Edges:
     orders = analysis.orders
     writer = analysis.writer_of
     slot = np.flatnonzero(orders.key[1:] == orders.key[:-1]) + 1
-    slot = slot[orders.place[orders.message[slot]] == slot]
+    slot = slot[orders.place[orders.message[slot]] == slot]  # a message with several copies counts at its last one
     after = orders.message[slot]
     before = orders.message[slot - 1]
     return between_writers(Edge.WW, writer[before], writer[after], after)
@@ -111,12 +111,13 @@ def read_write(analysis: Analysis) -> Edges:
     return between_writers(Edge.RW, event[rows], analysis.writer_of[following], following)
 
 
-def process_edges(process: NDArray[np.int32], over: Bools) -> Edges:
+def process_edges(process: NDArray[np.int32], is_over: Bools) -> Edges:
     """The edges from the last ok operation of a process to each operation that the process invoked later."""
     order = sort_order(process)
-    order = np.arange(len(process)) if order is None else order
-    latest = np.maximum.accumulate(np.where(over[order], np.arange(len(order)), NONE))
-    rows = np.arange(1, len(order))[latest[:-1] != NONE] if len(order) else np.empty(0, np.int64)
+    if order is None:
+        order = np.arange(len(process))
+    latest = np.maximum.accumulate(np.where(is_over[order], np.arange(len(order)), NONE))
+    rows = np.flatnonzero(latest[:-1] != NONE) + 1
     before = latest[rows - 1]
     same = process[order[before]] == process[order[rows]]
     source = order[before[same]]
@@ -124,13 +125,13 @@ def process_edges(process: NDArray[np.int32], over: Bools) -> Edges:
     return Edges(source, target, np.full(len(source), Edge.PROCESS, np.int8), np.full(len(source), NONE, np.int64))
 
 
-def real_time_edges(event: Ints, begin: Ints, over: Bools) -> Edges:
+def real_time_edges(event: Ints, begin: Ints, is_over: Bools) -> Edges:
     """The edges of the chain, and those to and from it.
 
     Every ok operation leads to the node of its own completion, and the node of the last completion before an invocation
     leads to the invoked operation.
     """
-    ended = np.flatnonzero(over)
+    ended = np.flatnonzero(is_over)
     chain = len(event) + np.arange(len(ended))
     last = np.searchsorted(event[ended], begin) - 1
     successors = np.flatnonzero(last >= 0)

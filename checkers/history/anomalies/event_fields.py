@@ -26,7 +26,7 @@ def field_of(history: History, event: int, name: str) -> Json:
 def int_field(history: History, event: int, name: str) -> int | None:
     """An integer field. None if it is missing, is not an integer, or has more than 64 bits."""
     value = field_of(history, event, name)
-    return value if type(value) is int and NIL < value < -NIL else None
+    return value if type(value) is int and abs(value) < 1 << 63 else None
 
 
 def string_field(history: History, event: int, name: str) -> str | None:
@@ -53,4 +53,5 @@ def int_field_column(history: History, events: Iterable[int], name: str) -> Ints
 def events_with_field(history: History, name: str, outcome: NDArray[np.int8]) -> Iterator[int]:
     """Yield the outcomes that have a field, in the order of the history."""
     events = np.array([event for event, fields in history.fields.items() if fields.get(name) is not None], np.int64)
-    yield from sorted(set(np.where(outcome[events] == EventType.INVOKE, history.partner[events], events).tolist()))
+    outcomes = np.where(outcome[events] == EventType.INVOKE, history.partner[events], events)
+    yield from sorted(set(outcomes.tolist()))

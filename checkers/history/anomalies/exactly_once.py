@@ -29,29 +29,29 @@ def transactions_of_groups(analysis: Analysis) -> tuple[Codes, Ints]:
     """The names of the groups, and the group of each event, or NONE if it is not a committed transaction of a group."""
     history = analysis.history
     groups = Codes()
-    of_event = np.full(len(history), NONE, np.int64)
+    group_of_event = np.full(len(history), NONE, np.int64)
     function = history.functions.find("txn")
     for event in events_with_field(history, "group", analysis.outcome):
         if history.function[event] == function and analysis.committed[event]:
-            of_event[event] = groups.code(string_field(history, event, "group"))
-    return groups, of_event
+            group_of_event[event] = groups.code(string_field(history, event, "group"))
+    return groups, group_of_event
 
 
 def exactly_once_violation(analysis: Analysis) -> list[Evidence]:
     """All violations of exactly-once processing, kind by kind."""
-    groups, of_event = analysis.compute_once(transactions_of_groups)
+    groups, group_of_event = analysis.compute_once(transactions_of_groups)
     evidence: list[Evidence] = []
     if len(groups.names):
-        evidence += messages_consumed_twice(analysis, groups, of_event)
-        evidence += faulty_outputs(analysis, groups, of_event)
+        evidence += messages_consumed_twice(analysis, groups, group_of_event)
+        evidence += faulty_outputs(analysis, groups, group_of_event)
     return evidence + offsets_of_aborted_transactions(analysis)
 
 
-def messages_consumed_twice(analysis: Analysis, groups: Codes, of_event: Ints) -> list[Evidence]:
+def messages_consumed_twice(analysis: Analysis, groups: Codes, group_of_event: Ints) -> list[Evidence]:
     """The messages that more than one transaction of a group polled."""
     reads = analysis.reads
-    rows = np.flatnonzero(of_event[reads.event] != NONE)
-    polled = number_pairs(of_event[reads.event[rows]], reads.message[rows])
+    rows = np.flatnonzero(group_of_event[reads.event] != NONE)
+    polled = number_pairs(group_of_event[reads.event[rows]], reads.message[rows])
     by_event = number_pairs(polled.number, reads.event[rows])
     times = np.bincount(by_event.major, minlength=len(polled))
     evidence: list[Evidence] = []
@@ -70,7 +70,7 @@ def messages_consumed_twice(analysis: Analysis, groups: Codes, of_event: Ints) -
     return evidence
 
 
-def faulty_outputs(analysis: Analysis, groups: Codes, of_event: Ints) -> list[Evidence]:
+def faulty_outputs(analysis: Analysis, groups: Codes, group_of_event: Ints) -> list[Evidence]:
     """The messages sent by transactions of groups that are at two offsets, or lost."""
     orders = analysis.orders
     writer = analysis.writer_of
@@ -78,12 +78,12 @@ def faulty_outputs(analysis: Analysis, groups: Codes, of_event: Ints) -> list[Ev
     twice = np.flatnonzero(count > 1)
     evidence: list[Evidence] = []
     for kind, messages in (("output_duplicated", twice), ("output_lost", analysis.lost)):
-        for message in messages[(writer[messages] != NONE) & (of_event[writer[messages]] != NONE)].tolist():
+        for message in messages[(writer[messages] != NONE) & (group_of_event[writer[messages]] != NONE)].tolist():
             event = int(writer[message])
             evidence.append(
                 {
                     "type": kind,
-                    "group": groups.names[int(of_event[event])],
+                    "group": groups.names[int(group_of_event[event])],
                     **describe_message(analysis, message),
                     "count": int(count[message]),
                     "operations": [analysis.index(event)],
@@ -98,35 +98,36 @@ def offsets_of_aborted_transactions(analysis: Analysis) -> list[Evidence]:
     if analysis.others and analysis.others.commit:
         return []
     rows, owner = rows_at_outcomes(history, [Kind.COMMIT])
+    if len(rows) == 0:
+        return []
     committers: dict[tuple[str | None, int, int], list[int]] = {}
     in_force = set()
     first_commit: dict[tuple[str | None, int], int] = {}
     for row, event in zip(rows.tolist(), owner.tolist(), strict=True):
-        position = (string_field(history, event, "group"), int(history.key[row]), int(history.offset[row]))
+        group = string_field(history, event, "group")
+        key = int(history.key[row])
+        position = (group, key, int(history.offset[row]))
         committers.setdefault(position, []).append(event)
         if analysis.outcome[event] != EventType.FAIL:
             in_force.add(position)
         if analysis.outcome[event] == EventType.OK:
-            first_commit.setdefault(position[:2], event)
+            first_commit.setdefault((group, key), event)
     evidence: list[Evidence] = []
-    fetched = np.flatnonzero((history.kind == Kind.FETCH) & (history.offset != NIL)) if committers else rows
+    fetched = np.flatnonzero((history.kind == Kind.FETCH) & (history.offset != NIL))
     for row, event in zip(fetched.tolist(), history.event[fetched].tolist(), strict=True):
         group = string_field(history, event, "group")
-        position = (group, int(history.key[row]), int(history.offset[row]))
-        first_committed_at = first_commit.get(position[:2], len(history))
-        may_be_older = analysis.settings.partial and history.partner[event] < first_committed_at
-        if (
-            position in committers
-            and position not in in_force
-            and analysis.outcome[event] == EventType.OK
-            and not may_be_older
-        ):
+        key = int(history.key[row])
+        position = (group, key, int(history.offset[row]))
+        first_committed_at = first_commit.get((group, key), len(history))
+        may_predate_history = analysis.settings.partial and history.partner[event] < first_committed_at
+        is_aborted = position in committers and position not in in_force
+        if is_aborted and analysis.outcome[event] == EventType.OK and not may_predate_history:
             transactions = committers[position][:COMMITTERS_MAX]
             evidence.append(
                 {
                     "type": "aborted_offsets",
                     "group": group,
-                    "key": analysis.key(int(history.key[row])),
+                    "key": analysis.key(key),
                     "offset": int(history.offset[row]),
                     "operations": [*map(analysis.index, transactions), analysis.index(event)],
                 }

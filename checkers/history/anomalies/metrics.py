@@ -40,11 +40,11 @@ class Unseen:
     count: int
 
 
-def highest_offsets(analysis: Analysis, touches: MessageRefs) -> tuple[Ints, Ints, Ints]:
+def highest_offsets(analysis: Analysis, refs: MessageRefs) -> tuple[Ints, Ints, Ints]:
     """The highest offset of each key in each ok or info operation, as columns of events, keys and offsets."""
     is_ok_or_info = np.isin(analysis.outcome, (EventType.OK, EventType.INFO))
-    kept = is_ok_or_info[touches.event] & (touches.offset != NIL)
-    return highest_in_pairs(touches.event[kept], touches.key[kept], touches.offset[kept])
+    kept = is_ok_or_info[refs.event] & (refs.offset != NIL)
+    return highest_in_pairs(refs.event[kept], refs.key[kept], refs.offset[kept])
 
 
 class OffsetTimes:
@@ -81,8 +81,8 @@ def realtime_lag(analysis: Analysis) -> Iterator[Lag]:
     history = analysis.history
     ends = OffsetTimes(analysis)
     highest_by_event: dict[int, Positions] = {}
-    for touches in (analysis.sends, analysis.reads):
-        for event, key, offset in zip(*(column.tolist() for column in highest_offsets(analysis, touches)), strict=True):
+    for refs in (analysis.sends, analysis.reads):
+        for event, key, offset in zip(*(column.tolist() for column in highest_offsets(analysis, refs)), strict=True):
             highest = highest_by_event.setdefault(event, {})
             highest[key] = max(offset, highest.get(key, NOTHING))
     rows, owner = rows_at_outcomes(history, [Kind.ASSIGN])
@@ -180,7 +180,7 @@ def unseen_over_time(analysis: Analysis) -> list[Unseen]:
     key = key[order]
     total = np.cumsum(change)
     begin = group_starts(key, event)
-    end = np.append(begin[1:], len(key))[: len(begin)] - 1  # the last row of each group; none without groups
+    end = np.append(begin, len(key))[1:] - 1  # the last row of each group
     # Each key starts from the total of those before it.
     base = (total - change)[group_starts(key)]
     count = total[end] - base[np.searchsorted(key[group_starts(key)], key[end])]

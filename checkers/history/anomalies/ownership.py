@@ -43,6 +43,7 @@ class Holders:
     """The members that own a key of a group, and those known to own it in each generation."""
 
     of: dict[Member, Holding] = field(default_factory=dict)
+    """The holding of each member that owns the key."""
     by_generation: dict[int | None, dict[Member, None]] = field(default_factory=dict)
 
     def continue_in(self, member: Member, generation: int) -> list[Member]:
@@ -51,9 +52,9 @@ class Holders:
         if holding.latest != holding.since:
             self.by_generation[holding.latest].pop(member, None)
         holding.latest = generation
-        in_generation = self.by_generation.setdefault(generation, {})
-        in_generation[member] = None
-        return [other for other in in_generation if other != member]
+        owners = self.by_generation.setdefault(generation, {})
+        owners[member] = None
+        return [other for other in owners if other != member]
 
     def drop(self, member: Member) -> None:
         """Remove a member from the owners of the key, if it is one."""
@@ -84,6 +85,7 @@ class Owners:
             holders = self.holders.setdefault((group, key), Holders())
             holders.drop(member)
             if holders.of:
+                # Only a sole owner needs to be marked: if there are several, they share the key already.
                 for other in (member, next(iter(holders.of))):
                     self.shared.setdefault(other, {})[key] = None
             holders.of[member] = Holding(generation, event, generation)
@@ -166,8 +168,11 @@ class Fences:
 
     def find_fence(self, scopes: list[Scope], number: int) -> Fence | None:
         """The first fence in any of the scopes that covers a number, or None."""
-        fences = [self.of_scope.get(scope, UNFENCED) for scope in scopes]
-        return next((fence for fence in fences if fence[0] >= number), None)
+        for scope in scopes:
+            highest_fenced, event = self.of_scope.get(scope, UNFENCED)
+            if highest_fenced >= number:
+                return highest_fenced, event
+        return None
 
 
 @dataclass(frozen=True, slots=True)
@@ -219,7 +224,7 @@ def fencings(analysis: Analysis) -> Iterator[tuple[int, Scope, int]]:
             continue
         if history.function[event] == fenced:
             yield event, ("producer", producer), epoch
-        elif analysis.outcome[event] == EventType.OK and is_client(history, event):
+        elif analysis.outcome[event] == EventType.OK and completes_operation(history, event):
             yield event, ("producer", producer), epoch - 1
     for event in events_with_field(history, "generation", analysis.outcome):
         generation = int_field(history, event, "generation")
@@ -228,7 +233,7 @@ def fencings(analysis: Analysis) -> Iterator[tuple[int, Scope, int]]:
                 yield event, scope, number
 
 
-def is_client(history: History, event: int) -> bool:
+def completes_operation(history: History, event: int) -> bool:
     """Whether an event completes an operation rather than being an observation."""
     return bool(history.partner[event] != NONE)
 
@@ -241,9 +246,9 @@ def fenced_generations(analysis: Analysis, event: int, generation: int) -> Itera
     if function == "fenced":
         yield ("member", group, string_field(history, event, "member")), generation
     elif function == "assigned" or analysis.outcome[event] == EventType.OK:
-        kinds = (Kind.OBSERVE,) if function == "assigned" else (Kind.COMMIT,)
+        kind = Kind.OBSERVE if function == "assigned" else Kind.COMMIT
         for row in history.rows_of(event):
-            if history.kind[row] in kinds:
+            if history.kind[row] == kind:
                 yield ("key", group, int(history.key[row])), generation - 1
 
 

@@ -69,19 +69,22 @@ def skipped_ranges(analysis: Analysis) -> Ranges:
     steps = analysis.order.polls
     messages = analysis.fates.messages
     place = analysis.fates.ledger.deliveries.place[steps.after]
-    kept = (steps.delta > 1) & (place >> LINE_BITS == (analysis.others.file if analysis.others else 0))
+    file = analysis.others.file if analysis.others else 0
+    kept = (steps.delta > 1) & (place >> LINE_BITS == file)
     kept &= ~analysis.order.is_explained_by_subscription(steps)
     if not kept.any():
         return NO_RANGES
     ends = np.append(steps.start[kept], steps.end[kept])
     size = len(orders.key)
     key = last_in_groups(analysis.log_of_key, len(messages.begin), np.arange(len(analysis.log_of_key)), NONE)
+    # Slots and the ends of steps are numbered together by key and offset, so that one can be searched in the other.
     number = number_tuples(
         np.append(orders.key, key[messages.log[ends]]), np.append(orders.offset, messages.offset[ends])
     )
+    slots = number[:size]
     before, after = np.split(number[size:], 2)
     base = analysis.history.process[place[kept] & LINES].astype(np.int64) * (size + 1)
-    return union(base + np.searchsorted(number[:size], before, "right"), base + np.searchsorted(number[:size], after))
+    return union(base + np.searchsorted(slots, before, "right"), base + np.searchsorted(slots, after))
 
 
 def skipped_messages(analysis: Analysis) -> TornMessages:
@@ -93,10 +96,12 @@ def skipped_messages(analysis: Analysis) -> TornMessages:
     size = len(analysis.orders.key)
     messages = len(analysis.messages)
     if len(skipped) == 0:
-        return TornMessages(*(np.empty(0, np.int64) for _ in range(3)))
+        empty = np.empty(0, np.int64)
+        return TornMessages(process=empty, message=empty, reader=empty)
     skipping = np.zeros(len(analysis.history.processes.names), bool)
     skipping[skipped.low // (size + 1)] = True
     is_skipped = skipped.fold(size + 1)  # the last element is for NONE
+    # Only some reads matter: by a process that skipped, of a committed transaction with a skipped message.
     touched = np.zeros(len(analysis.history) + 1, bool)
     touched[sends.event[is_skipped[analysis.orders.place[sends.message]] & analysis.committed[sends.event]]] = True
     rows = np.flatnonzero(skipping[process[reads.event]] & touched[analysis.writer_of[reads.message]])
@@ -106,10 +111,12 @@ def skipped_messages(analysis: Analysis) -> TornMessages:
     writer = analysis.writer_of[message]
     pairs = number_pairs(reader, writer)
     first_reader = first_in_groups(pairs.number, len(pairs), reads.event[rows], NONE)
+    # Each pair of a reader and a transaction gets a row for each message that the transaction sent.
     begin = np.searchsorted(sends.event, pairs.minor)
     count = np.searchsorted(sends.event, pairs.minor, "right") - begin
     pair = np.repeat(np.arange(len(pairs)), count)
-    sent = sends.message[np.arange(len(pair)) - np.repeat(np.cumsum(count) - count, count) + begin[pair]]
+    rank_in_pair = np.arange(len(pair)) - np.repeat(np.cumsum(count) - count, count)
+    sent = sends.message[begin[pair] + rank_in_pair]
     slot = analysis.orders.place[sent]
     position = pairs.major[pair] * (size + 1) + slot
     torn = (slot != NONE) & (skipped.count_between(position, position + 1) > 0) & ~analysis.is_removed[slot]
