@@ -38,17 +38,17 @@ def causal(observed: ObservedLogs) -> Iterator[Inconsistency]:
 
 def _cyclic_parts(order: Order, part: Graph) -> Iterator[Graph]:
     """Yield the cyclic parts of a component, once for each process without the "missed" edges of all others."""
-    first = order.first_read
+    first_read = order.first_read
     source = part.name[part.source]
     target = part.name[part.target]
-    missed = (source >= first) & (source < order.first_event) & (target < first)
-    for_all = False
+    missed = (source >= first_read) & (source < order.first_event) & (target < first_read)
+    has_common_cycle = False
     for cyclic in part.only(~missed).cyclic_parts():
-        for_all = True
+        has_common_cycle = True
         yield cyclic
-    if for_all:
+    if has_common_cycle:
         return
     process = np.full(len(source), NONE, np.int64)
-    process[missed] = order.observed.reads.session[source[missed] - first]
+    process[missed] = order.observed.reads.session[source[missed] - first_read]
     for reader in np.unique(process[missed]):
         yield from part.only(~missed | (process == reader)).cyclic_parts()

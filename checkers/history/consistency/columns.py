@@ -21,7 +21,8 @@ def highest_before(group: Ints, value: Ints) -> Ints:
         return np.empty(0, np.int64)
     position = np.arange(len(group))
     # Each group is raised above the one before it, so that one running maximum serves all groups.
-    raised = group * (value.max() + 2) + value + 1
+    span = value.max() + 2  # the values from NONE to the highest
+    raised = group * span + (value - NONE)
     running = np.maximum.accumulate(raised)
     first = is_group_start(group)
     higher = (value >= 0) & (raised > np.concatenate([[0], running[:-1]]))

@@ -89,10 +89,10 @@ def early_effects(history: History, events: list[Event], reads: list[Read]) -> I
     processes = len(history.processes.names)
     clocks = vector_table(events, processes)
     known = np.zeros((processes, processes), np.int32)
-    """For each reader, how many events of each process the messages count that it has read."""
+    """For each reader and process, the highest count of that process in the clocks of the messages read so far."""
     evidence = np.zeros((processes, processes), np.int64)
-    """For each reader and each process, the row of the message that counts the most events."""
-    done = set[tuple[int, int]]()
+    """For each reader and process, the row of the message whose clock has that count."""
+    already_read = set[tuple[int, int]]()
     for _, polled in groupby(reads, key=lambda read: int(history.event[read.row])):
         poll = list(polled)
         reader = events[poll[0].position].process
@@ -100,12 +100,12 @@ def early_effects(history: History, events: list[Event], reads: list[Read]) -> I
             sender = events[source].process
             is_known = known[reader, sender] >= clocks[source, sender] and reader != sender
             effect = int(evidence[reader, sender])
-            if is_known and (reader, source) not in done and history.key[effect] != history.key[row]:
+            if is_known and (reader, source) not in already_read and history.key[effect] != history.key[row]:
                 yield EarlyEffect(
                     history.processes.names[reader], message_at(history, effect), message_at(history, row)
                 )
         for _, source, row in poll:
-            done.add((reader, source))
+            already_read.add((reader, source))
             evidence[reader][clocks[source] > known[reader]] = row
             np.maximum(known[reader], clocks[source], out=known[reader])
 

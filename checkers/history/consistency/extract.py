@@ -23,9 +23,9 @@ def observe_logs(history: History) -> ObservedLogs:
     has_offset = offset >= 0
     entry = np.full(len(key), NONE, np.int64)
     entry[has_offset] = number_tuples(key[has_offset], offset[has_offset])
-    first, position = np.unique(entry[has_offset], return_index=True)
+    distinct_entries, position = np.unique(entry[has_offset], return_index=True)
     of_sends, of_records, of_ends = np.split(entry, [len(known), len(known) + len(rows)])
-    is_record = np.zeros(len(first), np.bool_)
+    is_record = np.zeros(len(distinct_entries), np.bool_)
     is_record[of_sends] = True
     is_record[of_records] = True
     records = _records(history, rows, of_records)
@@ -33,7 +33,9 @@ def observe_logs(history: History) -> ObservedLogs:
     entry_of_send[known] = of_sends
     sends = replace(sends, entry=entry_of_send)
     sends = replace(sends, entry=_place_by_value(sends, records))
-    entries = Entries(key[has_offset][position], offset[has_offset][position], is_record, _writers(sends, len(first)))
+    entries = Entries(
+        key[has_offset][position], offset[has_offset][position], is_record, _writers(sends, len(distinct_entries))
+    )
     reads = _reads(history, entries, records, ends, of_ends)
     return ObservedLogs(history, sends, records, entries, reads, _gaps(history, entries, records, reads))
 
@@ -75,6 +77,7 @@ def _sends(history: History) -> Sends:
 
 def _records(history: History, rows: Ints, entry: Ints) -> Records:
     """The records in batches. A batch is what one poll returned of one key."""
+    # A new poll begins at each POLL row, and at the first row of each event.
     starts = history.kind == Kind.POLL
     starts[history.rows[:-1][np.diff(history.rows) > 0]] = True
     poll = np.cumsum(starts)[rows]
@@ -90,9 +93,11 @@ def _reads(history: History, entries: Entries, records: Records, ends: Ints, of_
     row = np.concatenate([records.row[first], ends])
     key = history.key[row].astype(np.int64)
     event = invoke_of(history, row)
-    after = np.where(of_ends == NONE, np.searchsorted(entries.key, key[len(first) :]), of_ends + 1)
+    # An end misses the entry after the last one that it saw, or the first of its key if it saw none.
+    end_key = key[len(first) :]
+    after = np.where(of_ends == NONE, np.searchsorted(entries.key, end_key), of_ends + 1)
     padded = np.append(entries.key, NONE)
-    missing = np.where(padded[after] == key[len(first) :], after, NONE)
+    missing = np.where(padded[after] == end_key, after, NONE)
     return Reads(
         event=event,
         row=row,
@@ -183,10 +188,10 @@ def _spans(history: History) -> tuple[Ints, Bools]:
     order = np.argsort(history.process, kind="stable")
     position = np.arange(len(order))
     first = np.flatnonzero(np.diff(history.process[order], prepend=NONE))
-    start = np.repeat(first, np.diff(np.append(first, len(order))))
-    latest = np.maximum.accumulate(np.where(chooses[order], position, NONE))
+    process_start = np.repeat(first, np.diff(np.append(first, len(order))))
+    latest_choice = np.maximum.accumulate(np.where(chooses[order], position, NONE))
     span = np.empty(len(order), np.int64)
     assigned = np.empty(len(order), np.bool_)
     span[order] = np.cumsum((chooses | disturbed)[order])
-    assigned[order] = (latest >= start) & by_assign[order][latest]
+    assigned[order] = (latest_choice >= process_start) & by_assign[order][latest_choice]
     return span, assigned

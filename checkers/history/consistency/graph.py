@@ -40,6 +40,7 @@ class Graph:
         nodes = np.flatnonzero(np.bincount(label)[label] > 1)
         if not len(nodes):
             return
+        # The cyclic parts are numbered from 1. Nodes that are on no cycle have part 0.
         _, first = np.unique(label[nodes], return_index=True)
         rank = np.zeros(label.max() + 1, np.int64)
         rank[label[nodes][np.sort(first)]] = np.arange(1, len(first) + 1)

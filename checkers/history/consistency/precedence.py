@@ -115,17 +115,17 @@ def _session_edges(observed: ObservedLogs, operations: _Operations) -> Iterator[
     Each event has a node that comes after everything that its process had completed by the end of the event.
     """
     process = observed.history.process[operations.event]
-    done = len(observed.entries.key) + len(observed.reads.event) + np.arange(len(operations.event))
+    event_node = len(observed.entries.key) + len(observed.reads.event) + np.arange(len(operations.event))
     order = np.argsort(process, kind="stable")
-    one = order[:-1]
-    other = order[1:]
-    followed = process[one] == process[other]
-    yield done[one[followed]], done[other[followed]]
+    earlier = order[:-1]
+    later = order[1:]
+    followed = process[earlier] == process[later]
+    yield event_node[earlier[followed]], event_node[later[followed]]
     before = np.full(len(operations.event), NONE, np.int64)
-    before[other[followed]] = done[one[followed]]
-    after = before[operations.number] != NONE
-    yield before[operations.number[after]], operations.node[after]
-    yield operations.node[operations.binding], done[operations.number[operations.binding]]
+    before[later[followed]] = event_node[earlier[followed]]
+    has_predecessor = before[operations.number] != NONE
+    yield before[operations.number[has_predecessor]], operations.node[has_predecessor]
+    yield operations.node[operations.binding], event_node[operations.number[operations.binding]]
 
 
 def _real_time_edges(observed: ObservedLogs, operations: _Operations) -> Iterator[_Edges]:
@@ -187,10 +187,12 @@ def _steps(order: Order, cycle: list[int]) -> list[tuple[int, str, int]]:
             between.append(node)
             continue
         why = _edge_reason(order, start, node, between)
-        if steps and why == steps[-1][1] == IN_THE_LOG:
-            steps[-1] = (steps[-1][0], why, node)
-        else:
-            steps.append((start, why, node))
+        if steps:
+            previous_start, previous_why, _ = steps[-1]
+            if why == previous_why == IN_THE_LOG:
+                steps.pop()
+                start = previous_start
+        steps.append((start, why, node))
         start = node
         between = []
     return steps

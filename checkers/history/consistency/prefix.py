@@ -18,7 +18,7 @@ from logproof.checkers.history.consistency.observations import ObservedLogs
 from logproof.checkers.history.consistency.violations import Inconsistency, format_entry, format_operation, writer_event
 
 LEVEL = "prefix"
-SHOWN = 3
+SHOWN_RECORDS_MAX = 3
 """The largest number of skipped records that a sentence names."""
 
 
@@ -36,10 +36,10 @@ def _out_of_order(observed: ObservedLogs) -> Iterator[Inconsistency]:
     _, firsts = np.unique(records.batch[back], return_index=True)
     for record in back[firsts]:
         event = int(reads.event[records.batch[record]])
-        ahead, behind = (int(records.entry[row]) for row in (record, record + 1))
-        offsets = tuple(int(observed.entries.offset[entry]) for entry in (ahead, behind))
-        how = "again" if ahead == behind else f"after @{offsets[0]}"
-        sentence = f"{format_operation(observed, event)} returned {format_entry(observed, behind)} {how}"
+        earlier, later = (int(records.entry[row]) for row in (record, record + 1))
+        offsets = tuple(int(observed.entries.offset[entry]) for entry in (earlier, later))
+        how = "again" if earlier == later else f"after @{offsets[0]}"
+        sentence = f"{format_operation(observed, event)} returned {format_entry(observed, later)} {how}"
         yield Inconsistency(LEVEL, observed.history.decode_key(int(records.key[record])), offsets, (event,), sentence)
 
 
@@ -51,11 +51,11 @@ def _skipped_records(observed: ObservedLogs) -> Iterator[Inconsistency]:
     record = np.flatnonzero(entries.is_record)
     for read, low, high in zip(gaps.read, gaps.low, gaps.high, strict=True):
         missed = record[records_before[low] : records_before[high]]
-        shown = [int(entry) for entry in missed[:SHOWN]]
+        shown = [int(entry) for entry in missed[:SHOWN_RECORDS_MAX]]
         event = int(observed.reads.event[read])
         writers = [writer for entry in shown if (writer := writer_event(observed, entry)) is not None]
-        more = f" and {len(missed) - SHOWN} more" if len(missed) > SHOWN else ""
-        wrote = "".join(f": {format_operation(observed, writer)}" for writer in writers[:1])
+        more = f" and {len(missed) - SHOWN_RECORDS_MAX} more" if len(missed) > SHOWN_RECORDS_MAX else ""
+        wrote = f": {format_operation(observed, writers[0])}" if writers else ""
         places = ", ".join(format_entry(observed, entry) for entry in shown)
         sentence = f"{format_operation(observed, event)} skipped {places}{more}{wrote}"
         offsets = tuple(int(entries.offset[entry]) for entry in shown)

@@ -53,9 +53,9 @@ def read_your_writes(observed: ObservedLogs) -> Iterator[Inconsistency]:
     sends = observed.sends
     reads = observed.reads
     writes = _writes(observed, sends.event, sends.state == EventType.OK)
-    behind = _at_or_above(writes, _first_missing(observed, reads.event))
-    within = _inside(writes, _first_skipped(observed, reads.event), observed.gaps.high)
-    return _violations(observed, READ_YOUR_WRITES, [*behind, *within])
+    short_ends = _at_or_above(writes, _first_missing(observed, reads.event))
+    skipped_writes = _inside(writes, _first_skipped(observed, reads.event), observed.gaps.high)
+    return _violations(observed, READ_YOUR_WRITES, [*short_ends, *skipped_writes])
 
 
 def monotonic_reads(observed: ObservedLogs) -> Iterator[Inconsistency]:
@@ -63,10 +63,11 @@ def monotonic_reads(observed: ObservedLogs) -> Iterator[Inconsistency]:
     reads = observed.reads
     ends = _first_missing(observed, reads.row)
     gaps = _first_skipped(observed, reads.row)
-    behind = _at_or_above(_last_seen(observed, reads.row), ends)
-    over = _at_or_above(_last_seen(observed, reads.row, reads.batches), gaps)
-    within = _inside(_returned_records(observed), gaps, observed.gaps.high)
-    return _violations(observed, MONOTONIC_READS, [*behind, *over, *within])
+    short_ends = _at_or_above(_last_seen(observed, reads.row), ends)
+    seen_by_ends = _last_seen(observed, reads.row, start=reads.batches)  # the ends come after the batches
+    skipped_below_end = _at_or_above(seen_by_ends, gaps)
+    skipped_after_delivery = _inside(_returned_records(observed), gaps, observed.gaps.high)
+    return _violations(observed, MONOTONIC_READS, [*short_ends, *skipped_below_end, *skipped_after_delivery])
 
 
 def monotonic_writes(observed: ObservedLogs) -> Iterator[Inconsistency]:
@@ -97,7 +98,8 @@ def _last_seen(observed: ObservedLogs, time: Ints, start: int = 0) -> _Steps:
     """The last entry that each read saw, for the reads from number `start` on."""
     reads = observed.reads
     rows = np.flatnonzero(reads.seen != NONE)
-    return _steps_of_reads(observed, rows[rows >= start], reads.seen[rows[rows >= start]], time)
+    rows = rows[rows >= start]
+    return _steps_of_reads(observed, rows, reads.seen[rows], time)
 
 
 def _returned_records(observed: ObservedLogs) -> _Steps:
@@ -140,11 +142,13 @@ def _at_or_above(earlier: _Steps, later: _Steps) -> _Pairs:
     order = np.lexsort((is_earlier, np.concatenate([later.time, earlier.time]), group))
     best = highest_before(group[order], np.where(is_earlier, entry, NONE)[order])
     candidates = np.flatnonzero(~is_earlier[order] & (best != NONE))
-    one = order[candidates]
-    other = order[best[candidates]]
+    later_step = order[candidates]
+    earlier_step = order[best[candidates]]
     event = np.concatenate([later.event, earlier.event])
-    is_violated = entry[other] >= entry[one]
-    return zip(event[one[is_violated]], event[other[is_violated]], entry[other[is_violated]], strict=True)
+    is_violated = entry[earlier_step] >= entry[later_step]
+    return zip(
+        event[later_step[is_violated]], event[earlier_step[is_violated]], entry[earlier_step[is_violated]], strict=True
+    )
 
 
 def _inside(earlier: _Steps, gaps: _Steps, high: Ints) -> _Pairs:
@@ -155,11 +159,11 @@ def _inside(earlier: _Steps, gaps: _Steps, high: Ints) -> _Pairs:
     table = EarliestTable.of(spot[order], earlier.time[order])
     first = table.earliest_within(gaps.session * count + gaps.entry, gaps.session * count + high)
     candidates = np.flatnonzero(first != NONE)
-    other = order[first[candidates]]
-    is_inside = earlier.time[other] < gaps.time[candidates]
-    one = candidates[is_inside]
-    other = other[is_inside]
-    return zip(gaps.event[one], earlier.event[other], earlier.entry[other], strict=True)
+    step = order[first[candidates]]
+    is_inside = earlier.time[step] < gaps.time[candidates]
+    gap = candidates[is_inside]
+    step = step[is_inside]
+    return zip(gaps.event[gap], earlier.event[step], earlier.entry[step], strict=True)
 
 
 _WORDS = {
@@ -174,8 +178,8 @@ def _violations(observed: ObservedLogs, level: str, pairs: _Pairs) -> Iterator[I
     """Yield the pairs as violations, in the order of the history. Each later operation is reported once per key."""
     entries = observed.entries
     history = observed.history
-    first = {(int(event), int(entries.key[entry])): (int(before), int(entry)) for event, before, entry in pairs}
-    for (event, key), (before, entry) in sorted(first.items()):
+    proofs = {(int(event), int(entries.key[entry])): (int(before), int(entry)) for event, before, entry in pairs}
+    for (event, key), (before, entry) in sorted(proofs.items()):
         words = _WORDS[level].format(place=format_entry(observed, entry))
         sentence = f"{format_operation(observed, event)} {words}: {format_operation(observed, before)}"
         yield Inconsistency(level, history.decode_key(key), (int(entries.offset[entry]),), (event, before), sentence)

@@ -42,7 +42,7 @@ def _conflicting_offsets(observed: ObservedLogs) -> Iterator[Inconsistency]:
     order = np.lexsort((value, ~is_send, entry))
     before = order[:-1]
     after = order[1:]
-    differs = (value[before] != value[after]) | is_send[after]
+    differs = (value[before] != value[after]) | is_send[after]  # sends sort first, so this is an entry's second send
     conflicts = np.flatnonzero((entry[before] == entry[after]) & differs)
     _, firsts = np.unique(entry[before[conflicts]], return_index=True)
     for pair in conflicts[firsts]:
@@ -77,7 +77,7 @@ def _unsent_records(observed: ObservedLogs) -> Iterator[Inconsistency]:
     _, firsts = np.unique(of_records[surplus], return_index=True)
     for record in surplus[np.sort(firsts)]:
         number = int(of_records[record])
-        entries = [int(one) for one in entry[first[number] : first[number + 1]]]
+        entries = entry[first[number] : first[number + 1]].tolist()
         yield _unsent_violation(observed, int(record), entries, int(sent[number]), int(failed[number]))
 
 
