@@ -101,10 +101,10 @@ class BulkEvents:
     def add(self, block: bytes) -> bool:
         """Add all events of a block of whole lines. Returns False, and adds none, if the general reader is needed."""
         colons = block.count(b":")
-        for number, (decode, rows) in enumerate(self._readers):
+        for number, (decode, rows_of) in enumerate(self._readers):
             try:
                 lines = decode(block)
-                added = not lines or self._add(lines, colons, rows)
+                added = not lines or self._add(lines, colons, rows_of)
             except (
                 msgspec.MsgspecError,
                 UnicodeDecodeError,
@@ -133,9 +133,8 @@ class BulkEvents:
         without_error = errors.count(msgspec.UNSET)
         rows = rows_of(list(lines), types)
         # A line has the names process, type and f, and may have error, index and time.
-        names = (
-            4 * len(lines) - without_error + int(np.count_nonzero(index != NO_INDEX) + np.count_nonzero(time != NIL))
-        )
+        names = 3 * len(lines) + (len(lines) - without_error)
+        names += int(np.count_nonzero(index != NO_INDEX) + np.count_nonzero(time != NIL))
         if colons != names + rows.names or np.any(index < NO_INDEX):
             return False
         columns = EventColumns(
@@ -165,9 +164,10 @@ class BulkEvents:
         require(TRANSACTIONS.issuperset({line.f for line in lines}))
         counts = int_column(list(map(len, [line.value for line in lines])))
         operations = list(chain.from_iterable([line.value for line in lines]))
-        plain = BulkOperations(operations, np.repeat(types == EventType.INVOKE, counts), self._fields)
-        starts = np.append(0, np.cumsum(plain.sizes))[np.append(0, np.cumsum(counts))]
-        return BlockRows(np.diff(starts), plain.names + len(lines), lambda: plain.rows(self._builder))
+        bulk = BulkOperations(operations, np.repeat(types == EventType.INVOKE, counts), self._fields)
+        starts = np.append(0, np.cumsum(bulk.sizes))[np.append(0, np.cumsum(counts))]
+        # Each line has one more name: value.
+        return BlockRows(np.diff(starts), bulk.names + len(lines), lambda: bulk.rows(self._builder))
 
     def _read_accesses(self, lines: list[Access], types: NDArray[np.int64]) -> BlockRows:
         kinds = KINDS
@@ -193,8 +193,8 @@ class BulkEvents:
 # The rows are the same as those that `checkers.history.formats.operations` makes one by one. The keys must have
 # occurred before, and records must be pairs. Anything else raises `NeedsGeneralReaderError` before any change.
 
-OBJECT_OF_RECORDS, SEND_LENGTH = 2, 3
-"""The lengths of ["poll", {...}] and ["send", key, value]."""
+COMPLETED_POLL_LENGTH = 2  # ["poll", {...}]
+SEND_LENGTH = 3  # ["send", key, value]
 SCALARS = {int, str, NoneType, bool, float}
 
 
@@ -212,7 +212,7 @@ class BulkOperations:
         polls = list(compress(operations, (~self._is_send).tolist()))
         require([operation[0] for operation in sends].count("send") == len(sends))
         require([operation[0] for operation in polls if operation].count("poll") == len(polls))
-        completed = lengths == OBJECT_OF_RECORDS
+        completed = lengths == COMPLETED_POLL_LENGTH
         require(bool(np.all(completed | invoked | self._is_send)))  # a poll without a result gets a field
         require(not np.any(completed & invoked) and bool(np.all(lengths <= SEND_LENGTH)))
         results = [operation[1] for operation in compress(operations, completed.tolist())]
@@ -268,10 +268,8 @@ class BulkOperations:
         offset[sends] = self._send_offsets
         offset[records] = self._record_offsets
         if value_types(self._sent_values) | value_types(self._record_values) <= {int}:
-            sent = encode_values(self._sent_values, builder)
-            codes = encode_values(self._record_values, builder)
-            value[sends] = sent
-            value[records] = codes
+            value[sends] = encode_values(self._sent_values, builder)
+            value[records] = encode_values(self._record_values, builder)
         else:
             cells = np.full(length, None)
             cells[sends] = _object_column(self._sent_values)
@@ -308,6 +306,7 @@ def _object_column(values: list[Any]) -> NDArray[np.object_]:
 
 
 def _offset_column(offsets: list[Any]) -> NDArray[np.int64]:
+    """The offsets, with NIL for each None. A negative offset needs the general reader."""
     types = value_types(offsets)
     require(types <= {int, NoneType})
     column = int_column(offsets if NoneType not in types else [-1 if offset is None else offset for offset in offsets])

@@ -53,7 +53,8 @@ CACHED_ATOMS_MAX = 1 << 16
 CONTAINERS = ("[", "(")
 DISCARD = "#_"
 INDEPENDENT = "independent"
-_NEW: Json = []
+"""Part of the tag of Jepsen's tuples. A map of a key and a value with such a tag is read as [key, value]."""
+_NO_VALUE: Json = []
 """Stands for "no value yet"; compared by identity."""
 
 
@@ -84,9 +85,9 @@ class EdnReader:
         Raises UserError, with the line, if the text is not EDN or exceeds a limit.
         """
         decode = getincrementaldecoder("utf-8")().decode
-        rest = ""
-        unfinished = 0
-        waiting = b""
+        rest = ""  # decoded, but not parsed yet, since its last token may go on
+        unfinished = 0  # about how much has been parsed of the form that is not complete yet
+        waiting = b""  # not decoded yet
         try:
             for chunk in chunks:
                 waiting += chunk
@@ -97,12 +98,12 @@ class EdnReader:
                 waiting = b""
                 end = max(text.rfind("\n"), text.rfind(" ")) + 1
                 tokens = TOKEN.findall(text, 0, end)
-                kept = len(tokens.pop()) if tokens and _is_cut(tokens[-1]) else 0
-                rest = text[end - kept :]
+                cut_length = len(tokens.pop()) if tokens and _is_cut(tokens[-1]) else 0
+                rest = text[end - cut_length :]
                 for form in self._parse_tokens(tokens):
                     yield form
                     unfinished = 0
-                unfinished += end - kept
+                unfinished += end - cut_length
                 if unfinished + len(rest) > EVENT_BYTES_MAX:
                     self._refuse(f"a form is longer than {EVENT_BYTES_MAX >> 20} MiB, the most that is read")
             yield from self._parse_tokens(TOKEN.findall(rest + decode(waiting, final=True)))
@@ -116,41 +117,41 @@ class EdnReader:
 
     def _parse_tokens(self, tokens: list[str]) -> Iterator[tuple[int, Json]]:
         atoms = self._atoms
-        items = self._open_collection()
+        items = self._current_items()
         for token in tokens:
-            if items is not None and (value := atoms.get(token, _NEW)) is not _NEW:
+            if items is not None and (value := atoms.get(token, _NO_VALUE)) is not _NO_VALUE:
                 items.append(value)
                 continue
             if token == NEWLINE:
                 self._line += 1
                 continue
             value = self._parse_token(token)
-            if value is not _NEW and self._add_value(value):
+            if value is not _NO_VALUE and self._add_value(value):
                 yield self._form_line, self._finished
-            items = self._open_collection()
+            items = self._current_items()
 
-    def _open_collection(self) -> list[Json] | None:
+    def _current_items(self) -> list[Json] | None:
         """The list that atoms are appended to; None if they need further processing."""
         if len(self._stack) > self._base and self._stack[-1].opener in OPENERS:
             return self._stack[-1].items
         return None
 
     def _parse_token(self, token: str) -> Json:
-        """The value that a token completes; _NEW if it completes none."""
+        """The value that a token completes; _NO_VALUE if it completes none."""
         if token in CLOSERS:
             return self._close(token)
         if token[0] == ";":
-            return _NEW
+            return _NO_VALUE
         if len(self._stack) == self._base:
             self._form_line = self._line
         if token in OPENERS:
             if not self._stack and token in CONTAINERS:
                 self._base = 1
             self._push(token)
-            return _NEW
-        if token[0] == "#" and token[1:2] not in ("#", '"'):
+            return _NO_VALUE
+        if token[0] == "#" and token[1:2] not in ("#", '"'):  # a tag, unlike ##Inf or the pattern #"..."
             self._push(token)
-            return _NEW
+            return _NO_VALUE
         short = len(token) < SHORT_INTEGER_LENGTH and token.isascii() and token.isdecimal()
         value = int(token) if short else self._parse_atom(token)
         newlines = token.count("\n")
@@ -174,7 +175,7 @@ class EdnReader:
             self._refuse(f"{closer} does not close {frame.opener}")
         if len(self._stack) < self._base:
             self._base = 0
-            return _NEW
+            return _NO_VALUE
         return self._make_map(frame.items) if frame.opener == "{" else frame.items
 
     def _make_map(self, items: list[Json]) -> dict[str, Json]:
@@ -266,4 +267,6 @@ class EdnReader:
 
 def _is_cut(token: str) -> bool:
     """Whether the last token of a chunk may continue in the next chunk."""
-    return token[0] == ";" or (token[0] in '"#' and '"' in token[:2] and not STRING.fullmatch(token))
+    if token[0] == ";":
+        return True
+    return token.startswith(('"', '#"')) and not STRING.fullmatch(token)

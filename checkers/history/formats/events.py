@@ -26,8 +26,19 @@ TYPES: Mapping[Json, EventType] = {kind.name.lower(): kind for kind in EventType
 COLUMN_FIELDS = frozenset(("index", "time", "process", "type", "f", "value", "error"))
 """The fields that have columns. All others are kept in `History.fields`."""
 OBJECT_FUNCTIONS = (
-    *("read", "write", "cas", "add", "delete", "get", "put", "append"),
-    *("acquire", "release", "enqueue", "dequeue", "drain"),
+    "read",
+    "write",
+    "cas",
+    "add",
+    "delete",
+    "get",
+    "put",
+    "append",
+    "acquire",
+    "release",
+    "enqueue",
+    "dequeue",
+    "drain",
 )
 """The functions that access one object. Their fields key and version are stored in their rows."""
 INTEGER_FIELDS = ("generation", "producer_id", "producer_epoch", "base_sequence", "leader_epoch", "version")
@@ -38,6 +49,7 @@ CHOICES: Mapping[str, tuple[str, ...]] = {
 }
 NO_FIELDS: Mapping[str, Json] = {}
 _ABSENT: Json = []
+"""Stands for a missing field; compared by identity."""
 
 
 def _lacks_result(value: Json) -> bool:
@@ -67,15 +79,15 @@ class Events:
             named = {name: value for name, value in event.items() if name not in COLUMN_FIELDS}
             self._builder.annotate(event.get("error"), {**named, RAW_VALUE: event.get("value")})
             return
-        others = NO_FIELDS if event.keys() <= COLUMN_FIELDS else self._parse_other_fields(event)
-        self._operations.write(function, EventContent(type, event.get("value"), others))
+        other_fields = NO_FIELDS if event.keys() <= COLUMN_FIELDS else self._parse_other_fields(event)
+        self._operations.write(function, EventContent(type, event.get("value"), other_fields))
         if type == EventType.OK and function in ("poll", "txn") and _lacks_result(event.get("value")):
-            others = {**others, WITHOUT_RESULT: True}
+            other_fields = {**other_fields, WITHOUT_RESULT: True}
         if type != EventType.INVOKE:
             self._completions.merge_with_invoke(event)
-        if others and function in OBJECT_FUNCTIONS:
-            others = {name: value for name, value in others.items() if name not in ("key", "version")}
-        self._builder.annotate(event.get("error"), others)
+        if other_fields and function in OBJECT_FUNCTIONS:
+            other_fields = {name: value for name, value in other_fields.items() if name not in ("key", "version")}
+        self._builder.annotate(event.get("error"), other_fields)
 
     # ---------------------------------------------------------------------------------------------- fields with columns
 
@@ -121,15 +133,15 @@ class Events:
         return value
 
     def _parse_other_fields(self, event: Mapping[str, Json]) -> Mapping[str, Json]:
-        others = {name: value for name, value in event.items() if name not in COLUMN_FIELDS and value is not None}
-        for name, value in others.items():
+        other_fields = {name: value for name, value in event.items() if name not in COLUMN_FIELDS and value is not None}
+        for name, value in other_fields.items():
             if name in INTEGER_FIELDS:
-                others[name] = self._check_integer(name, without_fraction(value))
+                other_fields[name] = self._check_integer(name, without_fraction(value))
             else:
                 self._check_field(name, value)
-        if "rebalance_log" in others:
-            others["rebalance_log"] = self._parse_rebalance_log(others["rebalance_log"])
-        return others
+        if "rebalance_log" in other_fields:
+            other_fields["rebalance_log"] = self._parse_rebalance_log(other_fields["rebalance_log"])
+        return other_fields
 
     def _check_field(self, name: str, value: Json) -> None:
         """Raise UserError if a field that checkers rely on has an invalid value."""
@@ -219,21 +231,21 @@ class Completions:
         goes_on = event["f"] == "txn" and len(completed) > len(invoked)
         if len(invoked) != len(completed) and not goes_on:
             self._refuse("value", value, f"a list of {len(invoked)} sends and polls")
-        for number, (before, row) in enumerate(zip(invoked, completed, strict=not goes_on)):
-            if kinds[row] != kinds[before]:
-                self._refuse(*_find_operation(value, number), f"a {Kind(kinds[before]).name.lower()}")
-            if keys[row] != keys[before]:
-                self._merge_key(event, number, (before, row))
-            if values[row] != values[before] and kinds[row] in INPUT_KINDS:
-                self._merge_value(event, number, (before, row))
+        for number, (invoke_row, row) in enumerate(zip(invoked, completed, strict=not goes_on)):
+            if kinds[row] != kinds[invoke_row]:
+                self._refuse(*_find_operation(value, number), f"a {Kind(kinds[invoke_row]).name.lower()}")
+            if keys[row] != keys[invoke_row]:
+                self._merge_key(event, number, invoke_row, row)
+            if values[row] != values[invoke_row] and kinds[row] in INPUT_KINDS:
+                self._merge_value(event, number, invoke_row, row)
 
-    def _merge_key(self, event: Mapping[str, Json], number: int, rows: tuple[int, int]) -> None:
-        before, row = rows
+    def _merge_key(self, event: Mapping[str, Json], number: int, invoke_row: int, row: int) -> None:
+        """Give a row the key of its invoke. Raises UserError if it has another one."""
         kinds = self._builder.rows["kind"]
         keys = self._builder.rows["key"]
         names = self._builder.keys.names
         if keys[row] == NONE:
-            keys[row] = keys[before]
+            keys[row] = keys[invoke_row]
             return
         place = "key"
         returned_key = event.get("key")
@@ -241,10 +253,12 @@ class Completions:
             place, operation = _find_operation(event["value"], number)
             place = f"{place}[1]"
             returned_key = operation[1]
-        self._refuse(place, returned_key, "null" if keys[before] == NONE else shorten_value(names[keys[before]]))
+        self._refuse(
+            place, returned_key, "null" if keys[invoke_row] == NONE else shorten_value(names[keys[invoke_row]])
+        )
 
-    def _merge_value(self, event: Mapping[str, Json], number: int, rows: tuple[int, int]) -> None:
-        before, row = rows
+    def _merge_value(self, event: Mapping[str, Json], number: int, invoke_row: int, row: int) -> None:
+        """Give a row the value of its invoke. Raises UserError if it has another one."""
         cells = self._builder.rows
         value = event.get("value")
         place = "value"
@@ -253,20 +267,22 @@ class Completions:
             place, operation = _find_operation(value, number)
             place = f"{place}[2]"
             returned = operation[2]
-            if type(returned) is list and INTERNED + self._builder.values.find(returned) == cells["value"][before]:
-                cells["offset"][row] = cells["value"][row] = NIL
+            if type(returned) is list and INTERNED + self._builder.values.find(returned) == cells["value"][invoke_row]:
+                # What was read as [offset, value] is the list that was sent.
+                cells["offset"][row] = NIL
+                cells["value"][row] = NIL
             elif has_offset(returned):
                 place = f"{place}[1]"
                 returned = returned[1]
         elif event["f"] == "cas":
             place, returned = _find_operation(value, number)
         if cells["value"][row] != NIL:
-            code = cells["value"][before]
+            code = cells["value"][invoke_row]
             given = None
             if code != NIL:
                 given = code if code < INTERNED else self._builder.values.names[code - INTERNED]
             self._refuse(place, returned, f"{shorten_value(given)}{'' if given is None else ' or null'}")
-        cells["value"][row] = cells["value"][before]
+        cells["value"][row] = cells["value"][invoke_row]
 
     def _check_keys(self, event: Mapping[str, Json], invoked: range, completed: range) -> None:
         """Compare assigned keys and the keys of positions and ends, whose order does not matter."""
@@ -304,7 +320,8 @@ def _find_operation(value: Json, number: int) -> tuple[str, Any]:
 
 # ------------------------------------------------------------------------------------------------------- many at once
 
-IS_INPUT, IS_OPERATION = (np.isin(np.arange(len(Kind)), kinds) for kinds in (INPUT_KINDS, OPERATIONS))
+IS_INPUT = np.isin(np.arange(len(Kind)), INPUT_KINDS)
+IS_OPERATION = np.isin(np.arange(len(Kind)), OPERATIONS)
 
 
 class _Operations:
@@ -313,17 +330,19 @@ class _Operations:
     def __init__(
         self, builder: HistoryBuilder, columns: EventColumns, rows: RowColumns, pairs: CompletionPairs
     ) -> None:
-        operation = rows.kind != Kind.RECORD
-        self.row = np.flatnonzero(operation)
-        begin = np.append(0, np.cumsum(operation))[np.append(0, np.cumsum(columns.rows))]
+        is_operation = rows.kind != Kind.RECORD
+        self.row = np.flatnonzero(is_operation)
+        operations_before_row = np.append(0, np.cumsum(is_operation))
+        first_row_of_event = np.append(0, np.cumsum(columns.rows))
+        begin = operations_before_row[first_row_of_event]
         earlier = [builder.rows_of(invoke) for invoke, _ in pairs.earlier]
         begin = np.append(begin, begin[-1] + np.cumsum(int_column([*map(len, earlier)])))
         self._begin = begin[:-1]
         self.count = np.diff(begin)
-        self.kind, self.key, self.value = (
-            np.append(column[self.row], int_column([builder.rows[name][row] for rows in earlier for row in rows]))
-            for name, column in (("kind", rows.kind), ("key", rows.key), ("value", rows.value))
-        )
+        earlier_rows = [row for invoke_rows in earlier for row in invoke_rows]
+        self.kind = np.append(rows.kind[self.row], int_column([builder.rows["kind"][row] for row in earlier_rows]))
+        self.key = np.append(rows.key[self.row], int_column([builder.rows["key"][row] for row in earlier_rows]))
+        self.value = np.append(rows.value[self.row], int_column([builder.rows["value"][row] for row in earlier_rows]))
 
     def places_of(self, events: Ints) -> Ints:
         """The positions of the operations of some events, one event after the other."""
@@ -351,20 +370,20 @@ def merge_with_invokes(
     invokes = invokes[completions]
     if np.any(operations.count[completions] != operations.count[invokes]) or not IS_OPERATION[operations.kind].all():
         return False
-    here = operations.places_of(completions)
-    before = operations.places_of(invokes)
+    completed = operations.places_of(completions)
+    invoked = operations.places_of(invokes)
     kind = operations.kind
     key = operations.key
     value = operations.value
-    lacks_key = key[here] == NONE
-    differs = IS_INPUT[kind[here]] & (value[here] != value[before])
-    may_repeat_a_list = (kind[here] == Kind.SEND) & (value[before] >= INTERNED)
+    lacks_key = key[completed] == NONE
+    differs = IS_INPUT[kind[completed]] & (value[completed] != value[invoked])
+    may_repeat_a_list = (kind[completed] == Kind.SEND) & (value[invoked] >= INTERNED)
     if (
-        np.any(kind[here] != kind[before])
-        or np.any((key[here] != key[before]) & ~lacks_key)
-        or np.any(differs & ((value[here] != NIL) | may_repeat_a_list))
+        np.any(kind[completed] != kind[invoked])
+        or np.any((key[completed] != key[invoked]) & ~lacks_key)
+        or np.any(differs & ((value[completed] != NIL) | may_repeat_a_list))
     ):
         return False
-    rows.key[operations.row[here]] = key[before]
-    rows.value[operations.row[here[differs]]] = value[before[differs]]
+    rows.key[operations.row[completed]] = key[invoked]
+    rows.value[operations.row[completed[differs]]] = value[invoked[differs]]
     return True

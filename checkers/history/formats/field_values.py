@@ -68,7 +68,7 @@ class FieldEncoder:
         if name is None:
             self.refuse(place, key, MUST_BE_KEY)
         text = str(name)
-        twin = as_integer(name) if type(name) is str else str(name)
+        twin = as_integer(name) if type(name) is str else text  # 3 for "3", and "3" for 3
         code = self.member_codes.get(text)
         if twin is not None and code is not None:
             if twin in self.key_codes:

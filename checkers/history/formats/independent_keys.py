@@ -34,12 +34,12 @@ class IndependentKeys:
         self._default = default
         self._has_tuples: bool | None = None
         self._waiting: list[tuple[Event, int]] = []
-        self._tuples: dict[str, bool] = {}
+        self._invoked_with_tuple: dict[str, bool] = {}
         """For each process with an open operation, whether its invoke had a tuple."""
 
     @property
     def can_be_bypassed(self) -> bool:
-        """Whether events without tuples need not be passed to `add`. The calls of a class always are."""
+        """Whether events without tuples can skip `add`. The calls of a class never can."""
         return not self._waiting and not self._has_tuples and not READS_CALLS.get()
 
     def add(self, event: Event, line: int) -> None:
@@ -79,8 +79,8 @@ class IndependentKeys:
         pair = _split_tuple(event)
         process = repr(event.get("process"))
         if event.get("type") == "invoke":
-            self._tuples[process] = pair is not None
-        elif not self._tuples.pop(process, True):
+            self._invoked_with_tuple[process] = pair is not None
+        elif not self._invoked_with_tuple.pop(process, True):
             return
         if pair is not None:
             event["key"], event["value"] = pair
@@ -95,7 +95,7 @@ def _reveals_tuples(event: Mapping[str, Json]) -> bool | None:
         return None
     if pair is None:
         return False
-    flat = function == "cas" and isinstance(value, list) and len(value) == 3
+    flat = function == "cas" and isinstance(value, list) and len(value) == 3  # [key old new]
     return True if flat or function in READ_FUNCTIONS else None
 
 

@@ -37,6 +37,7 @@ def read_both(edn: Iterator[bytes], path: Path, bytes_max: int) -> History:
     texts = enumerate(events_of_text(read_chunks(text_path, bytes_max), str(text_path)))
     for number, (line, form) in enumerate(EdnReader(str(path)).forms(edn)):
         if isinstance(form, dict) and form.get("type") == "ok" and form.get("value") == [["poll"]]:
+            # `texts` is an iterator, so each search goes on where the last one stopped.
             other: dict[str, Json] = next((event for position, (_, event) in texts if position == number), {})
             if all(other.get(name) == form.get(name) for name in ("process", "type", "f")):
                 form["value"] = other["value"]

@@ -112,15 +112,16 @@ def _parse_event(process: str, text: str, place: str) -> dict[str, Json]:
 def _end_of_form(text: str, start: int) -> int:
     """Where the first form after a position ends; the end of the text if the form is incomplete."""
     depth = 0
-    for token in TOKEN.finditer(text, start):
-        if token[0] in OPENERS:
+    for match in TOKEN.finditer(text, start):
+        token = match[0]
+        if token in OPENERS:
             depth += 1
-        elif token[0] in CLOSERS:
+        elif token in CLOSERS:
             depth -= 1
-        elif token[0][0] == "#" and token[0][1:2] not in ("#", '"'):
+        elif token[0] == "#" and token[1:2] not in ("#", '"'):
             continue  # a tag goes with the form that follows
         if depth <= 0:
-            return token.end()
+            return match.end()
     return len(text)
 
 
@@ -137,4 +138,5 @@ def _parse_forms(text: str, place: str) -> list[Json]:
     try:
         return [form for _, form in EdnReader(place).forms([text.encode()])]
     except UserError as error:
-        raise UserError(f"{place}{str(error).removeprefix(f'{place}, line 1')}") from error
+        problem = str(error).removeprefix(f"{place}, line 1")  # `place` has the line in the file already
+        raise UserError(f"{place}{problem}") from error

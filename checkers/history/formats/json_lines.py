@@ -102,17 +102,19 @@ class JsonLinesReader:
         self._keys.add(event, self._line)
 
     def _add_event(self, event: dict[str, Json], line: int) -> None:
-        here = self._line
+        """Add an event that may have been held back, so that an error names the event's own line."""
+        current_line = self._line
         self._line = line
         self._events.add(event)
-        self._line = here
+        self._line = current_line
 
     def _refuse(self, problem: str) -> NoReturn:
         raise UserError(f"{self._where()}: {problem}")
 
     def _count_names(self, event: dict[str, Json]) -> int:
-        """The number of names in all objects of an event."""
-        names = depth = 0
+        """The number of names in all objects of an event. Raises UserError if it is nested too deep."""
+        names = 0
+        depth = 0
         level: list[Json] = [event]
         while level:
             depth += 1
@@ -129,16 +131,17 @@ class JsonLinesReader:
         return names
 
     def _refuse_repeated_names(self, line: bytes) -> None:
-        def unique(pairs: list[tuple[str, object]]) -> None:
+        def require_unique(pairs: list[tuple[str, object]]) -> None:
             repeated = first_repeated(name for name, _ in pairs)
             if repeated is not None:
                 self._refuse(f"{shorten_value(repeated)}: appears twice in one object")
 
-        json.loads(line, object_pairs_hook=unique)
+        json.loads(line, object_pairs_hook=require_unique)
 
     def read_objects(self, objects: Iterable[tuple[int, bytes]]) -> History:
         """Read a history from objects, each with the line where it begins."""
-        for self._line, text in objects:
+        for line, text in objects:
+            self._line = line
             self._add_line(text)
         return self._finish()
 
@@ -156,7 +159,8 @@ def _split_block(block: bytes) -> Iterator[bytes]:
     """A block of whole lines, split into smaller ones."""
     start = 0
     while start < len(block):
-        end = block.find(b"\n", start + PIECE_BYTES) + 1 or len(block)
+        newline = block.find(b"\n", start + PIECE_BYTES)
+        end = len(block) if newline < 0 else newline + 1
         yield block[start:end]
         start = end
 

@@ -71,12 +71,12 @@ class Recorder:
 
     def __init__(self, path: Path) -> None:
         self.path = path
-        whole = path.resolve()
-        self.partial = whole.with_name(f"{whole.name}{PARTIAL}") if is_replaceable(path) else path
+        resolved = path.resolve()
+        self.partial = resolved.with_name(f"{resolved.name}{PARTIAL}") if is_replaceable(path) else path
         """The file that has the events until the recording is complete."""
         self._lock = Lock()
         self._count = 0
-        self._end = 0
+        self._written_bytes = 0
         self._failure: UserError | None = None
         try:
             if path.is_dir():
@@ -104,18 +104,18 @@ class Recorder:
     def _write(self, line: bytes) -> None:
         rest = memoryview(line)
         try:
-            if not self._end and self._has_partial_file:
-                os.ftruncate(self._descriptor, 0)
+            if not self._written_bytes and self._has_partial_file:
+                os.ftruncate(self._descriptor, 0)  # an earlier partial file is kept until the first event
             while rest:
                 rest = rest[os.write(self._descriptor, rest) :]
         except OSError as error:
             with suppress(OSError):
-                os.ftruncate(self._descriptor, self._end)
+                os.ftruncate(self._descriptor, self._written_bytes)
             self._failure = UserError(
                 f"{self.path}: the recording ends after event {self._count - 1}: {error.strerror}"
             )
             raise self._failure from error
-        self._end += len(line)
+        self._written_bytes += len(line)
 
     @property
     def _has_partial_file(self) -> bool:

@@ -81,7 +81,7 @@ class JsonObjects:
             token = match[0]
             self._scanned = match.start()
             if token == b'"':
-                return  # the text that begins here is not complete
+                return  # the string that begins here is not complete
             self._scanned = match.end()
             if token in (b"{", b"["):
                 self._open(token, match.start())

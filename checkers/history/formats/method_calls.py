@@ -21,7 +21,7 @@ from logproof.checkers.history.history import Json
 CALL: Final = "call_v1"
 """Histories have no header, so the name has the version. Users' own events may have a field `call`."""
 RAW_VALUE: Final = "value"
-"""`History.fields` has it exactly if the events were read as calls."""
+"""The name under which `History.fields` keeps an event's value. It is there only if events were read as calls."""
 READS_CALLS: Final = ContextVar("reads_calls", default=False)
 
 
@@ -99,5 +99,6 @@ def without_tags(value: Json) -> Json:
     if not isinstance(value, dict):
         return value
     if len(value) == 1 and next(iter(value)).startswith("$"):
-        return without_tags(*value.values())
+        (content,) = value.values()
+        return without_tags(content)
     return {key: without_tags(item) for key, item in value.items()}

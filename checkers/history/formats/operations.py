@@ -45,9 +45,9 @@ class Operations:
     """Adds the rows of the event that was begun last."""
 
     def __init__(self, fields: FieldEncoder) -> None:
-        self._builder = builder = fields.builder
+        self._builder = fields.builder
         self._fields = fields
-        self._add_row = builder.add_row
+        self._add_row = fields.builder.add_row
         self._micro_operations = MicroOperations(fields)
         self._writers: dict[str, RowWriter] = {
             "send": self._write_transaction,
@@ -118,11 +118,11 @@ class Operations:
                 self._add_row(Kind.COMMIT, key, self._fields.check_offset(offset, place))
 
     def _position_writer(self, kind: Kind) -> RowWriter:
-        keys = self._key_writer(kind)
+        write_keys = self._key_writer(kind)
 
         def write(event: EventContent) -> None:
             if event.type == EventType.INVOKE or (event.type != EventType.OK and type(event.value) is not dict):
-                keys(event)
+                write_keys(event)
                 return
             requirement = "must be an object {key: offset or null}"
             for key, offset, place in self._fields.members_by_key(event.value, "value", requirement):
@@ -188,23 +188,22 @@ class Operations:
         producer_fields = [name for name in BATCH_FIELDS if name in event.fields]
         if producer_fields and type(event.value) is list and len(event.value) > 1:
             self._fields.refuse("value", event.value, f"must have one batch, as the event says {producer_fields[0]}")
-        for key, base, (count, place) in self._read_triples(event.value, "must be [key, base_offset, count]"):
+        for key, base, count, place in self._read_triples(event.value, "must be [key, base_offset, count]"):
             if type(count) is not int or not 0 < count <= MAX_INTEGER:
                 self._fields.refuse(place, count, "must be a count of records: an integer from 1")
             self._add_row(Kind.OBSERVE, key, base, count)
 
     def _write_records(self, event: EventContent) -> None:
-        for key, offset, (value, _) in self._read_triples(event.value, "must be [key, offset, value]"):
+        for key, offset, value, _ in self._read_triples(event.value, "must be [key, offset, value]"):
             self._add_row(Kind.OBSERVE, key, offset, self._builder.encode_value(value))
 
-    def _read_triples(self, value: Json, requirement: str) -> Iterator[tuple[int, int, tuple[Json, str]]]:
-        """The elements of a list of [key, offset, anything]."""
-        for number, triple in enumerate(
-            self._fields.require_list(value, "value", f"must be a list; an element {requirement}")
-        ):
+    def _read_triples(self, value: Json, requirement: str) -> Iterator[tuple[int, int, Json, str]]:
+        """Yield for each [key, offset, anything] of a list: the key's code, the offset, the last item and its place."""
+        triples = self._fields.require_list(value, "value", f"must be a list; an element {requirement}")
+        for number, triple in enumerate(triples):
             key, offset, last = self._fields.require_list_of(3, triple, f"value[{number}]", requirement)
             code = self._fields.encode_key(key, f"value[{number}][0]")
-            yield code, self._fields.check_offset(offset, f"value[{number}][1]"), (last, f"value[{number}][2]")
+            yield code, self._fields.check_offset(offset, f"value[{number}][1]"), last, f"value[{number}][2]"
 
     def _write_numbers(self, event: EventContent) -> None:
         for key, number, place in self._fields.members_by_key(event.value, "value", "must be an object {key: number}"):
@@ -215,9 +214,9 @@ class Operations:
         match event.value:
             case dict() as members if members:
                 for name, item in members.items():
-                    self._add_row(
-                        Kind.OBSERVE, self._fields.encode_member(name, "value"), *self._split_number_and_value(item)
-                    )
+                    key = self._fields.encode_member(name, "value")
+                    offset, code = self._split_number_and_value(item)
+                    self._add_row(Kind.OBSERVE, key, offset, code)
             case [_, *_] as triples if all(map(_is_triple, triples)):
                 for name, number, item in triples:
                     offset = NIL if number is None else number
@@ -229,7 +228,8 @@ class Operations:
 
     def _split_number_and_value(self, item: Json) -> tuple[int, int]:
         """The offset and the value of a row: an integer of at most 64 bits is the offset, anything else the value."""
-        if type(number := without_fraction(item)) is int and abs(number) <= MAX_INTEGER:
+        number = without_fraction(item)
+        if type(number) is int and abs(number) <= MAX_INTEGER:
             return number, NIL
         return NIL, self._builder.encode_value(item)
 
@@ -310,12 +310,13 @@ class MicroOperations:
         self._add_row(Kind.POLL)
         place = f"value[{number}][1]"
         for key, polled, key_place in self._fields.members_by_key(records, place, ""):
-            for index, record in enumerate(
-                self._fields.require_list(polled, key_place, "must be a list of [offset, value]")
-            ):
-                pair = self._fields.require_list_of(2, record, f"{key_place}[{index}]", "must be [offset, value]")
-                offset = self._fields.encode_nullable_offset(pair[0], f"{key_place}[{index}][0]")
-                self._add_row(Kind.RECORD, key, offset, self._encode_value(pair[1]))
+            pairs = self._fields.require_list(polled, key_place, "must be a list of [offset, value]")
+            for index, pair in enumerate(pairs):
+                offset, value = self._fields.require_list_of(
+                    2, pair, f"{key_place}[{index}]", "must be [offset, value]"
+                )
+                offset = self._fields.encode_nullable_offset(offset, f"{key_place}[{index}][0]")
+                self._add_row(Kind.RECORD, key, offset, self._encode_value(value))
 
 
 def has_offset(content: Json) -> TypeGuard[list[Any]]:

@@ -38,6 +38,8 @@ OUTPUT = ("value", "ok", "exists", "unknown", "err")
 PART_OF_OPERATION = re.compile(rb'^\s*[{}"]|"(?:input|output|call|return)"\s*:', re.IGNORECASE)
 WITHOUT_KEY = {"get": "read", "put": "write"}
 READ_FUNCTIONS = ("get", "read", "dequeue", "drain")
+NEVER_RETURNED = (None, -1, MAX_INTEGER)
+"""The values of `Return` that mean that an operation has not returned."""
 CALL, RETURN = range(2)
 """At the same time, calls sort before returns, so that their operations overlap."""
 Instant = tuple[int, int, int]
@@ -77,24 +79,21 @@ class Operations:
         value = (
             [input_fields.get("old"), input_fields.get("new")] if "new" in input_fields else input_fields.get("value")
         )
-        returned = (
-            output_fields.get("value")
-            if function in READ_FUNCTIONS and output_fields.get("exists") is not False
-            else None
-        )
         call = self._parse_time(operation, "call")
-        end = operation.get("return")
         number = len(self._events)
         self._events.append(((call, CALL, number), line, event | {"type": "invoke", "value": value}))
-        if end is None or end in (-1, MAX_INTEGER):
+        if operation.get("return") in NEVER_RETURNED:
             return
         end = self._parse_time(operation, "return")
         if end < call:
             self._refuse(f"Return = {end}: must not be before Call = {call}")
-        kind = _completion_type(
-            function, {"ok": output} if isinstance(output, bool) and function not in READ_FUNCTIONS else output_fields
-        )
-        completion = event | {"type": kind, "value": returned if function in READ_FUNCTIONS and kind == "ok" else value}
+        is_read = function in READ_FUNCTIONS
+        if isinstance(output, bool) and not is_read:
+            output_fields = {"ok": output}
+        kind = _completion_type(function, output_fields)
+        if is_read and kind == "ok":
+            value = None if output_fields.get("exists") is False else output_fields.get("value")
+        completion = event | {"type": kind, "value": value}
         self._events.append(((end, RETURN, number), line, completion))
 
     def _refuse(self, problem: str) -> NoReturn:
@@ -123,6 +122,7 @@ class Operations:
         """
         builder = HistoryBuilder(self._name, lambda: f"{self._name}, line {self._line}")
         events = Events(FieldEncoder(builder))
+        # For each client, the lane of each open operation. Every lane becomes a process.
         waiting: dict[str, dict[int, int]] = {}
         for (time, phase, number), line, event in sorted(self._events, key=lambda entry: entry[0]):
             self._line = line

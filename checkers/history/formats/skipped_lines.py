@@ -27,7 +27,7 @@ COMMAND: Final = re.compile(
 )
 """Prompts, commands without a prompt and their further lines, and what kubectl adds."""
 ERROR: Final = re.compile(r"\b(?:ERROR|FATAL|SEVERE)\b|Exception|^Error")
-OF_RECORDS: Final = re.compile(r'"(?:offset|payload|process)"\s*:|(?:Offset|offset): ?[0-9]+\s+(?:\w+:|\S+$)')
+RECORD_FIELD: Final = re.compile(r'"(?:offset|payload|process)"\s*:|(?:Offset|offset): ?[0-9]+\s+(?:\w+:|\S+$)')
 FAULT: Final = re.compile(
     r"CorruptRecordException|Record is corrupt|at offset [0-9]+ is invalid, cause|failed CRC32C? check"
     r"|LogTruncationException|Truncation detected for partition|log truncation detected"
@@ -40,6 +40,7 @@ EXPLANATIONS: Final[dict[Kind, tuple[str, str]]] = {
     "cut": ("cut off", "the file of a running tool may begin and end anywhere"),
     "fault": ("the client reports damaged records or a truncated log; look at the brokers with logproof audit", ""),
 }
+"""For each kind, why its lines were skipped, and the rule by which they can't matter, if there is one."""
 
 
 class SkippedLines:
@@ -69,14 +70,15 @@ class SkippedLines:
         """One item for each kind."""
         for kind, (count, first) in self._found.items():
             more = f" and {quantity(count - 1, 'later line')}" if count > 1 else ""
-            yield NotExamined(f"{name}, line {first}{more}", *EXPLANATIONS[kind])
+            reason, rule = EXPLANATIONS[kind]
+            yield NotExamined(f"{name}, line {first}{more}", reason, rule)
 
 
 def is_chatter(text: str) -> bool:
     """Whether a line is known to be no record."""
-    text = text.replace("\xa0", " ")
+    text = text.replace("\xa0", " ")  # a no-break space
     is_known = CHATTER.match(text.strip("\r\n ")) or COMMAND.match(text.strip())
-    return bool(is_known and not OF_RECORDS.search(text)) or not text.strip()
+    return bool(is_known and not RECORD_FIELD.search(text)) or not text.strip()
 
 
 def is_harmless(text: str) -> bool:
