@@ -42,14 +42,14 @@ class Cores:
 
 def find_cores(history: History, first: Linearizability, cores_max: int) -> Cores:
     """Find contradictions in a history that is not linearizable, `cores_max` at most."""
-    if first.model not in MODELS and first.violation is not None:  # what only reads in a user's model is not known
+    if first.model not in MODELS and first.violation is not None:  # a user's model does not say which calls are reads
         return Cores((first.violation,), without_ends=False)
     ends = history.kind == Kind.END
     if first.model == LOG_MODEL and ends.any():
-        others = _without(history, ends)
-        again = check_linearizability(others, LOG_MODEL)
-        if again.violation is not None:
-            return Cores(tuple(_search(others, again, cores_max)), without_ends=True)
+        rest = _without(history, ends)
+        result = check_linearizability(rest, LOG_MODEL)
+        if result.violation is not None:
+            return Cores(tuple(_search(rest, result, cores_max)), without_ends=True)
     return Cores(tuple(_search(history, first, cores_max)), without_ends=False)
 
 
@@ -65,8 +65,8 @@ def _search(history: History, first: Linearizability, cores_max: int) -> Iterato
     for _ in range(cores_max):
         if not waiting:
             return
-        earliest = min(range(len(waiting)), key=lambda number: waiting[number][0].failing_completion)
-        violation, rest = waiting.pop(earliest)
+        failing_completions = [violation.failing_completion for violation, _ in waiting]
+        violation, rest = waiting.pop(failing_completions.index(min(failing_completions)))
         yield violation
         if cores_max > 1:
             waiting += _next_violation([_without(rest, _rows_to_drop(rest, violation))], first.model)
@@ -86,6 +86,7 @@ def _only(history: History, key: Json) -> History:
 
 
 def _without(history: History, rows: NDArray[np.bool_]) -> History:
+    """The history with some rows turned into observations, which no model checks."""
     return replace(history, kind=np.where(rows, np.int8(Kind.OBSERVE), history.kind))
 
 

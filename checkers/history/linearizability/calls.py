@@ -49,7 +49,7 @@ class Calls:
         return len(self.invoke)
 
     def select(self, which: Selection) -> Calls:
-        """Only some of the calls. A column that is used twice is copied once."""
+        """Only some of the calls. Columns that are the same array remain so."""
         columns = {column.name: getattr(self, column.name) for column in fields(self)}
         kept = {id(column): column[which] for column in columns.values()}
         return Calls(**{name: kept[id(column)] for name, column in columns.items()})
@@ -146,11 +146,11 @@ def _earliest_invocations(history: History, alone: NDArray[np.intp]) -> NDArray[
 
     That is right after the previous event of their process.
     """
-    among = np.flatnonzero(np.isin(history.process, np.unique(history.process[alone])))
-    among = among[np.argsort(history.process[among], kind="stable")]
+    events = np.flatnonzero(np.isin(history.process, np.unique(history.process[alone])))
+    events = events[np.argsort(history.process[events], kind="stable")]
     begins = np.zeros(len(history), np.int64)
-    same = history.process[among[1:]] == history.process[among[:-1]]
-    begins[among[1:][same]] = among[:-1][same] + 1
+    same_process = history.process[events[1:]] == history.process[events[:-1]]
+    begins[events[1:][same_process]] = events[:-1][same_process] + 1
     return begins[alone]
 
 
@@ -187,6 +187,7 @@ def invoked_offsets(history: History, calls: Calls) -> NDArray[np.int64]:
             rows = history.rows_of(event)
             known = history.type[event] == EventType.INVOKE or kind == Kind.COMMIT
             same = [row for row in rows if history.kind[row] == kind and history.key[row] == key] if known else []
+            # Reversed, so that `pop` gives them in the order of their rows.
             invoked[event, kind, key] = [int(offset) for offset in history.offset[same[::-1]]]
         if invoked[event, kind, key]:
             offsets[position] = invoked[event, kind, key].pop()

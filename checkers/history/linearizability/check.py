@@ -81,8 +81,8 @@ def check_linearizability(
     if isinstance(model, type):
         return check_class(history, ClassModel(model), steps_max)
     instance = at(model) if isinstance(model, Spec) else model
-    kind = MODELS[instance] if isinstance(instance, str) else custom_model(instance)
-    return _check_model(history, kind, steps_max)
+    chosen_model = MODELS[instance] if isinstance(instance, str) else custom_model(instance)
+    return _check_model(history, chosen_model, steps_max)
 
 
 def _check_model(history: History, model: Model, steps_max: int) -> Linearizability:
@@ -98,8 +98,17 @@ def _check_model(history: History, model: Model, steps_max: int) -> Linearizabil
     verdict = worst(objects.verdict)
     sizes = np.diff(objects.bounds).tolist()
     steps = objects.steps.tolist()
-    cells = zip(sizes, objects.algorithm, verdicts, steps, objects.reason, strict=True)
-    partitions = tuple(PartitionResult(objects.key(number), *cell) for number, cell in enumerate(cells))
+    partitions = tuple(
+        PartitionResult(
+            objects.key(number),
+            size,
+            objects.algorithm[number],
+            verdicts[number],
+            steps[number],
+            objects.reason[number],
+        )
+        for number, size in enumerate(sizes)
+    )
     violation = None
     if verdict == "violated":
         violation = _explain_first_violation(objects, Budget(min(steps_max, EXPLANATION_STEPS_MAX)))
@@ -139,26 +148,27 @@ def _check_sets(history: History, calls: Calls) -> Linearizability:
     if violations:
         event, key, own_calls = min(violations, key=lambda candidate: candidate[0])
         cut = own_calls.prefix_through(event, history)
-        violation = _describe_violation(key, FirstViolation(0, event, SETS), cut, sets.explain(cut))
+        first = FirstViolation(number=0, event=event, algorithm=SETS)  # the description does not use the number
+        violation = _describe_violation(key, first, cut, sets.explain(cut))
     return Linearizability("violated" if violations else "holds", SET_MODEL, len(calls), tuple(partitions), violation)
 
 
 def _explain_first_violation(objects: PartitionChecker, budget: Budget) -> NotLinearizable:
     """Explain the object that stops being linearizable first."""
-    end = objects.find_first_violation(budget)
-    cut = objects.calls_of(end.number).prefix_through(end.event, objects.history)
-    calls, why = explain(objects.model, cut, objects.history, end.algorithm, budget)
-    return _describe_violation(objects.key(end.number), end, calls, why)
+    first = objects.find_first_violation(budget)
+    cut = objects.calls_of(first.number).prefix_through(first.event, objects.history)
+    calls, why = explain(objects.model, cut, objects.history, first.algorithm, budget)
+    return _describe_violation(objects.key(first.number), first, calls, why)
 
 
-def _describe_violation(key: Json, end: FirstViolation, calls: Calls, why: Explanation) -> NotLinearizable:
+def _describe_violation(key: Json, first: FirstViolation, calls: Calls, why: Explanation) -> NotLinearizable:
     """The violation of an object, with events instead of positions."""
     core = np.unique(calls.event[why.core])
     return NotLinearizable(
         key=key,
-        prefix_events=end.event,
-        prefix_is_longest=end.is_exact,
-        failing_completion=end.event,
+        prefix_events=first.event,
+        prefix_is_longest=first.is_exact,
+        failing_completion=first.event,
         unplaceable=((int(calls.event[why.failing_call]), why.sentence),),
         core=tuple(core.tolist()),
         sources=tuple(np.setdiff1d(calls.event[why.sources], core).tolist()),
@@ -173,18 +183,19 @@ def _check_with_drains(history: History, check: Callable[[History], Linearizabil
     returned = [drain for drain in drains if has_returned(history, drain)]
     if ordered.verdict == "holds" or all(is_undisturbed(history, drain) for drain in returned):
         return ordered
-    loose = _check_with_dequeues(history, drains, check, in_order=False)
-    partitions = tuple(_combine_orders(*pair) for pair in zip(ordered.partitions, loose.partitions, strict=True))
-    return replace(loose, verdict=loose.verdict if loose.verdict == "violated" else "unknown", partitions=partitions)
+    unordered = _check_with_dequeues(history, drains, check, in_order=False)
+    partitions = tuple(_combine_orders(*pair) for pair in zip(ordered.partitions, unordered.partitions, strict=True))
+    verdict: VerdictName = "violated" if unordered.verdict == "violated" else "unknown"
+    return replace(unordered, verdict=verdict, partitions=partitions)
 
 
-def _combine_orders(ordered: PartitionResult, loose: PartitionResult) -> PartitionResult:
+def _combine_orders(ordered: PartitionResult, unordered: PartitionResult) -> PartitionResult:
     """A queue holds if its drains fit in their recorded order, and is violated only if they fit in no order."""
     if ordered.verdict == "holds":
         return ordered
-    if loose.verdict == "violated":
-        return loose
-    return replace(loose, verdict="unknown", reason=UNKNOWN_ORDER)
+    if unordered.verdict == "violated":
+        return unordered
+    return replace(unordered, verdict="unknown", reason=UNKNOWN_ORDER)
 
 
 def _check_with_dequeues(

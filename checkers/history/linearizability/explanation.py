@@ -15,6 +15,7 @@ from logproof.checkers.history.linearizability.calls import Calls, pair_columns
 from logproof.checkers.history.linearizability.fifo_order import (
     NEVER_EMPTY,
     NEVER_ENQUEUED,
+    NO_FAULT,
     OVERTOOK_DEQUEUED,
     OVERTOOK_WAITING,
     TOO_EARLY,
@@ -44,6 +45,7 @@ STATES_STEPS_MAX = 1_000_000
 FEW_STEPS_MAX = 10_000
 """The limit on the steps of a search for failing states if another reason is known already."""
 FIRST_WINDOW = 4
+"""The number of last calls that `last_impossible` tries first."""
 SEARCH_BYTES_MAX = 1 << 30
 NO_ORDER = "no order of these operations allows it"
 NEVER_WRITTEN = "no operation that began before it completed can have written the value that it returned"
@@ -112,9 +114,9 @@ class PartitionSearch:
         """The other calls that may make some calls possible."""
         if self._sources is not None:
             return self._sources.sources_of(calls)
-        others = np.ones(len(self.encoding.encoded.call), bool)
-        others[calls] = False
-        return np.flatnonzero(others)
+        is_other = np.ones(len(self.encoding.encoded.call), bool)
+        is_other[calls] = False
+        return np.flatnonzero(is_other)
 
     def nearest_sources(self, calls: Positions) -> Positions:
         """The calls to report with some others, because they wrote the values that those returned."""
@@ -153,6 +155,7 @@ class PartitionSearch:
         self.budget.spend(int(result.visited.sum()))
         if result.outcome[0] != NOT_LINEARIZABLE:
             return otherwise
+        # A final configuration ends with the words of its state.
         words = encoded.stepper.words
         rows = sorted({tuple(int(word) for word in row[-words:]) for row in result.finals})
         descriptions = [
@@ -165,9 +168,9 @@ class PartitionSearch:
 
 
 def explain_by_search(
-    model: Model, calls: Calls, history: History, budget: Budget, begin: Positions | None = None
+    model: Model, calls: Calls, history: History, budget: Budget, suspects: Positions | None = None
 ) -> Explanation:
-    """Explain calls up to the first violation. `begin` has calls that are known to be impossible together."""
+    """Explain calls up to the first violation. `suspects` has calls that are known to be impossible together."""
     partition_search = PartitionSearch(model, calls, history, budget)
     call = last_call(calls)
     impossible_reads = find_impossible_reads(partition_search.encoding.encoded, overwrites=model.sources_suffice)
@@ -178,11 +181,11 @@ def explain_by_search(
         overwriter = int(impossible_reads.overwriters[position[0]])
         otherwise = NEVER_WRITTEN if overwriter < 0 else OVERWRITTEN
         steps_max = FEW_STEPS_MAX
-        begin = np.array([call] if overwriter < 0 else sorted((overwriter, call)))
-    elif begin is None:
+        suspects = np.array([call] if overwriter < 0 else sorted((overwriter, call)))
+    elif suspects is None:
         everything = np.flatnonzero(~is_read(calls) | (calls.complete != OPEN))
-        begin = last_impossible(everything, partition_search.is_impossible)
-    core = minimal_core(begin, partition_search.is_impossible)
+        suspects = last_impossible(everything, partition_search.is_impossible)
+    core = minimal_core(suspects, partition_search.is_impossible)
     sources = partition_search.nearest_sources(core)
     return Explanation(
         call, partition_search.describe_states(steps_max, otherwise), core, sources, partition_search.is_exhaustive
@@ -194,8 +197,8 @@ def explain_zones(model: Model, calls: Calls, history: History, budget: Budget) 
     finished = drop_open_reads(calls)
     zones = find_zones(finished, is_read(finished))
     values = np.unique(finished.value[zones.conflicts[zones.cluster]])
-    begin = np.flatnonzero(np.isin(calls.value, values) & (~is_read(calls) | (calls.complete != OPEN)))
-    return explain_by_search(model, calls, history, budget, begin)
+    suspects = np.flatnonzero(np.isin(calls.value, values) & (~is_read(calls) | (calls.complete != OPEN)))
+    return explain_by_search(model, calls, history, budget, suspects)
 
 
 class LogCore:
@@ -215,12 +218,12 @@ class LogCore:
         records = core[calls.kind[core] == Kind.RECORD]
         contents = pair_columns(calls.value, calls.offset)
         records = records[~np.isin(contents[records], contents[sends])]
-        same = np.isin(contents, contents[records])
-        same |= (calls.offset == NIL) & np.isin(calls.value, calls.value[records])
-        same |= np.isin(calls.value, calls.value[records[calls.offset[records] == NIL]])
-        same &= calls.kind == Kind.SEND
-        same[core] = False
-        return np.flatnonzero(same)
+        is_source = np.isin(contents, contents[records])
+        is_source |= (calls.offset == NIL) & np.isin(calls.value, calls.value[records])
+        is_source |= np.isin(calls.value, calls.value[records[calls.offset[records] == NIL]])
+        is_source &= calls.kind == Kind.SEND
+        is_source[core] = False
+        return np.flatnonzero(is_source)
 
     def with_sources(self, core: Positions) -> tuple[Positions, Calls]:
         """The positions and the calls of a core and its sources, in the order of invocation.
@@ -231,14 +234,14 @@ class LogCore:
         calls = self.calls
         sources = self.sources(core)
         contents = pair_columns(calls.value[sources], calls.offset[sources])
-        again = np.ones(len(sources), bool)
-        again[np.unique(contents, return_index=True)[1]] = False
-        again &= calls.offset[sources] != NIL
-        both = np.concatenate([core, sources[~again]])
+        _, first_of_content = np.unique(contents, return_index=True)
+        is_repeat = calls.offset[sources] != NIL
+        is_repeat[first_of_content] = False
+        both = np.concatenate([core, sources[~is_repeat]])
         invoke = calls.invoke[both]
         complete = calls.complete[both]
-        loose = core[(calls.kind[core] == Kind.SEND) & (calls.offset[core] == NIL)]
-        writers = np.concatenate([sources, loose])
+        sends_without_offset = core[(calls.kind[core] == Kind.SEND) & (calls.offset[core] == NIL)]
+        writers = np.concatenate([sources, sends_without_offset])
         for position in len(core) + np.flatnonzero(calls.offset[both[len(core) :]] != NIL):
             same = writers[calls.value[writers] == calls.value[both[position]]]
             invoke[position] = calls.invoke[same].min()
@@ -257,8 +260,10 @@ def explain_log(calls: Calls, place: str) -> Explanation:
     conflict = next(iter(check_log_order(calls, place).conflicts.values()))
     log_core = LogCore(calls)
     binding = (calls.kind == Kind.SEND) | (calls.complete != OPEN)
-    begin = np.flatnonzero(binding & np.isin(calls.value, calls.value[list(conflict.calls)]))
-    core = minimal_core(begin if log_core.is_impossible(begin) else np.flatnonzero(binding), log_core.is_impossible)
+    suspects = np.flatnonzero(binding & np.isin(calls.value, calls.value[list(conflict.calls)]))
+    core = minimal_core(
+        suspects if log_core.is_impossible(suspects) else np.flatnonzero(binding), log_core.is_impossible
+    )
     positions, core_calls = log_core.with_sources(core)
     conflict = next(iter(check_log_order(core_calls, place).conflicts.values()))
     ends = [(-1 if core_calls.complete[call] == OPEN else core_calls.complete[call]) for call in conflict.calls]
@@ -291,13 +296,13 @@ def explain_queue(model: Model, calls: Calls, history: History, budget: Budget) 
     """Explain a queue that breaks the rules of its discipline."""
     discipline = model.discipline
     assert discipline is not None
+    found_nothing = (calls.kind == Kind.DEQUEUE) & (calls.value == NIL) & (calls.complete != OPEN)
 
     def impossible(core: Positions) -> bool:
         in_core = np.isin(np.arange(len(calls)), core)
         relaxed = replace(calls, complete=np.where(in_core, calls.complete, OPEN))
-        return not queues_hold(relaxed.select(in_core | ~empties), discipline)
+        return not queues_hold(relaxed.select(in_core | ~found_nothing), discipline)
 
-    empties = (calls.kind == Kind.DEQUEUE) & (calls.value == NIL) & (calls.complete != OPEN)
     core = minimal_core(last_impossible(np.flatnonzero(calls.complete != OPEN), impossible), impossible)
     dequeues = calls.select(core[calls.kind[core] == Kind.DEQUEUE])
     sources = (calls.kind == Kind.ENQUEUE) & np.isin(calls.value, dequeues.value)
@@ -328,7 +333,7 @@ def _has_single_contradiction(calls: Calls, core: Positions) -> bool:
 def _describe_queue_violation(faults: QueueFaults, calls: Calls, history: History) -> str:
     """What is wrong with the dequeue that completes last, or with another dequeue that it affects."""
     call = last_call(calls)
-    faulty_call = call if faults.fault[call] else int(np.argmax(faults.fault > 0))
+    faulty_call = call if faults.fault[call] != NO_FAULT else int(np.argmax(faults.fault != NO_FAULT))
     other = int(faults.witness[faulty_call])
     value = format_content(history, calls.value[faulty_call])
     earlier = "" if other < 0 else format_content(history, calls.value[other])

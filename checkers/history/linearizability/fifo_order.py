@@ -107,7 +107,7 @@ def rules_decide(calls: Calls, discipline: Discipline) -> Bools:
     if discipline == Discipline.AT_LEAST_ONCE:
         # If a history holds without the dequeues that never returned, it holds with them.
         sure = calls.select(~(nothing & still_open))
-        violating = np.unique(sure.object[check_queue_order(sure, discipline).fault > 0])
+        violating = np.unique(sure.object[check_queue_order(sure, discipline).fault != NO_FAULT])
         is_decidable &= ~(np.isin(objects, calls.object[nothing & still_open]) & np.isin(objects, violating))
     return never_empty | is_decidable
 
@@ -154,23 +154,26 @@ class _QueueChecker:
         self.witness[calls] = other
 
     def _values_put_once(self) -> _Values:
-        """The values that were enqueued once, without those that no dequeue returned and whose enqueue is open."""
+        """The values that were enqueued once, without those that no dequeue returned and whose enqueue is open.
+
+        Reports on the way the dequeues that have no enqueue of their own.
+        """
         calls = self.calls
         finds = self.found_value
         puts = np.flatnonzero(calls.kind == Kind.ENQUEUE)
-        all_of = (puts, finds, self.open_with_value)
-        both = np.concatenate(all_of)
-        number = number_tuples(self.base[both], calls.value[both])
-        put, dequeued, freed = np.split(number, np.cumsum([len(column) for column in all_of])[:-1])
+        with_value = np.concatenate((puts, finds, self.open_with_value))
+        number = number_tuples(self.base[with_value], calls.value[with_value])  # of each pair of a queue and a value
+        put, dequeued, maybe_dequeued = np.split(number, [len(puts), len(puts) + len(finds)])
         count = int(number.max(initial=-1)) + 1
         times_put = np.bincount(put, minlength=count)
         enqueue = np.full(count, -1)
-        enqueue[put[::-1]] = puts[::-1]
+        enqueue[put[::-1]] = puts[::-1]  # reversed, so that the first of each value is assigned last
         order = np.argsort(self.end[finds], kind="stable")
         finds = finds[order]
         dequeued = dequeued[order]
         dequeue = np.full(count, -1)
         dequeue[dequeued[::-1]] = finds[::-1]
+        # The n-th dequeue of a value needs its n-th enqueue. If values may be delivered again, all need the first.
         earlier = rank_in_groups(dequeued)
         if self.discipline == Discipline.AT_LEAST_ONCE:
             earlier = np.zeros_like(earlier)
@@ -185,8 +188,8 @@ class _QueueChecker:
         is_put_once = times_put == 1
         is_put_once[dequeued[again | early]] = False
         is_put_once &= (dequeue >= 0) | (calls.complete[enqueue] != OPEN)
-        earliest_take = np.full(count, OPEN * SPAN)
-        np.minimum.at(earliest_take, freed, self.begin[self.open_with_value])
+        earliest_take = np.full(count, OPEN * SPAN)  # after the moments of all queues
+        np.minimum.at(earliest_take, maybe_dequeued, self.begin[self.open_with_value])
         if self.discipline == Discipline.AT_LEAST_ONCE:
             np.minimum.at(earliest_take, dequeued, self.begin[finds])
             dequeue[:] = -1
@@ -208,9 +211,8 @@ class _QueueChecker:
         """The number of values that open dequeues may have taken by certain moments."""
         return np.searchsorted(self.open_takes, by) - np.searchsorted(self.open_takes, base)
 
-    def _count_in_the_way(self, values: _Values, stayed: Ints, queries: tuple[Ints, Ints, Ints]) -> Ints:
-        """For each query, the number of earlier values that stayed in the queue and may not have been taken in time."""
-        put, by, base = queries
+    def _count_in_the_way(self, values: _Values, stayed: Ints, put: Ints, by: Ints, base: Ints) -> Ints:
+        """For each query, how many values that stayed were enqueued before `put`, and can't be taken before `by`."""
         puts = values.put[stayed]
         taken = values.taken[stayed]
         if len(self.open_with_value) == 0:
@@ -227,23 +229,21 @@ class _QueueChecker:
         """Check that no dequeue overtakes another one, or an earlier value that stayed in the queue."""
         dequeued = np.flatnonzero(values.dequeue >= 0)
         order = dequeued[np.argsort(values.put[dequeued], kind="stable")]
+        # Of the values that were enqueued before a value, the one that is dequeued last decides whether it overtook.
         latest = np.maximum.accumulate(values.taken[order])
         before = np.searchsorted(values.put[order], values.begin[dequeued]) - 1
         preceded = np.flatnonzero(before >= 0)
-        over = preceded[latest[before[preceded]] > values.end[dequeued[preceded]]]
-        which = np.searchsorted(latest, latest[before[over]])
-        self.report(values.dequeue[dequeued[over]], OVERTOOK_DEQUEUED, values.enqueue[order[which]])
+        overtaker = preceded[latest[before[preceded]] > values.end[dequeued[preceded]]]
+        overtaken = np.searchsorted(latest, latest[before[overtaker]])
+        self.report(values.dequeue[dequeued[overtaker]], OVERTOOK_DEQUEUED, values.enqueue[order[overtaken]])
         first = values.begin[dequeued]
         last = values.end[dequeued]
         base = self.base[values.enqueue[dequeued]]
-        missing = np.flatnonzero(
-            self._count_in_the_way(values, stayed, (first, last, base)) > self._count_open_takes(last, base)
-        )
-        for number in missing.tolist():
-            over = (values.put[stayed] > base[number]) & (values.taken[stayed] > last[number])
-            self.report(
-                values.dequeue[dequeued[[number]]], OVERTOOK_WAITING, values.enqueue[stayed[[int(np.argmax(over))]]]
-            )
+        is_blocked = self._count_in_the_way(values, stayed, first, last, base) > self._count_open_takes(last, base)
+        for number in np.flatnonzero(is_blocked).tolist():
+            is_waiting = (values.put[stayed] > base[number]) & (values.taken[stayed] > last[number])
+            first_waiting = stayed[np.argmax(is_waiting)]
+            self.report(values.dequeue[dequeued[[number]]], OVERTOOK_WAITING, int(values.enqueue[first_waiting]))
 
     def _check_empty_dequeues(self, values: _Values, stayed: Ints) -> None:
         """Check that each dequeue that found the queue empty had a moment for that."""
@@ -251,14 +251,16 @@ class _QueueChecker:
             return
         moments = np.unique(np.concatenate([self.begin, self.end]))
         held = np.flatnonzero((values.dequeue >= 0) & (values.put < values.taken))
-        kept = stayed[values.put[stayed] < values.taken[stayed]]
-        takes = self._count_open_takes(moments + 1, moments // SPAN * SPAN)
+        waiting = stayed[values.put[stayed] < values.taken[stayed]]
+        base = moments // SPAN * SPAN
+        takes = self._count_open_takes(moments + 1, base)
         may_be_empty = (_count_certainly_queued(values, held, moments) == 0) & (
-            _count_certainly_queued(values, kept, moments) <= takes
+            _count_certainly_queued(values, waiting, moments) <= takes
         )
-        before = np.concatenate([[0], np.cumsum(may_be_empty)])
-        first, last = (np.searchsorted(moments, ends[self.found_nothing]) for ends in (self.begin, self.end))
-        violating = self.found_nothing[before[first] == before[last]]
+        chances_before = np.concatenate([[0], np.cumsum(may_be_empty)])
+        first = np.searchsorted(moments, self.begin[self.found_nothing])
+        last = np.searchsorted(moments, self.end[self.found_nothing])
+        violating = self.found_nothing[chances_before[first] == chances_before[last]]
         self.report(violating, NEVER_EMPTY)
 
 

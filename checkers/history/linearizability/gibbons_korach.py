@@ -55,6 +55,8 @@ def find_zones(calls: Calls, is_read: NDArray[np.bool_]) -> Zones:
     cluster[order] = np.cumsum(new) - 1
     objects = calls.object[order][starts]
     values = calls.value[order][starts]
+    # For each cluster: `written` is the invocation of its write, `first` its first completion, and `last` its last
+    # invocation. The initial value is written at -1, before all events.
     written = np.where(values == NIL, -1, OPEN)
     writes = np.flatnonzero(~is_read)
     written[cluster[writes]] = calls.invoke[writes]
@@ -67,7 +69,7 @@ def find_zones(calls: Calls, is_read: NDArray[np.bool_]) -> Zones:
     forward = np.flatnonzero((first < last) & ~ignored & ~conflicts)
     backward = np.flatnonzero((first >= last) & ~ignored & ~conflicts)
     conflicts[_overlapping_zones(objects, first, last, forward)] = True
-    conflicts[_enclosed_zones(objects, first, last, (forward, backward))] = True
+    conflicts[_enclosed_zones(objects, first, last, forward, backward)] = True
     return Zones(objects, conflicts, cluster)
 
 
@@ -78,9 +80,9 @@ def _overlapping_zones(objects: Ints, first: Ints, last: Ints, forward: Ints) ->
     return np.concatenate([order[:-1][overlaps], order[1:][overlaps]])
 
 
-def _enclosed_zones(objects: Ints, first: Ints, last: Ints, zones: tuple[Ints, Ints]) -> Ints:
+def _enclosed_zones(objects: Ints, first: Ints, last: Ints, forward: Ints, backward: Ints) -> Ints:
     """The backward zones that lie within a forward zone, and these forward zones. Only the nearest one counts."""
-    forward, backward = zones
+    # An object and a time are packed into one number. Times begin at -1, so each is raised by 1.
     span = int(max(first[backward].max(initial=0), last.max(initial=0))) + 2
     order = forward[np.lexsort((first[forward], objects[forward]))]
     begins = objects[order] * span + first[order] + 1

@@ -70,45 +70,50 @@ def _collect_writes(encoded: Encoded, objects: Ints, span: int) -> _Writes:
     """All values that were written, with the times."""
     effects = encoded.effects
     counts = effects.end - effects.first
-    alone = np.flatnonzero(counts[encoded.effect] == 1)
+    single = np.flatnonzero(counts[encoded.effect] == 1)
     several = np.flatnonzero(counts[encoded.effect] > 1)
-    kind, where, number = np.unique(
+    # Operations with several alternatives form a group for each object and effect, which counts as one operation.
+    groups, first_of_group, group = np.unique(
         objects[several] * len(counts) + encoded.effect[several], return_index=True, return_inverse=True
     )
-    last = np.full(len(kind), -1)
-    np.maximum.at(last, number, encoded.complete[several])
-    effect = kind % max(len(counts), 1)
-    owner = np.repeat(np.arange(len(kind)), counts[effect])
+    last = np.full(len(groups), -1)
+    np.maximum.at(last, group, encoded.complete[several])
+    effect = groups % max(len(counts), 1)
+    # Each alternative of a group gets a row. Its owner is the group.
+    owner = np.repeat(np.arange(len(groups)), counts[effect])
     ends = np.cumsum(counts[effect])
     alternative = np.arange(len(owner)) + np.repeat(effects.first[effect] - ends + counts[effect], counts[effect])
-    began = several[where][owner]
-    produced = np.concatenate([effects.produces[effects.first[encoded.effect[alone]]], effects.produces[alternative]])
-    place = np.concatenate([objects[alone], objects[began]]) * span + produced
-    invoke = np.concatenate([encoded.invoke[alone], encoded.invoke[began]])
-    complete = np.concatenate([encoded.complete[alone], last[owner]])
-    real = produced != NOTHING
-    place = place[real]
-    invoke = invoke[real]
-    complete = complete[real]
+    first_operation = several[first_of_group][owner]
+    produced = np.concatenate([effects.produces[effects.first[encoded.effect[single]]], effects.produces[alternative]])
+    place = np.concatenate([objects[single], objects[first_operation]]) * span + produced
+    invoke = np.concatenate([encoded.invoke[single], encoded.invoke[first_operation]])
+    complete = np.concatenate([encoded.complete[single], last[owner]])
+    is_write = produced != NOTHING
+    place = place[is_write]
+    invoke = invoke[is_write]
+    complete = complete[is_write]
     order = np.lexsort((invoke, place))
     place = place[order]
     invoke = invoke[order]
+    # Each place is raised above the one before it, so that one running maximum serves all places.
     base = (np.cumsum(is_group_start(place)) - 1) * (OPEN + 1)
     return _Writes(place, invoke, np.maximum.accumulate(complete[order] + base) - base)
 
 
 def _last_completion(writes: _Writes, place: Ints, moment: Ints) -> Ints:
     """For each place, the latest completion of a write that was invoked before a moment, or NEVER_WRITTEN."""
+    if len(writes.place) == 0:
+        return np.full(len(place), NEVER_WRITTEN)
     span = OPEN + 1
-    ranks = np.searchsorted(writes.place, place)
-    first = np.unique(writes.place, return_index=True)[1] if len(writes.place) else ranks[:0]
-    number = np.searchsorted(writes.place[first], place)
+    written_places = np.unique(writes.place)
+    number = np.searchsorted(written_places, place)
+    exists = number < len(written_places)
+    exists[exists] = written_places[number[exists]] == place[exists]
+    # The number of a place and a time are packed into one key, so that a single binary search serves all places.
     keys = (np.cumsum(is_group_start(writes.place)) - 1) * span + writes.invoke
-    exists = number < len(first)
-    exists[exists] = writes.place[first[number[exists]]] == place[exists]
-    where = np.searchsorted(keys, number * span + moment) - 1
-    exists &= where >= ranks
-    return np.where(exists, writes.complete[np.maximum(where, 0)] if len(keys) else NEVER_WRITTEN, NEVER_WRITTEN)
+    last_invoked = np.searchsorted(keys, number * span + moment) - 1
+    exists &= last_invoked >= np.searchsorted(writes.place, place)
+    return np.where(exists, writes.complete[np.maximum(last_invoked, 0)], NEVER_WRITTEN)
 
 
 def _latest_overwriters(encoded: Encoded, objects: Ints, readers: Ints) -> tuple[Ints, Ints]:
@@ -119,17 +124,19 @@ def _latest_overwriters(encoded: Encoded, objects: Ints, readers: Ints) -> tuple
     span = OPEN + 1
     certain: Bools = ~encoded.reads & ~encoded.optional & (encoded.complete != OPEN)
     writes = np.flatnonzero(certain)
+    if len(writes) == 0:
+        return _no_overwriters(len(readers))
+    # An object and a time are packed into one number, so that a single binary search serves all objects.
     writes = writes[np.argsort(objects[writes] * span + encoded.complete[writes], kind="stable")]
     ends = objects[writes] * span + encoded.complete[writes]
     began = objects[writes] * span + encoded.invoke[writes]
     latest = np.maximum.accumulate(began)
-    where = np.searchsorted(ends, objects[readers] * span + encoded.invoke[readers]) - 1
-    base = np.searchsorted(ends, objects[readers] * span)
-    exists = where >= base
-    moment = np.where(exists, latest[np.maximum(where, 0)] if len(latest) else 0, 0)
-    which = np.searchsorted(latest, moment)
-    which = writes[np.minimum(which, len(writes) - 1)] if len(writes) else which
-    return np.where(exists, which, -1), np.where(exists, moment - objects[readers] * span, NEVER_OVERWRITTEN)
+    base = objects[readers] * span
+    last_completed = np.searchsorted(ends, base + encoded.invoke[readers]) - 1
+    exists = last_completed >= np.searchsorted(ends, base)
+    moment = latest[np.maximum(last_completed, 0)]
+    overwriter = writes[np.searchsorted(latest, moment)]
+    return np.where(exists, overwriter, -1), np.where(exists, moment - base, NEVER_OVERWRITTEN)
 
 
 def _no_overwriters(count: int) -> tuple[Ints, Ints]:

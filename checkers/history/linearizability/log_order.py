@@ -24,12 +24,13 @@ from logproof.checkers.history.history import NIL, Kind
 from logproof.checkers.history.linearizability.calls import Calls, pair_columns
 from logproof.checkers.history.linearizability.wing_gong_lowe.preparation import OPEN
 
-SPARSE = 4
+SLOTS_PER_CALL_MAX = 4
 """Offsets are used as indexes if their range has at most this many times as many offsets as there are calls."""
 WRITTEN_LATE = (
     "the value that it wrote was read before it was invoked",
     "it completed before the value that it returned was written",
 )
+"""The reasons for a write, and for a read of its value that completed before the write was invoked."""
 KINDS = (Kind.SEND, Kind.RECORD, Kind.END)
 
 
@@ -82,7 +83,7 @@ def only_ends_are_stale(calls: Calls) -> bool:
 
     An end that lies beyond what had been appended is never out of date, but wrong.
     """
-    invoke = np.where(calls.kind == Kind.END, -1, calls.invoke)
+    invoke = np.where(calls.kind == Kind.END, -1, calls.invoke)  # as if every end was requested before all events
     result = check_log_order(replace(calls, invoke=invoke))
     return not result.conflicts and not result.ambiguous
 
@@ -106,7 +107,8 @@ def uncorrected_ends(calls: Calls) -> NDArray[np.intp]:
     for members in np.split(order, np.flatnonzero(np.diff(key[order])) + 1):
         highest = np.concatenate([[0], np.maximum.accumulate(end[members])])
         known = highest[np.searchsorted(complete[members], invoke[members])]  # when the request was sent
-        later = np.concatenate([np.maximum.accumulate(end[members][::-1])[::-1][1:], [0]])
+        highest_from_here = np.maximum.accumulate(end[members][::-1])[::-1]
+        later = np.append(highest_from_here[1:], 0)
         is_end = calls.kind[position[members]] == Kind.END
         positions.append(position[members[is_end & (end[members] < known) & (later < known)]])
     return np.sort(np.concatenate(positions))
@@ -118,11 +120,9 @@ def _is_certain(calls: Calls) -> NDArray[np.bool_]:
     pending = np.flatnonzero((calls.kind == Kind.SEND) & (calls.complete == OPEN) & (calls.offset != NIL))
     if len(pending):
         read = np.flatnonzero((calls.kind == Kind.RECORD) & (calls.complete != OPEN))
-        loose = read[calls.offset[read] == NIL]
-        offsets_read, values_read = (
-            pair_columns(calls.key[selected], column[selected])
-            for selected, column in ((read, calls.offset), (loose, calls.value))
-        )
+        unplaced = read[calls.offset[read] == NIL]
+        offsets_read = pair_columns(calls.key[read], calls.offset[read])
+        values_read = pair_columns(calls.key[unplaced], calls.value[unplaced])
         is_certain[pending] = np.isin(pair_columns(calls.key[pending], calls.offset[pending]), offsets_read)
         is_certain[pending] |= np.isin(pair_columns(calls.key[pending], calls.value[pending]), values_read)
     return is_certain
@@ -133,13 +133,14 @@ def number_offsets(calls: Calls) -> Slots:
     known = np.flatnonzero(calls.offset != NIL)
     key = calls.key[known]
     offset = calls.offset[known]
-    low = np.full(calls.key.max() + 2, OPEN << 32)
-    high = np.full(calls.key.max() + 2, -1)
+    key_count = calls.key.max() + 2  # the key NONE (-1) has the last entry
+    low = np.full(key_count, OPEN << 32)  # close to the largest int64
+    high = np.full(key_count, -1)
     np.minimum.at(low, key, offset)
     np.maximum.at(high, key, offset)
-    spans = np.where(high >= low, high - low + 1.0, 0.0)
+    spans = np.where(high >= low, high - low + 1.0, 0.0)  # floats, since their sum may not fit an int64
     slot_of = np.full(len(calls), -1)
-    if spans.sum() <= SPARSE * len(calls) + 1:
+    if spans.sum() <= SLOTS_PER_CALL_MAX * len(calls) + 1:
         sizes = np.where(high >= low, high - low + 1, 0)
         base = np.cumsum(sizes) - sizes
         slot_of[known] = base[key] + (offset - low[key])
@@ -165,6 +166,7 @@ class _LogChecker:
         self.holder = np.full(count, -1)
         """For each slot, a call that shows its record."""
         self.deadline = np.full(count, OPEN)
+        """For each slot, the first completion of a call that shows its record."""
 
     def check(self) -> LogOrder:
         """Find the conflicts, the simplest kinds first."""
@@ -172,6 +174,7 @@ class _LogChecker:
         slot_of = self.slots.of
         sends = np.flatnonzero((kind == Kind.SEND) & (slot_of >= 0))
         records = np.flatnonzero((kind != Kind.END) & (slot_of >= 0))
+        # Reversed, so that the first call of each slot is assigned last.
         self.send[slot_of[sends[::-1]]] = sends[::-1]
         self.holder[slot_of[records[::-1]]] = records[::-1]
         self._check_values(records)
@@ -185,13 +188,13 @@ class _LogChecker:
 
     def report(self, calls: tuple[int, ...], *why: str) -> None:
         """Record a conflict, unless its log has one already. A single reason applies to all of the calls."""
-        self.conflicts.setdefault(
-            int(self.calls.key[calls[0]]), Conflict(calls, why if len(why) == len(calls) else why * len(calls))
-        )
+        reasons = why if len(why) == len(calls) else why * len(calls)
+        self.conflicts.setdefault(int(self.calls.key[calls[0]]), Conflict(calls, reasons))
 
     def first_of_each_log(self, found: Ints) -> Ints:
         """The first of some calls in each log."""
-        return np.sort(found[np.unique(self.calls.key[found], return_index=True)[1]])
+        _, first = np.unique(self.calls.key[found], return_index=True)
+        return np.sort(found[first])
 
     def _check_values(self, records: Ints) -> None:
         """Check that no two calls have different values at the same offset."""
@@ -225,20 +228,25 @@ class _LogChecker:
         kind = self.calls.kind
         ends = np.flatnonzero(kind == Kind.END)
         ends = ends[np.lexsort((calls.invoke[ends], self.slots.of[ends]))]
+        # The items to order are the slots, with each end inserted before the slot of its offset.
         places = self.slots.of[ends]
-        who = np.insert(self.send, places, ends)
+        call = np.insert(self.send, places, ends)
         key = np.insert(self.slots.key, places, self.slots.key[places])
         deadline = np.insert(self.deadline, places, calls.complete[ends])
         slot = np.insert(np.arange(len(self.send)), places, -1)
-        lower = np.where(who >= 0, calls.invoke[who], -1)
+        invoke = np.where(call >= 0, calls.invoke[call], -1)
+        # The earliest moment of an item is the latest invocation up to it. Each log is raised above the one before it.
         span = OPEN + 1
-        moment = np.maximum.accumulate(lower + key * span) - key * span
+        moment = np.maximum.accumulate(invoke + key * span) - key * span
         late = np.flatnonzero(moment > deadline)
-        for item in late[np.unique(key[late], return_index=True)[1]]:
-            causes = np.flatnonzero((lower[: item + 1] == moment[item]) & (key[: item + 1] == key[item]))
-            after = int(who[causes[0]])
-            last = int(who[item]) if slot[item] < 0 else self._call_with_deadline(int(slot[item]), int(deadline[item]))
-            self._report_late(after, last)
+        _, first_of_log = np.unique(key[late], return_index=True)
+        for item in late[first_of_log]:
+            causes = np.flatnonzero((invoke[: item + 1] == moment[item]) & (key[: item + 1] == key[item]))
+            invoked_late = int(call[causes[0]])
+            completed_early = (
+                int(call[item]) if slot[item] < 0 else self._call_with_deadline(int(slot[item]), int(deadline[item]))
+            )
+            self._report_late(invoked_late, completed_early)
 
     def _call_with_deadline(self, slot: int, deadline: int) -> int:
         """The call that sets the deadline of a slot."""
@@ -248,13 +256,13 @@ class _LogChecker:
         is_candidate &= (calls.key == calls.key[holder]) & (calls.complete == deadline) & (calls.kind != Kind.END)
         return int(np.flatnonzero(is_candidate)[0])
 
-    def _report_late(self, after: int, last: int) -> None:
+    def _report_late(self, invoked_late: int, completed_early: int) -> None:
         """Report a call that was invoked after the completion of another one that must come later."""
-        if self.slots.of[after] == self.slots.of[last] and self.calls.kind[after] != Kind.END:
-            self.report((after, last), *WRITTEN_LATE)
+        if self.slots.of[invoked_late] == self.slots.of[completed_early] and self.calls.kind[invoked_late] != Kind.END:
+            self.report((invoked_late, completed_early), *WRITTEN_LATE)
             return
         self.report(
-            (after, last),
+            (invoked_late, completed_early),
             f"it was invoked after an operation with a later {self.place} had completed",
             f"it completed before an operation with an earlier {self.place} was invoked",
         )
@@ -263,15 +271,15 @@ class _LogChecker:
         """Find the slots of sends and records without an offset, by their values."""
         calls = self.calls
         slot_of = self.slots.of
-        loose = np.flatnonzero((slot_of < 0) & (calls.kind != Kind.END))
+        unplaced = np.flatnonzero((slot_of < 0) & (calls.kind != Kind.END))
         filled = np.flatnonzero(self.holder >= 0)
-        pairs = np.concatenate([self.holder[filled], loose])
+        pairs = np.concatenate([self.holder[filled], unplaced])
         group = number_tuples(calls.key[pairs], calls.value[pairs])
         of_slot = group[: len(filled)]
-        of_loose = group[len(filled) :]
-        is_send = calls.kind[loose] == Kind.SEND
-        self._place_sends(loose[is_send], of_loose[is_send], filled, of_slot)
-        self._place_reads(loose, of_loose, filled, of_slot)
+        of_unplaced = group[len(filled) :]
+        is_send = calls.kind[unplaced] == Kind.SEND
+        self._place_sends(unplaced[is_send], of_unplaced[is_send], filled, of_slot)
+        self._place_reads(unplaced, of_unplaced, filled, of_slot)
 
     def _place_sends(self, sends: Ints, group: Ints, slots: Ints, slot_group: Ints) -> None:
         """Assign free slots to sends with the same value: the n-th send, by invocation, gets the n-th slot.
@@ -295,15 +303,15 @@ class _LogChecker:
                 if not several[send_group]:
                     self.deadline[slot] = min(self.deadline[slot], self.calls.complete[call])
 
-    def _place_reads(self, loose: Ints, loose_group: Ints, slots: Ints, slot_group: Ints) -> None:
+    def _place_reads(self, unplaced: Ints, unplaced_group: Ints, slots: Ints, slot_group: Ints) -> None:
         """Check records that were read without an offset against the slot or the send with their value."""
         calls = self.calls
         slot_of: dict[int, int] = dict(zip(slot_group[::-1].tolist(), slots[::-1].tolist(), strict=True))
         send_of: dict[int, int] = {}
-        for call, group in zip(loose.tolist(), loose_group.tolist(), strict=True):
+        for call, group in zip(unplaced.tolist(), unplaced_group.tolist(), strict=True):
             if calls.kind[call] == Kind.SEND:
                 send_of.setdefault(group, call)
-        for call, group in zip(loose.tolist(), loose_group.tolist(), strict=True):
+        for call, group in zip(unplaced.tolist(), unplaced_group.tolist(), strict=True):
             if calls.kind[call] == Kind.SEND:
                 continue
             slot = slot_of.get(group)
@@ -318,11 +326,11 @@ class _LogChecker:
 
 def count_sends_without_offset(calls: Calls) -> int:
     """The number of acknowledged sends whose offset no call reveals, so that they are not part of the order."""
-    loose = np.flatnonzero((calls.kind == Kind.SEND) & (calls.complete != OPEN) & (calls.offset == NIL))
-    if len(loose) == 0:
+    unplaced = np.flatnonzero((calls.kind == Kind.SEND) & (calls.complete != OPEN) & (calls.offset == NIL))
+    if len(unplaced) == 0:
         return 0
     known = np.flatnonzero((calls.kind != Kind.END) & (calls.offset != NIL) & (calls.complete != OPEN))
     placed = np.isin(
-        pair_columns(calls.key[loose], calls.value[loose]), pair_columns(calls.key[known], calls.value[known])
+        pair_columns(calls.key[unplaced], calls.value[unplaced]), pair_columns(calls.key[known], calls.value[known])
     )
     return int(np.count_nonzero(~placed))

@@ -45,6 +45,7 @@ class Sources:
         self._requires: dict[int, set[int]] = {}
         self._producers: dict[int, set[int]] = {}
         counts = effects.end - effects.first
+        # Each alternative of each effect gets a row. Its owner is the effect.
         owner = np.repeat(np.arange(len(counts)), counts)
         alternative = np.arange(len(owner)) + np.repeat(effects.first - np.cumsum(counts) + counts, counts)
         needs = effects.requires[alternative]

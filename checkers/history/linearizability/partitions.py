@@ -19,7 +19,7 @@ from logproof.checkers.history.history import History, Json, Kind
 from logproof.checkers.history.linearizability import version_order as versions
 from logproof.checkers.history.linearizability.budget import Budget
 from logproof.checkers.history.linearizability.calls import Calls
-from logproof.checkers.history.linearizability.fifo_order import Discipline, check_queue_order, rules_decide
+from logproof.checkers.history.linearizability.fifo_order import NO_FAULT, Discipline, check_queue_order, rules_decide
 from logproof.checkers.history.linearizability.gibbons_korach import find_zones, zones_apply
 from logproof.checkers.history.linearizability.impossible_reads import find_impossible_reads
 from logproof.checkers.history.linearizability.log_order import check_log_order
@@ -134,9 +134,8 @@ class PartitionChecker:
     def _check_queues(self, discipline: Discipline) -> Bools:
         """Check the queues that the rules decide, and those that break the rules. Returns which are decided."""
         is_decidable = rules_decide(self.calls, discipline)
-        is_violated = np.isin(
-            self._object_numbers(), self.calls.object[check_queue_order(self.calls, discipline).fault > 0]
-        )
+        is_faulty = check_queue_order(self.calls, discipline).fault != NO_FAULT
+        is_violated = np.isin(self._object_numbers(), self.calls.object[is_faulty])
         is_violated &= is_decidable | self.checks_conditions
         self.breaks_condition |= is_violated & ~is_decidable
         self._set_verdicts(is_decidable | is_violated, is_violated, discipline.value)
@@ -203,7 +202,7 @@ class PartitionChecker:
         return outcome
 
     def _has_impossible_reads(self, encoded: Encoded, objects: NDArray[np.intp], number: NDArray[np.intp]) -> Bools:
-        """Whether each object has an impossible read. `number` maps each operation to its object."""
+        """Whether each object has an impossible read, which is recorded. `number` maps each operation to its object."""
         is_impossible = np.zeros(len(objects), bool)
         if self.checks_conditions:
             impossible = find_impossible_reads(encoded, overwrites=self.model.sources_suffice).operations
@@ -232,10 +231,10 @@ class PartitionChecker:
         is_exact = "unknown" not in self.verdict
         for number in violated[np.argsort(self.violation_events[violated], kind="stable")].tolist():
             if earliest is None or self.violation_events[number] < earliest.event or self.breaks_condition[number]:
-                end = self._find_violation(number, OPEN if earliest is None else earliest.event, budget)
-                is_exact &= end.is_exact
-                if earliest is None or end.event < earliest.event:
-                    earliest = end
+                violation = self._find_violation(number, OPEN if earliest is None else earliest.event, budget)
+                is_exact &= violation.is_exact
+                if earliest is None or violation.event < earliest.event:
+                    earliest = violation
         assert earliest is not None
         return replace(earliest, is_exact=is_exact)
 

@@ -57,8 +57,7 @@ class Linearizability:
     violation: NotLinearizable | None = None
     """The violation of the object that stops being linearizable first."""
     sends_without_offset: int = 0
-    """The number of acknowledged sends that are left out of the order of their log, because their offsets are unknown.
-"""
+    """The number of acknowledged sends that are left out of their log's order, because their offsets are unknown."""
 
     @property
     def steps(self) -> int:

@@ -27,7 +27,7 @@ from logproof.checkers.history.linearizability.minimal_core import minimal_core
 from logproof.checkers.history.linearizability.wing_gong_lowe.preparation import OPEN
 from logproof.checkers.results.verdict import UserError
 
-SHOWN = 3
+SHOWN_ELEMENTS_MAX = 3
 """The largest number of elements that a sentence lists."""
 Set = frozenset[int]
 
@@ -54,20 +54,20 @@ class Sets:
         adds = self._adds(calls, core)
         reads = self._reads(calls if core is None else calls.select(core))
         before = frozenset[int]()
-        moment = -1
+        moment = -1  # the earliest time by which all reads of the smaller sets can have taken effect
         for elements in sorted(reads, key=len):
             if not before <= elements:
                 return False
-            turn = moment
+            added_by = moment
             for element in elements - before:
                 begins = [add.begin for add in adds.get(element, ()) if add.end >= moment]
                 if not begins or any(add.is_certain and add.end < moment for add in adds[element]):
                     return False
-                turn = max(turn, min(begins))
-            if any(end < max(begin, turn) for begin, end in reads[elements]):
+                added_by = max(added_by, min(begins))
+            if any(end < max(begin, added_by) for begin, end in reads[elements]):
                 return False
             before = elements
-            moment = max(turn, *(begin for begin, _ in reads[elements]))
+            moment = max(added_by, *(begin for begin, _ in reads[elements]))
         return not any(add.is_certain and add.end < moment for element in adds.keys() - before for add in adds[element])
 
     def explain(self, calls: Calls) -> Explanation:
@@ -78,8 +78,8 @@ class Sets:
 
         core = minimal_core(np.flatnonzero(calls.complete != OPEN), impossible)
         reads = list(self._reads(calls.select(core)))
-        differ = frozenset[int]().union(*reads).difference(frozenset.intersection(*reads)) if reads else ()
-        sources = np.flatnonzero((calls.kind == Kind.ADD) & np.isin(calls.value, sorted(differ)))
+        disputed = frozenset[int]().union(*reads).difference(frozenset.intersection(*reads)) if reads else ()
+        sources = np.flatnonzero((calls.kind == Kind.ADD) & np.isin(calls.value, sorted(disputed)))
         return Explanation(
             last_call(calls), self._describe_violation(calls), core, np.setdiff1d(sources, core), is_minimal=True
         )
@@ -109,12 +109,14 @@ class Sets:
         return "no order of these operations allows it"
 
     def _format_elements(self, elements: list[int]) -> str:
-        names = [format_value(self.history.decode_value(element)) for element in elements[:SHOWN]]
-        return ", ".join(names) + (f" and {len(elements) - SHOWN:,} more" if len(elements) > SHOWN else "")
+        names = [format_value(self.history.decode_value(element)) for element in elements[:SHOWN_ELEMENTS_MAX]]
+        left_out = len(elements) - len(names)
+        return ", ".join(names) + (f" and {left_out:,} more" if left_out else "")
 
     def _adds(self, calls: Calls, core: Bools | None = None) -> Mapping[int, list[Add]]:
         """The additions of each element."""
         start = self.history.initial if isinstance(self.history.initial, list) else []
+        # The initial elements count as added before all events.
         adds = {self.history.encode_value(element): [Add(-1, -1, is_certain=True)] for element in start}
         is_certain = calls.complete != OPEN if core is None else core
         for call in np.flatnonzero(calls.kind == Kind.ADD).tolist():
@@ -133,6 +135,7 @@ class Sets:
 
 def is_set(elements: list[Json]) -> bool:
     """Whether all elements of a list are different."""
+    # The tuple keeps the JSON text of a value apart from an equal string.
     different = {element if type(element) in (int, str) else (json.dumps(element),) for element in elements}
     return len(different) == len(elements)
 

@@ -41,14 +41,15 @@ def classify_versions(calls: Calls, is_read: Bools) -> tuple[Bools, Bools]:
 def as_log_calls(calls: Calls, is_read: Bools) -> Calls:
     """The calls on registers with versions, as calls on a log. Each read becomes a record and an end.
 
-    Reads whose place is unknown are left out. These are reads without a version, and reads that returned nothing at a
-    version that nobody is known to have written, if nothing may have been written at an unknown version before.
+    Reads whose place is unknown are left out. These are reads of a value without a version, and reads that found the
+    register empty at a version that nobody is known to have written, if a delete may explain that.
     """
     reads = np.flatnonzero(is_read & (calls.complete != OPEN))
     writes = calls.select(np.flatnonzero(~is_read & (calls.offset != NIL)))
-    written = np.isin(
+    has_known_write = np.isin(
         pair_columns(calls.object[reads], calls.offset[reads]), pair_columns(writes.object, writes.offset)
-    ) | (calls.value[reads] != NIL)
+    )
+    written = has_known_write | (calls.value[reads] != NIL)
     placed = (calls.offset[reads] != NIL) & (calls.offset[reads] < VERSION_MAX)
     known = np.where(written, placed, ~_may_follow_unversioned_write(calls, reads, ~is_read))
     reads = reads[known]
@@ -61,13 +62,14 @@ def as_log_calls(calls: Calls, is_read: Bools) -> Calls:
 
 
 def _may_follow_unversioned_write(calls: Calls, reads: NDArray[np.intp], is_write: Bools) -> Bools:
-    """Whether each read may return, or follow, a write of nothing whose version is unknown."""
+    """Whether each read may return, or follow, a delete whose version is unknown. A write of null is a delete."""
     follows = np.zeros(len(reads), bool)
-    nothing = np.flatnonzero(is_write & (calls.value == NIL))
-    if len(nothing) == 0:
+    deletes = np.flatnonzero(is_write & (calls.value == NIL))
+    if len(deletes) == 0:
         return follows
-    # A read without a version may return any write of nothing, one with a version only those without a version.
-    for writes, applies in ((nothing, calls.offset[reads] == NIL), (nothing[calls.offset[nothing] == NIL], True)):
+    # A read without a version may return any delete, one with a version only those without a version.
+    for writes, applies in ((deletes, calls.offset[reads] == NIL), (deletes[calls.offset[deletes] == NIL], True)):
+        # Reversed, so that the first invocation on each object stays in the dict.
         first = dict(zip(calls.object[writes[::-1]].tolist(), calls.invoke[writes[::-1]].tolist(), strict=True))
         invoked = np.array([first.get(number, OPEN) for number in calls.object[reads].tolist()], np.int64)
         follows |= applies & (invoked < calls.complete[reads])

@@ -107,7 +107,7 @@ MUTANTS: dict[str, tuple[str, tuple[tuple[str, str], ...]]] = {
     ),
     "backward zones are skipped": (
         "linearizability/gibbons_korach.py",
-        (("    conflicts[_enclosed_zones(objects, first, last, (forward, backward))] = True\n", ""),),
+        (("    conflicts[_enclosed_zones(objects, first, last, forward, backward)] = True\n", ""),),
     ),
     "forward zones may overlap": (
         "linearizability/gibbons_korach.py",
@@ -123,7 +123,7 @@ MUTANTS: dict[str, tuple[str, tuple[tuple[str, str], ...]]] = {
     ),
     "appends may take effect in any order": (
         "linearizability/log_order.py",
-        (("np.maximum.accumulate(lower + key * span)", "(lower + key * span)"),),
+        (("np.maximum.accumulate(invoke + key * span)", "(invoke + key * span)"),),
     ),
     "a read does not set a deadline for its write": (
         "linearizability/log_order.py",
@@ -145,14 +145,14 @@ MUTANTS: dict[str, tuple[str, tuple[tuple[str, str], ...]]] = {
         "linearizability/fifo_order.py",
         (
             (
-                "self.report(values.dequeue[dequeued[over]], OVERTOOK_DEQUEUED, values.enqueue[order[which]])",
+                "self.report(values.dequeue[dequeued[overtaker]], OVERTOOK_DEQUEUED, values.enqueue[order[overtaken]])",
                 "pass",
             ),
         ),
     ),
     "a queue may keep what comes first": (
         "linearizability/fifo_order.py",
-        (("(first, last, base)) > self._count_open_takes(last, base)", "(first, last, base)) > len(self.calls)"),),
+        (("first, last, base) > self._count_open_takes(last, base)", "first, last, base) > len(self.calls)"),),
     ),
     "dequeues without a response take nothing": (
         "linearizability/fifo_order.py",
@@ -231,7 +231,7 @@ MUTANTS: dict[str, tuple[str, tuple[tuple[str, str], ...]]] = {
     ),
     "an operation without an invocation began when it completed": (
         "linearizability/calls.py",
-        (("begins[among[1:][same]] = among[:-1][same] + 1", "begins[among] = among"),),
+        (("begins[events[1:][same_process]] = events[:-1][same_process] + 1", "begins[events] = events"),),
     ),
 }
 """By name: the file, and what is replaced by what in it."""

@@ -75,7 +75,7 @@ def store_calls(history: History, kinds: tuple[Kind, ...]) -> Calls:
 
 
 def register_calls(history: History, kinds: tuple[Kind, ...]) -> Calls:
-    """Reads, writes and compare-and-sets. A delete writes nothing."""
+    """Reads, writes and compare-and-sets. A delete is a write of the empty content."""
     calls = calls_of(history, kinds)
     calls.kind[calls.kind == Kind.DELETE] = Kind.WRITE
     return encode_initial_content(calls, history, None)
@@ -124,7 +124,7 @@ MODELS: Mapping[str, Model] = {
             "set",
             "Sets, by key: add (an element) and read (all of them, as a list).",
             (Kind.ADD, Kind.READ),
-            None,
+            encode=None,
         ),
         Model(
             "kv",
@@ -139,7 +139,7 @@ MODELS: Mapping[str, Model] = {
             "log",
             "Logs, by key: append at an offset, read at an offset, and get the end.",
             LOG_KINDS,
-            None,
+            encode=None,
         ),
         Model(
             "offsets",

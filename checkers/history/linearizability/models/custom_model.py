@@ -51,7 +51,7 @@ def custom_model(instance: Instance) -> Model:
     def encode(calls: Calls, history: History) -> Encoding:
         return _Encoder(instance, history).encoding(calls)
 
-    return Model(instance.spec.name, instance.spec.doc, (), encode, calls, sources_suffice=False)
+    return Model(instance.spec.name, instance.spec.doc, kinds=(), encode=encode, calls=calls, sources_suffice=False)
 
 
 def custom_calls(history: History, functions: frozenset[str], *, one_object: bool) -> Calls:
@@ -98,6 +98,7 @@ class _Encoder:
         effect = [
             effects.setdefault(tuple(self._alternatives(event, end)), len(effects)) for event, end in ends_of_calls
         ]
+        # A row is the number of an action and its arguments, padded with zeros.
         width = 1 + max(1, *(len(action.parameters) for action in self.instance.actions))
         rows = [row + (0,) * (width - len(row)) for alternatives in effects for row in alternatives]
         ends = np.cumsum([len(alternatives) for alternatives in effects], dtype=np.int64)
@@ -122,15 +123,11 @@ class _Encoder:
         number, action = next(
             (number, action) for number, action in enumerate(self.instance.actions) if action.name == name
         )
-        choices = [self._choices((event, complete), parameter, scalar) for parameter, scalar in action.parameters]
+        choices = [self._choices(event, complete, parameter, scalar) for parameter, scalar in action.parameters]
         count = prod(len(choice) for choice in choices)
         partner = int(self.history.partner[event])
-        if (
-            count > ALTERNATIVES_MAX
-            and complete == OPEN
-            and partner != NONE
-            and self.history.type[partner] == EventType.OK
-        ):
+        completes_later = complete == OPEN and partner != NONE and self.history.type[partner] == EventType.OK
+        if count > ALTERNATIVES_MAX and completes_later:
             return self._alternatives(event, partner)
         if count > ALTERNATIVES_MAX:
             raise self._error(
@@ -138,9 +135,8 @@ class _Encoder:
             )
         return ((number, *values) for values in itertools.product(*choices))
 
-    def _choices(self, ends: tuple[int, int], parameter: str, scalar: Scalar) -> Sequence[int]:
+    def _choices(self, event: int, complete: int, parameter: str, scalar: Scalar) -> Sequence[int]:
         """The possible values of a parameter, given the event that began an operation and the one that completed it."""
-        event, complete = ends
         completed = complete != OPEN
         given = self._parameter_value(complete, parameter) if completed else None
         if given is None:
@@ -160,6 +156,7 @@ class _Encoder:
         rows = history.rows_of(event)
         kinds = history.kind[rows.start : rows.stop]
         compares = len(rows) > 1 and kinds[0] == Kind.EXPECT
+        main_row = rows.start + 1 if compares else rows.start  # the write of a compare-and-set is its second row
         match parameter:
             case "process":
                 return int(history.process[event])
@@ -168,9 +165,9 @@ class _Encoder:
             case "expected" if compares:
                 return self._decode_number(int(history.value[rows[0]]))
             case "value" if len(rows):
-                return self._decode_number(int(history.value[rows[1 if compares else 0]]))
+                return self._decode_number(int(history.value[main_row]))
             case "offset" | "version" if len(rows):
-                offset = int(history.offset[rows[1 if compares else 0]])
+                offset = int(history.offset[main_row])
                 return None if offset == NIL else offset
         field = history.fields.get(event, {}).get(parameter)
         return field if type(field) is int else None

@@ -50,7 +50,9 @@ def find_drains(history: History) -> Iterator[Drain]:
             taken: Any = history.decode_value(int(history.value[history.rows[complete]]))
             yield Drain(invoke, complete, (*map(history.encode_value, taken), NIL))
         else:
-            yield Drain(invoke, complete, (NIL,) * (enqueued if outcome == EventType.INFO and invoked else 1))
+            may_have_taken_all = outcome == EventType.INFO and invoked
+            dequeues = enqueued if may_have_taken_all else 1
+            yield Drain(invoke, complete, (NIL,) * dequeues)
 
 
 def is_undisturbed(history: History, drain: Drain) -> bool:
@@ -67,12 +69,15 @@ def _count_extra_events(history: History, drains: list[Drain], *, in_order: bool
     extra = np.zeros(len(history), np.int64)
     for drain in drains:
         more = len(drain.found) - 1
-        if has_returned(history, drain) and (in_order or drain.invoke == NONE):
-            extra[drain.complete] += 2 * more if drain.invoke != NONE else more
+        if not has_returned(history, drain):
+            extra[drain.invoke] += more
+        elif drain.invoke == NONE:
+            extra[drain.complete] += more
+        elif in_order:
+            extra[drain.complete] += 2 * more  # an invoke and a completion for each further dequeue
         else:
             extra[drain.invoke] += more
-            if has_returned(history, drain):
-                extra[drain.complete] += more
+            extra[drain.complete] += more
     return extra
 
 
@@ -83,12 +88,12 @@ def replace_drains(history: History, drains: list[Drain], *, in_order: bool) -> 
     have the time of the drain.
     """
     extra = _count_extra_events(history, drains, in_order=in_order)
-    place = np.arange(len(history)) + np.cumsum(extra) - extra
-    source = np.repeat(np.arange(len(history)), 1 + extra)
+    place = np.arange(len(history)) + np.cumsum(extra) - extra  # by old event: its first copy
+    source = np.repeat(np.arange(len(history)), 1 + extra)  # by new event: the old one that it is copied from
     first = history.rows[source]
     count = np.diff(history.rows)[source]
     rows = np.append(0, np.cumsum(count))
-    row = np.arange(rows[-1]) + np.repeat(first - rows[:-1], count)
+    row = np.arange(rows[-1]) + np.repeat(first - rows[:-1], count)  # by new row: the old one
     kind = history.kind[row]
     value = history.value[row]
     value[kind == Kind.DRAIN] = NIL
@@ -142,7 +147,7 @@ def _dequeues(drain: Drain, place: Ints, *, in_order: bool, returned: bool) -> I
     for number, code in enumerate(drain.found):
         if drain.invoke == NONE:
             yield NONE, end + number, code
-        elif in_order and number:
+        elif in_order and number > 0:  # invokes and completions alternate after the drain's completion
             yield end + 2 * number - 1, end + 2 * number, code
         else:
             yield int(place[drain.invoke]) + number, end + number, code

@@ -1,6 +1,6 @@
 """Encodes the effects of calls on their objects as actions of the sequential specifications.
 
-Values, positions and processes are numbered from 0 in the order in which they occur; 0 is the initial content. Every
+Values, positions and processes are numbered from 0 in the order of their codes; 0 is the initial content. Every
 effect has the content that another call must have produced before it (a read needs its value, a release its lock), and
 the content that it produces. These are used to find the core of a history that is not linearizable.
 """
@@ -80,8 +80,8 @@ class SingleEffects:
     """The effects of calls with a single alternative each: the action, its parameters and the contents involved."""
 
     action: Ints
-    first: Ints
-    second: Ints
+    first: Ints  # the first parameter
+    second: Ints  # the second parameter, or 0
     requires: Ints
     produces: Ints
 
@@ -90,11 +90,15 @@ def encode_single_effects(machine: Stepper, calls: Calls, single: SingleEffects)
     """Encode calls that have a single alternative each."""
     # The action and its two parameters of 31 bits fit into one word, by which equal effects are found.
     code = (single.action.astype(np.uint64) << np.uint64(62)) | ((single.first << 31) | single.second).astype(np.uint64)
-    _, where, effect = np.unique(code, return_index=True, return_inverse=True)
-    columns = [single.action[where], single.first[where], single.second[where]][: 1 + machine.parameters_max]
+    _, examples, effect = np.unique(code, return_index=True, return_inverse=True)
+    columns = [single.action[examples], single.first[examples], single.second[examples]][: 1 + machine.parameters_max]
     rows = np.ascontiguousarray(np.stack(columns, axis=1))
     effects = Effects(
-        np.arange(len(where)), np.arange(1, len(where) + 1), rows, single.requires[where], single.produces[where]
+        first=np.arange(len(examples)),
+        end=np.arange(1, len(examples) + 1),
+        alternatives=rows,
+        requires=single.requires[examples],
+        produces=single.produces[examples],
     )
     return encode_effects(machine, calls, effects, effect)
 
@@ -144,8 +148,9 @@ def encode_counter(calls: Calls, history: History) -> Encoding:
     counts = np.where(np.abs(calls.value.astype(float)) < COUNT_MAX, calls.value - start, COUNT_MAX)
     amounts = np.where(adds, calls.value, counts)
     numbers, effect = np.unique(np.stack([adds, amounts], axis=1), axis=0, return_inverse=True)
-    action = np.where(numbers[:, 0] == 1, machine.number_of("add"), machine.number_of("read"))
-    count = np.where(np.abs(numbers[:, 1].astype(float)) < COUNT_MAX, numbers[:, 1], COUNT_MAX)
+    is_add, amount = numbers.T
+    action = np.where(is_add, machine.number_of("add"), machine.number_of("read"))
+    count = np.where(np.abs(amount.astype(float)) < COUNT_MAX, amount, COUNT_MAX)
     nothing = np.full(len(numbers), NOTHING)
     effects = Effects(
         first=np.arange(len(numbers)),
@@ -226,6 +231,7 @@ def narrow_key_value(encoded: Encoded, calls: Calls) -> Encoded:
     chosen, number = np.unique(encoded.effect[narrow], return_inverse=True)
     effect = encoded.effect.copy()
     effect[narrow] = len(effects.first) + number
+    # The last alternative of an append is the one that leads to the unread content.
     shorter = replace(
         effects,
         first=np.concatenate([effects.first, effects.first[chosen]]),
@@ -274,9 +280,9 @@ def encode_mutex(calls: Calls, history: History) -> Encoding:
 
 def encode_unowned_mutex(calls: Calls, history: History) -> Encoding:
     """Encode acquires and releases of a mutex that anyone may release, as if there were a single process."""
-    nobody = np.zeros(len(calls), np.int64)
+    same_process = np.zeros(len(calls), np.int64)
     return Encoding(
-        _encode_mutex_calls(calls, nobody),
+        _encode_mutex_calls(calls, same_process),
         lambda state: f"{'nobody' if state.values['holder'] == NONE else 'somebody'} {_owns(calls, history)}",
     )
 
@@ -291,6 +297,7 @@ def _encode_mutex_calls(calls: Calls, process: Ints) -> Encoded:
     """Encode acquires and releases by the given processes."""
     machine = compile_spec("mutex")
     acquires = calls.kind == Kind.ACQUIRE
+    # As a content, 0 is a free mutex, and `process + 1` one that this process holds.
     single = SingleEffects(
         action=np.where(acquires, machine.number_of("acquire"), machine.number_of("release")),
         first=process,

@@ -38,9 +38,10 @@ def encode_queue(calls: Calls, history: History) -> Encoding:
     values, (value,) = number_values(calls.value)
     names = ("enqueue", "dequeue", "dequeue_nothing", "take")
     enqueue, dequeue, dequeue_nothing, take = (machine.number_of(name) for name in names)
-    takes = np.where(calls.complete == OPEN, take, np.where(value == 0, dequeue_nothing, dequeue))
+    finds_nothing = calls.value == NIL
+    dequeue_action = np.where(calls.complete == OPEN, take, np.where(finds_nothing, dequeue_nothing, dequeue))
     enqueues = calls.kind == Kind.ENQUEUE
-    action = np.where(enqueues, enqueue, takes)
+    action = np.where(enqueues, enqueue, dequeue_action)
     single = SingleEffects(
         action=action,
         first=np.where((action == take) | (action == dequeue_nothing), 0, value),
@@ -62,12 +63,12 @@ def max_length(calls: Calls) -> int:
     """An upper bound for the length of a queue: the values whose enqueue began, less those certainly taken."""
     begins = calls.invoke[calls.kind == Kind.ENQUEUE]
     taken = calls.complete[(calls.kind == Kind.DEQUEUE) & (calls.complete != OPEN) & (calls.value != NIL)]
-    most = 0
     bounds = calls.object_bounds()
     if len(bounds) == 2:  # a single queue
         times = np.concatenate([begins, taken])
         change = np.concatenate([np.ones(len(begins), int), -np.ones(len(taken), int)])
         return int(np.cumsum(change[np.argsort(times, kind="stable")]).max(initial=0))
+    most = 0
     for begin, end in pairwise(bounds):
         most = max(most, max_length(calls.select(np.arange(begin, end))))
     return most
@@ -80,12 +81,15 @@ def encode_bag(calls: Calls, history: History, *, again: bool) -> Encoding:
     """
     values, counts = number_values_by_object(calls)
     machine = compile_spec("bag", next(capacity for capacity in CAPACITIES if capacity >= counts.max(initial=0)))
-    names = ("enqueue", "deliver" if again else "dequeue", "dequeue_nothing", "dequeue")
-    enqueue, dequeue, nothing, take = (machine.number_of(name) for name in names)
+    enqueue = machine.number_of("enqueue")
+    dequeue = machine.number_of("deliver" if again else "dequeue")
+    nothing = machine.number_of("dequeue_nothing")
+    take = machine.number_of("dequeue")
     finds_nothing = values < 0
     action = np.where(calls.kind == Kind.ENQUEUE, enqueue, np.where(finds_nothing, nothing, dequeue))
     takes_any = finds_nothing & (calls.complete == OPEN) & (counts > 0)
     # There is one effect for each action on a value, and one for each number of values from which any may be taken.
+    # The code of the former packs the action and the value; that of the latter is the negated number.
     effect_codes = np.where(takes_any, -counts, action * CAPACITIES[-1] + np.maximum(values, 0))
     effect_codes, effect = np.unique(effect_codes, return_inverse=True)
     alternatives = [
@@ -120,7 +124,8 @@ def number_values_by_object(calls: Calls) -> tuple[Ints, Ints]:
     objects = np.repeat(np.arange(len(bounds) - 1), np.diff(bounds))
     has_value = calls.value != NIL
     pairs, number = np.unique(np.stack([objects, calls.value], axis=1)[has_value], axis=0, return_inverse=True)
-    first = np.searchsorted(pairs[:, 0], np.arange(len(bounds)))
+    object_of_pair, _ = pairs.T
+    first = np.searchsorted(object_of_pair, np.arange(len(bounds)))
     values = np.full(len(calls), -1)
     values[has_value] = number.ravel() - first[objects[has_value]]
     counts = np.diff(first)[objects]

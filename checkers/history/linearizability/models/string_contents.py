@@ -44,9 +44,9 @@ class Contents:
     beginnings: list[tuple[str, int]] = field(default_factory=list)
     """The contents of the last object that is appended to: each is the beginning of a text, given by its length."""
 
-    def format_content(self, number: int, other: int) -> str:
+    def format_content(self, number: int, unread: int) -> str:
         """A content of the last object, for a sentence."""
-        if number == other:
+        if number == unread:
             return "a text that no get returned"
         if number < len(self.beginnings):
             text, length = self.beginnings[number]
@@ -57,31 +57,32 @@ class Contents:
         return format_value("" if content is None else content)
 
 
-def number_contents(calls: Calls, history: History, other: int) -> Contents:
-    """Number the contents. `other` stands for every content that no get returned.
+def number_contents(calls: Calls, history: History, unread: int) -> Contents:
+    """Number the contents. `unread` stands for every content that no get returned.
 
     Raises UserError if a value that is appended is not a string.
     """
     codes, numbers = np.unique(np.concatenate([[NIL], calls.value]), return_inverse=True)
     contents = Contents(history, numbers[1:].astype(np.int64), codes=codes)
     bounds = calls.object_bounds()
-    for begin in np.unique(np.searchsorted(bounds, np.flatnonzero(calls.kind == Kind.APPEND), side="right") - 1):
-        _number_texts(contents, calls, slice(int(bounds[begin]), int(bounds[begin + 1])), other)
+    appends = np.flatnonzero(calls.kind == Kind.APPEND)
+    for number in np.unique(np.searchsorted(bounds, appends, side="right") - 1):
+        _number_texts(contents, calls, slice(int(bounds[number]), int(bounds[number + 1])), unread)
     return contents
 
 
-def _number_texts(contents: Contents, calls: Calls, here: slice, other: int) -> None:
+def _number_texts(contents: Contents, calls: Calls, own_calls: slice, unread: int) -> None:
     """Number the contents of one object that is appended to."""
-    kind = calls.kind[here]
-    value = calls.value[here]
+    kind = calls.kind[own_calls]
+    value = calls.value[own_calls]
     codes, numbers = np.unique(value, return_inverse=True)
     texts = []
     for code in codes.tolist():
         text = contents.history.decode_content(code)
         if not isinstance(text, str | None):
-            raise _not_text_error(contents.history, calls.select(np.arange(here.start, here.stop)), code)
+            raise _not_text_error(contents.history, calls.select(np.arange(own_calls.start, own_calls.stop)), code)
         texts.append(text or "")
-    completed = (kind != Kind.GET) | (calls.complete[here] != OPEN)
+    completed = (kind != Kind.GET) | (calls.complete[own_calls] != OPEN)
     read, put, pieces = (
         {texts[number] for number in np.unique(numbers[(kind == wanted_kind) & completed])}
         for wanted_kind in (Kind.GET, Kind.PUT, Kind.APPEND)
@@ -91,16 +92,17 @@ def _number_texts(contents: Contents, calls: Calls, here: slice, other: int) -> 
         raise UserError(f"--initial {shorten_value(start)}: a key that is appended to holds text, a string")
     borders = Borders({start, *read}, {start, *put}, pieces)
     borders.start_with(start)
-    impossible = len(borders.texts)
-    for call_kind, missing in ((Kind.GET, impossible), (Kind.PUT, other)):
+    impossible = len(borders.texts)  # a number that no write produces
+    for call_kind, missing in ((Kind.GET, impossible), (Kind.PUT, unread)):
         known = np.array([borders.numbers.get(text, missing) for text in texts])
-        contents.number[here] = np.where(kind == call_kind, known[numbers], contents.number[here])
+        contents.number[own_calls] = np.where(kind == call_kind, known[numbers], contents.number[own_calls])
     contents.beginnings[:] = borders.texts
     appended = np.flatnonzero(kind == Kind.APPEND)
     appended = appended[np.argsort(numbers[appended], kind="stable")]
     for group in np.split(appended, np.flatnonzero(np.diff(numbers[appended])) + 1):
         if len(group):
-            contents.appends.append((tuple(borders.pairs[texts[numbers[group[0]]]]), here.start + group))
+            piece = texts[numbers[group[0]]]
+            contents.appends.append((tuple(borders.pairs[piece]), own_calls.start + group))
 
 
 def _not_text_error(history: History, calls: Calls, code: int) -> UserError:
@@ -132,14 +134,14 @@ class Borders:
         """For each piece, the pairs of contents before and after it."""
         self._lengths = sorted({len(piece) for piece in self.pairs if piece})
         ordered = sorted({"", *results})
-        starts: dict[int, list[str]] = {}
+        starts: dict[int, list[str]] = {}  # by result: the puts that it is the first to begin with
         for text in sorted({"", *puts}):
             first = bisect_left(ordered, text)
             if first < len(ordered) and ordered[first].startswith(text):
                 starts.setdefault(first, []).append(text)
         path: list[tuple[int, int]] = []  # the position and the number of each border of the current result
         for index, text in enumerate(ordered):
-            shared = common_prefix_length(ordered[index - 1], text) if index else -1
+            shared = common_prefix_length(ordered[index - 1], text) if index else -1  # not even "" has a number yet
             while path and path[-1][0] > shared:
                 path.pop()
             self._extend(path, text, shared, starts.get(index, []))
@@ -148,12 +150,12 @@ class Borders:
 
     def start_with(self, start: str) -> None:
         """Make the initial content number 0, and give its former number to the empty text."""
-        other = self.numbers[start]
+        start_number = self.numbers[start]
 
         def swap(number: int) -> int:
-            return {0: other, other: 0}.get(number, number)
+            return {0: start_number, start_number: 0}.get(number, number)
 
-        self.texts[0], self.texts[other] = self.texts[other], self.texts[0]
+        self.texts[0], self.texts[start_number] = self.texts[start_number], self.texts[0]
         self.numbers = {text: swap(number) for text, number in self.numbers.items()}
         self.pairs = {
             piece: [(swap(before), swap(after)) for before, after in pairs] for piece, pairs in self.pairs.items()
@@ -170,12 +172,12 @@ class Borders:
             numbers[position] = number
             waiting.append(position)
         heapify(waiting)
-        done = -1
+        previous_position = -1
         while waiting:
             position = heappop(waiting)
-            if position == done:
+            if position == previous_position:
                 continue
-            done = position
+            previous_position = position
             number = self._number(path, numbers, text, position)
             for length in self._lengths:
                 end = position + length
@@ -184,8 +186,10 @@ class Borders:
                     self.pairs[text[position:end]].append((number, self._number(None, numbers, text, end)))
         for start in starts:
             self.numbers[start] = numbers[len(start)]
-        if path and path[-1][0] == len(text):
-            self.numbers[text] = path[-1][1]
+        if path:
+            last_position, last_number = path[-1]
+            if last_position == len(text):
+                self.numbers[text] = last_number
 
     def _number(self, path: list[tuple[int, int]] | None, numbers: dict[int, int], text: str, position: int) -> int:
         """The number of a beginning, a new one if it has none.

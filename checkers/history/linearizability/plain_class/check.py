@@ -19,11 +19,13 @@ from logproof.checkers.history.linearizability.result import Linearizability, Pa
 from logproof.checkers.results.verdict import UserError, worst
 
 CALLS_MAX: Final = 500_000
+"""The default limit for the calls of the class, for all objects together."""
 STEPS_PER_CALL: Final = 40
 """A call of Python counts as this many steps of a compiled model, where the user raises the limit."""
 CALLS_MIN: Final = 2_000
 """Each object gets this many calls, also if another one has used up the limit."""
 PROBED_CALLS: Final = 100
+"""The number of calls with which `require_own_state` tries the class."""
 NO_RESULT: Final = "no call has a recorded result that could contradict the model"
 
 
@@ -41,7 +43,8 @@ def check_class(history: History, model: ClassModel, steps_max: int) -> Lineariz
     partitions = []
     explainers = []
     for key, operations in objects:
-        before = budget.left = max(budget.left, min(limit, CALLS_MIN))
+        budget.left = max(budget.left, min(limit, CALLS_MIN))
+        left_before = budget.left
         search = OrderSearch(model, operations, is_strict=True)
         try:
             verdict = search.run(budget)
@@ -49,9 +52,10 @@ def check_class(history: History, model: ClassModel, steps_max: int) -> Lineariz
             during = f"{describe(history, failure.operation.invoke)}; calls that overlap are tried in every order"
             raise model.error(failure.__cause__ or failure, during) from failure.__cause__
         reason = f"no verdict within {limit:,} steps of the class" if verdict == "unknown" else ""
-        partitions.append(PartitionResult(key, len(operations), SEARCH, verdict, before - budget.left, reason))
+        steps = left_before - budget.left
+        partitions.append(PartitionResult(key, len(operations), SEARCH, verdict, steps, reason))
         if verdict == "violated":
-            explainers.append(Explainer(model, key, operations, search, before - budget.left))
+            explainers.append(Explainer(model, key, operations, search, steps))
     shared.require_unchanged()
     verdicts = [partition.verdict for partition in partitions]
     budget = Budget(limit)
@@ -65,12 +69,13 @@ def require_own_state(model: ClassModel, operations: Sequence[Operation], shared
 
     The search copies objects. With a state outside of them, or with chance, its verdict would mean nothing.
     """
+    probed = operations[:PROBED_CALLS]
 
     def results(*, has_twin: bool) -> list[Hashable]:
         state = model.initial()
         all_results = []
         for number, operation in enumerate(probed):
-            if has_twin:
+            if has_twin:  # another call on a copy must not change what the original returns
                 with suppress(Exception):
                     call(Copier().copy(state), probed[-1 - number])
             with suppress(Exception):  # the search reports it, if this order is a possible one
@@ -78,7 +83,6 @@ def require_own_state(model: ClassModel, operations: Sequence[Operation], shared
             shared.require_unchanged()
         return all_results
 
-    probed = operations[:PROBED_CALLS]
     if results(has_twin=False) != results(has_twin=True):
         advice = "keep all of its state in attributes that __init__ sets, and use no clock and no random number"
         raise UserError(f"the model {model.place} returns different results for the same calls; {advice}")

@@ -5,7 +5,6 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections.abc import Sequence
 from dataclasses import replace
-from functools import partial
 from typing import Final
 
 import numpy as np
@@ -52,14 +51,12 @@ class Explainer:
 
         The failed search knew the results of calls that complete later. Without them, an order may go further.
         """
-        ends = sorted(
-            call.complete for call in self._operations if self._failed.blocking.complete <= call.complete != OPEN
-        )
-        last = max(call.complete for call in self._operations if call.invoke < ends[0] and call.complete != OPEN)
+        completed = [call for call in self._operations if call.complete != OPEN]
+        ends = sorted(call.complete for call in completed if call.complete >= self._failed.blocking.complete)
+        # Once all calls that began before the first of these ends have completed, the failed search applies.
+        last = max(call.complete for call in completed if call.invoke < ends[0])
         ends = [end for end in ends if end <= last]
-        frontier = self._failed.frontier(
-            min(call.invoke for call in self._operations if ends[0] <= call.complete != OPEN)
-        )
+        frontier = self._failed.frontier(min(call.invoke for call in completed if call.complete >= ends[0]))
 
         def is_violated(end: int) -> bool:
             search = OrderSearch(self._model, prefix_through(self._operations, end))
@@ -69,6 +66,7 @@ class Explainer:
                 self._failed = search
             return verdict == "violated"
 
+        # A binary search for the first violated end. The last one is known to be violated.
         position = 0 if is_violated(ends[0]) else bisect_left(ends, x=True, hi=len(ends) - 1, key=is_violated)
         self.end = ends[position]
         return self.end
@@ -94,8 +92,12 @@ class Explainer:
         )
 
     def _core(self, calls: Sequence[Operation], *, drops_effects: bool) -> tuple[Positions, bool]:
+        """A core, and whether the search for it was completed.
+
+        Calls outside a core may return anything. With `drops_effects`, they also need not have taken effect.
+        """
         budget = Budget(CORE_STEPS_MAX)
-        loose = list(map(partial(replace, results=(), is_optional=drops_effects), calls))
+        loose = [replace(call, results=(), is_optional=drops_effects) for call in calls]
 
         by_completion = sorted(range(len(calls)), key=lambda position: calls[position].complete)
         completed = np.array([position for position in by_completion if calls[position].complete != OPEN])

@@ -31,15 +31,17 @@ class ClassModel:
         self.kind = kind
         self.name = kind.__name__
         self.functions = functions_of(kind)
-        self.has_dict_order = any(map(may_see_dict_order, kind.__mro__[:-1]))
+        self.has_dict_order = any(may_see_dict_order(base) for base in kind.__mro__ if base is not object)
 
     @property
     def place(self) -> str:
         """The class's name, with its file and line if they are known."""
         try:
-            return f"{self.name} ({inspect.getsourcefile(self.kind)}:{inspect.getsourcelines(self.kind)[1]})"
+            file = inspect.getsourcefile(self.kind)
+            _, line = inspect.getsourcelines(self.kind)
         except (OSError, TypeError):
             return self.name
+        return f"{self.name} ({file}:{line})"
 
     def initial(self) -> object:
         try:
@@ -86,7 +88,7 @@ def may_see_dict_order(kind: type) -> bool:
         if isinstance(node, ast.Call):
             return getattr(node.func, "attr", getattr(node.func, "id", "")) not in ORDER_FREE_CALLS
         if isinstance(node, ast.Tuple | ast.List):
-            return isinstance(node.ctx, ast.Store)
+            return isinstance(node.ctx, ast.Store)  # unpacking, as in `a, b = items`
         return isinstance(node, ast.For | ast.comprehension | ast.Starred | ast.FormattedValue)
 
     nodes = syntax_of(kind)

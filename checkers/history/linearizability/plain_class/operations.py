@@ -76,13 +76,15 @@ def operations_by_key(history: History, model: ClassModel) -> list[tuple[Json, l
 
 
 def with_sightings(operations: list[Operation]) -> list[Operation]:
-    """Fill in `seen_at` for each argument that only one call has."""
+    """Fill in `seen_from` and `seen_at` for each call that returns nothing and has a last argument of its own."""
     sightings: dict[str, tuple[float, float]] = {}
     for operation in sorted(operations, key=lambda call: call.complete):
         for result in operation.results:
             sightings.setdefault(repr(result), (operation.invoke, operation.complete))
-            for position, item in enumerate(result if isinstance(result, list) else ()):
-                moment = operation.complete + position / len(result)
+            if not isinstance(result, list):
+                continue
+            for position, item in enumerate(result):
+                moment = operation.complete + position / len(result)  # the fraction keeps the order of the list
                 sightings.setdefault(repr(item), (moment, moment))
     written = {
         call.invoke: repr(call.arguments[-1]) for call in operations if call.arguments and call.results in ((), (None,))
@@ -104,7 +106,7 @@ def recorded_call(fields: Mapping[str, Json], signature: Signature) -> tuple[Jso
     key = fields.get("key")
     try:
         signature.bind(*arguments, **keywords)
-    except TypeError:
+    except TypeError:  # the method may not take the key, which then only chooses the object
         if "key" in keywords:
             del keywords["key"]
         elif key is not None and arguments and matches(arguments[0], key):
@@ -141,6 +143,7 @@ def call_from_value(fields: Mapping[str, Json], signature: Signature) -> tuple[J
 def results_of(
     model: ClassModel, function: str, invoke: Mapping[str, Json], completion: Mapping[str, Json]
 ) -> tuple[Any, ...]:
+    """The results of which a completed call must return one. Empty if it may return anything."""
     if CALL in completion:
         call = decode_call(completion)
         return (call["result"],) if "result" in call else ()

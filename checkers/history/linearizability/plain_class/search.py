@@ -26,8 +26,9 @@ from logproof.checkers.results.verdict import VerdictName
 OPEN_CALL_PENALTY: Final = 8
 """The search goes back so many calls before it assumes that one more call with an unknown outcome took effect."""
 SIZE_PER_STEP: Final = 16
+"""Copying so much of an object costs one more step of the budget."""
 VISITS_PER_STEP: Final = 256
-"""Copying so much of an object, or comparing with so many earlier visits, costs one more step of the budget."""
+"""Comparing with so many earlier visits costs one more step of the budget."""
 RETURNED_MAX: Final = 8
 SKIP: Final = -1
 """In place of the number of a call: the next call to complete is optional, and has no effect."""
@@ -75,6 +76,7 @@ class OrderSearch:
         self._first_visits: dict[tuple[int, int], Configuration | None] = {}
         self._visited: dict[Hashable, list[int]] = {}
         self._advances: list[tuple[int, Configuration]] = []
+        """Each configuration in which `first` has grown, with the `first` of the one before it."""
         self._furthest = 0
         self.returned: list[Any] = []
         """What the class has returned for the `blocking` call."""
@@ -85,13 +87,16 @@ class OrderSearch:
         return self._operations[self._furthest]
 
     def frontier(self, event: int) -> list[Configuration]:
-        """After a failed search: where another can start whose calls are the same if they began before an event."""
+        """After a failed search, the configurations from which another search can start.
+
+        The calls of that search that began before `event` must be the same as those of this one.
+        """
         level = min(bisect_left(self._operations, event, key=lambda operation: operation.complete), self._furthest)
         return [configuration for before, configuration in self._advances if before < level <= configuration.first]
 
     def run(self, budget: Budget, frontier: Sequence[Configuration] = ()) -> VerdictName:
         """Search from a frontier, or else from a new object. Raises ModelFails if it is strict and a call raises."""
-        for configuration in frontier or [Configuration(0, 0, 0, self._model.initial())]:
+        for configuration in frontier or [Configuration(first=0, ahead=0, open_calls=0, state=self._model.initial())]:
             self._add(configuration)
         while self._furthest < self._completed:
             if not self._queue:
@@ -146,6 +151,7 @@ class OrderSearch:
             earlier.append(configuration.open_calls)
             done = configuration.first + configuration.ahead.bit_count()
             rank = OPEN_CALL_PENALTY * configuration.open_calls.bit_count() - done
+            # The negated number breaks ties: the newest entry comes first, as in a depth-first search.
             heappush(self._queue, (rank, -next(self._numbers), configuration, self._next_calls(configuration)))
             if self._open_calls:
                 candidates = self._next_open_calls(configuration)
@@ -164,12 +170,12 @@ class OrderSearch:
         has_order = self._model.has_dict_order
         if first is not None:
             self._visited[calls, fingerprint(first.state, has_dict_order=has_order)] = [first.open_calls]
-            self._first_visits[calls] = None
+            self._first_visits[calls] = None  # its fingerprint is in `_visited` now
         return self._visited.setdefault((calls, fingerprint(configuration.state, has_dict_order=has_order)), [])
 
     def _next_calls(self, configuration: Configuration) -> Iterator[int]:
         first = configuration.first
-        yield from (number for number in self._running[first] if not configuration.ahead >> (number - first) & 1)
+        yield from (number for number in self._running[first] if not (configuration.ahead >> (number - first)) & 1)
         if self._operations[first].is_optional:
             yield SKIP
 
@@ -180,7 +186,8 @@ class OrderSearch:
         for index, text in enumerate(self._open_calls):
             if self._operations[self._completed + index].invoke > now:
                 return
-            if not configuration.open_calls >> index & 1 and text not in tried:
+            is_done = (configuration.open_calls >> index) & 1
+            if not is_done and text not in tried:
                 tried.add(text)
                 yield self._completed + index
 

@@ -37,7 +37,8 @@ class SharedState:
 
 
 def shared_values(kind: type) -> Iterator[tuple[str, object]]:
-    for base in kind.__mro__[:-1]:
+    """Yield the values that all objects of a class share, each with its description."""
+    for base in kind.__mro__[:-1]:  # without `object`
         for name, value in vars(base).items():
             if isinstance(value, FunctionType):
                 yield f"a default argument of {base.__name__}.{name}", (value.__defaults__, value.__kwdefaults__)

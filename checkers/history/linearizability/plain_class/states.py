@@ -14,6 +14,8 @@ EXACT: Final = frozenset({int, str, bytes, type(None)})
 """Equal values of these types can't be told apart. That is not so for 1, 1.0 and True."""
 ATOMS: Final = EXACT | {bool, float}
 COPY_HOOKS: Final = frozenset({"__slots__", "__new__", "__deepcopy__", "__getstate__", "__reduce__", "__reduce_ex__"})
+ITEMS_PER_OBJECT: Final = 16
+"""For `Copier.size`, so many items of a collection count as one object."""
 
 
 @cache
@@ -31,7 +33,7 @@ class Copier:
 
     @property
     def size(self) -> int:
-        return len(self._copies) + self._items // 16
+        return len(self._copies) + self._items // ITEMS_PER_OBJECT
 
     def copy(self, value: Any) -> Any:
         kind: Any = type(value)
@@ -63,20 +65,22 @@ class Copier:
 
 def fingerprint(state: object, *, has_dict_order: bool = True) -> Hashable:
     """Two states with the same fingerprint behave alike. It also shows which of their parts are one object."""
+    # By id: the number of an object, and the object itself, so that its id is not given to another one.
     seen: dict[int, tuple[int, object]] = {}
 
     def of_all(values: Iterable[Any]) -> tuple[Hashable, ...]:
         items = tuple(values)
-        return items if EXACT.issuperset(map(type, items)) else tuple(map(of, items))
+        return items if EXACT.issuperset(map(type, items)) else tuple(map(of_one, items))
 
-    def of(value: Any) -> Hashable:  # noqa: PLR0911 - one for each kind of value
+    def of_one(value: Any) -> Hashable:  # noqa: PLR0911 - one for each kind of value
         kind: Any = type(value)
         if kind in ATOMS or isinstance(value, type | Enum | FunctionType | BuiltinFunctionType):
             return kind, value
         if kind is tuple:
             return kind, of_all(value)
         if id(value) in seen:
-            return "again", seen[id(value)][0]
+            number, _ = seen[id(value)]
+            return "again", number
         seen[id(value)] = len(seen), value
         if kind is list:
             return kind, of_all(value)
@@ -86,8 +90,8 @@ def fingerprint(state: object, *, has_dict_order: bool = True) -> Hashable:
             keys = list(value) if has_dict_order else sorted(value, key=repr)
             return kind, getattr(value, "default_factory", None), of_all(keys), of_all(map(value.get, keys))
         if is_plain(kind):
-            return kind, of(vars(value))
+            return kind, of_one(vars(value))
         parts = value.__reduce_ex__(4)  # what `copy` builds an object from; parts 3 and 4 are iterators
         return kind, of_all(parts[:3]), tuple(of_all(items or ()) for items in parts[3:5])
 
-    return of(state)
+    return of_one(state)

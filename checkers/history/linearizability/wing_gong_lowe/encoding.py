@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 
 from logproof.checkers.history.grouping import Ints
 from logproof.checkers.history.linearizability.wing_gong_lowe.kernel import (
+    ALTERNATIVES,
     AT,
     COLUMNS,
     DETERMINISTIC,
@@ -25,6 +26,9 @@ from logproof.checkers.history.linearizability.wing_gong_lowe.kernel import (
     OVERWRITES,
     READERS,
     READS,
+    RECORDS,
+    ROW,
+    SCRATCH,
     STEP,
     TWIN_HEAD,
     WRITERS,
@@ -49,10 +53,14 @@ class Effects:
     alternatives: Ints
     """Each row has the number of an action and its parameters."""
     requires: Ints
-    """The content that another operation must have produced before an alternative is legal; NOTHING if there is none.
-"""
+    """The content that another operation must have produced before an alternative is legal, or NOTHING."""
     produces: Ints
     """The content that an alternative produces; NOTHING if there is none."""
+
+    @property
+    def actions(self) -> Ints:
+        """The number of each alternative's action."""
+        return self.alternatives[:, 0]
 
 
 @dataclass(frozen=True, eq=False)
@@ -76,7 +84,7 @@ class Encoded:
     @cached_property
     def reads(self) -> NDArray[np.bool_]:
         """Whether no alternative of an operation changes the state."""
-        changes = np.concatenate([[0], np.cumsum(~self.stepper.reads[self.effects.alternatives[:, 0]])])
+        changes = np.concatenate([[0], np.cumsum(~self.stepper.reads[self.effects.actions])])
         reads: NDArray[np.bool_] = (changes[self.effects.end] == changes[self.effects.first])[self.effect]
         return reads
 
@@ -84,9 +92,9 @@ class Encoded:
     def overwrites(self) -> NDArray[np.bool_]:
         """Whether an operation is legal in every state, and its result does not depend on the state before it."""
         effects = self.effects
-        first = effects.alternatives[np.minimum(effects.first, len(effects.alternatives) - 1), 0]
+        first_action = effects.actions[np.minimum(effects.first, len(effects.alternatives) - 1)]
         single = effects.end - effects.first == 1
-        overwrites: NDArray[np.bool_] = (single & self.stepper.overwrites[first])[self.effect]
+        overwrites: NDArray[np.bool_] = (single & self.stepper.overwrites[first_action])[self.effect]
         return overwrites
 
     def select(self, operations: NDArray[np.intp]) -> Encoded:
@@ -124,7 +132,6 @@ def search(encoded: Encoded, steps_max: int, bytes_max: int) -> SearchResult:
     if idle.any():
         encoded = encoded.select(np.flatnonzero(~idle))
     stepper = encoded.stepper
-    effects = encoded.effects
     events, begins = events_of(encoded.bounds, encoded.invoke, encoded.complete)
     operations = operation_rows(encoded)
     invoked = np.flatnonzero(events >= 0)
@@ -132,15 +139,11 @@ def search(encoded: Encoded, steps_max: int, bytes_max: int) -> SearchResult:
     slots = place_all(events, begins, encoded.complete, operations)
     mask_words = (slots + 63) // 64
     widths = MASK + mask_words + stepper.words
-    at = np.zeros(AT, np.int64)
-    at[STEP : DETERMINISTIC + 1] = (
-        stepper.address, stepper.records.ctypes.data, stepper.scratch.ctypes.data, effects.alternatives.ctypes.data,
-        effects.alternatives.strides[0], encoded.deterministic,
-    )  # fmt: skip
+    variables = _search_variables(encoded)
     finals = np.zeros(FINALS_MAX * widths.max(initial=1), np.uint64)
     objects = np.stack([begins[:-1], begins[1:], widths], axis=1)
     problem = events, operations, stepper.initial
-    reports = search_all(problem, at, finals, objects, (steps_max, bytes_max))
+    reports = search_all(problem, variables, finals, objects, (steps_max, bytes_max))
     stuck = reports[:, OUTCOME] == NOT_LINEARIZABLE
     reached = np.full(len(reports), NOTHING, np.int64)
     reached[stuck] = ~events[reports[stuck, REACHED]]  # the event of a return is the complement of its operation
@@ -153,6 +156,20 @@ def search(encoded: Encoded, steps_max: int, bytes_max: int) -> SearchResult:
         finals=finals[: kept * widths[-1]].reshape(kept, int(widths[-1])),
         finals_count=int(reports[-1, KEPT]),
     )
+
+
+def _search_variables(encoded: Encoded) -> Ints:
+    """The array that the kernels call `at`, with the elements that steps need."""
+    stepper = encoded.stepper
+    alternatives = encoded.effects.alternatives
+    variables = np.zeros(AT, np.int64)
+    variables[STEP] = stepper.address
+    variables[RECORDS] = stepper.records.ctypes.data
+    variables[SCRATCH] = stepper.scratch.ctypes.data
+    variables[ALTERNATIVES] = alternatives.ctypes.data
+    variables[ROW] = alternatives.strides[0]
+    variables[DETERMINISTIC] = encoded.deterministic
+    return variables
 
 
 def operation_rows(encoded: Encoded) -> Ints:

@@ -54,7 +54,8 @@ READERS, WRITERS = 1, 2
 OPTIONAL: it may always be left out. INVOKED: the position of its invocation. SLOT: its bit in a mask. FIRST, END: the
 range of its alternatives. The others link it into two lists of pending operations, which are ordered by return: that of
 all writers (or all readers), and that of the operations with the same effect (TWIN). In each, HEAD is the head of the
-list, BEFORE the operation after which this one is inserted, and NEXT the one that follows."""
+list, BEFORE the operation after which this one is inserted, and NEXT the one that follows. Each TWIN column follows its
+counterpart, so that `HEAD + column` chooses the list. COLUMNS is the number of columns."""
 LAST_OVERWRITE, IS_UNUSED, MASK = range(1, 4)
 """The words of a configuration after its position."""
 POSITION, DEPTH, ENTRIES, STEPS, FURTHEST, FINALS, WIDTH, MASK_WORDS = range(8)
@@ -64,7 +65,8 @@ STEP, RECORDS, SCRATCH, ALTERNATIVES, ROW, DETERMINISTIC, STATE, AFTER = range(8
 """Elements of `at` that steps need. ROW is the number of bytes of an alternative. DETERMINISTIC is 1 if at most one
 alternative is legal in each state. The others are addresses."""
 FRAMES_SIZE, ENTRIES_SIZE, TABLE_LENGTH, AT = range(16, 20)
-"""The last elements of `at`: the sizes of the arrays of frames and of entries, in words, and the slots of a table."""
+"""The last elements of `at`: the sizes of the arrays of frames and of entries, in words, and the slots of a table.
+AT is the length of `at`."""
 OPERATION, ALTERNATIVE, FRAME = range(3)
 """The words of a frame: the operation and the alternative to try next, then the configuration."""
 LEAVE_OUT = -2
@@ -143,7 +145,7 @@ def apply_all_reads(operations: Signed, at: Signed, current: Words) -> int:
 
 @machine_code
 def advance(events: Signed, operations: Signed, at: Signed, current: Words, end: int) -> int:
-    """Go on to a return whose operation has not taken effect, or to the end."""
+    """Go on to the end (LINEARIZABLE), or to a return whose operation has not taken effect (NOT_LINEARIZABLE)."""
     position = at[POSITION]
     outcome = LINEARIZABLE
     while position < end:
@@ -160,13 +162,13 @@ def advance(events: Signed, operations: Signed, at: Signed, current: Words, end:
             outcome = FAULTY
             break
     at[POSITION] = position
-    current[0] = uint64(position)
+    current[0] = uint64(position)  # a configuration begins with its position
     return outcome
 
 
 @machine_code
 def may_come_next(operations: Signed, current: Words, operation: int) -> bool:
-    """Whether a pending operation can be the next one: neither it nor an earlier one with the same effect took effect.
+    """Whether a pending operation can be the next one: it has not taken effect, and all its earlier twins have.
 
     An operation that overwrites may not follow a useless one.
     """

@@ -21,7 +21,7 @@ OPEN = (1 << 31) - 1
 
 
 def events_of(bounds: Ints, invoke: Ints, complete: Ints) -> tuple[Ints, Ints]:
-    """The events of each object in order, and where they begin: an operation is invoked, or ~ returns.
+    """The events of each object in order, and where they begin. Event n invokes operation n, and ~n is its return.
 
     Operations are sorted by object, then by invocation; object k has those from bounds[k] to bounds[k + 1], exclusive.
     """
@@ -41,7 +41,7 @@ def events_of(bounds: Ints, invoke: Ints, complete: Ints) -> tuple[Ints, Ints]:
 def insert(operations: Ints, complete: Ints, last_open: Ints, column: int, operation: int) -> int:
     """Find the place of an operation in a list that is sorted by return. Returns the operation before it."""
     head = before = operations[operation, HEAD + column]
-    if complete[operation] == OPEN:
+    if complete[operation] == OPEN:  # it goes to the end, so the walk can begin at the last open one
         if last_open[head, column] != NOTHING:
             before = last_open[head, column]
         last_open[head, column] = operation
@@ -55,9 +55,9 @@ def insert(operations: Ints, complete: Ints, last_open: Ints, column: int, opera
 
 @machine_code
 def place_object(events: Ints, operations: Ints, complete: Ints, last_open: Ints, free: Ints) -> int:
-    """Find the places of one object's operations; how many slots it needs. Leaves the lists as they are at the end.
+    """Find the places of one object's operations. Returns how many slots it needs.
 
-    `free` has room for as many slots as there are events.
+    The lists are left as they are after the last event. `free` has room for as many slots as there are events.
     """
     free_count = slots = 0
     for position in range(events.shape[0]):
@@ -79,8 +79,8 @@ def place_object(events: Ints, operations: Ints, complete: Ints, last_open: Ints
 
 
 def place_all(events: Ints, begins: Ints, complete: Ints, operations: Ints) -> Ints:
-    """Fill in the places of all operations; for each object how many slots it needs. The lists must be empty."""
-    last_open = np.full((len(operations), 2), NOTHING, np.int64)
+    """Fill in the places of all operations. Returns how many slots each object needs. The lists must be empty."""
+    last_open = np.full((len(operations), 2), NOTHING, np.int64)  # a column for each of an operation's two lists
     slots = np.zeros(len(begins) - 1, np.int64)
     place_objects(events, begins, complete, operations, (last_open, np.empty(len(events), np.int64), slots))
     return slots
@@ -99,6 +99,7 @@ def place_objects(
         begin = begins[number]
         end = begins[number + 1]
         slots[number] = place_object(events[begin:end], operations, complete, last_open, free)
+        # Empty the lists for the next object.
         for position in range(end - 1, begin - 1, -1):
             event = events[position]
             undo(operations, event)

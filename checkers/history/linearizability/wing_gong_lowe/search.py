@@ -48,6 +48,7 @@ from logproof.checkers.history.linearizability.wing_gong_lowe.transition import 
 from logproof.checkers.history.linearizability.wing_gong_lowe.visited import Slots, entry_words, fill_tables, is_new
 
 FIRST_ENTRIES = 1 << 8
+"""The number of frames and of entries for which the search of an object has room at first."""
 OUTCOME, REACHED, VISITED, KEPT = range(4)
 """The report for an object: the outcome, the furthest position, and the numbers of visited and of kept configurations.
 """
@@ -109,7 +110,10 @@ def next_choice(events: Signed, operations: Signed, at: Signed, current: Words, 
 
 @machine_code
 def search_object(problem: Problem, at: Signed, room: Room, end: int, limits: tuple[int, int]) -> int:
-    """Search one object from the current position on. `at` must have the values that steps need."""
+    """Search one object from the current position on. `at` must have the values that steps need.
+
+    `limits` has the largest number of steps, then that of bytes. A word has 8 bytes.
+    """
     events, operations, initial = problem
     finals, current, frames, entries, tables = room
     width = at[WIDTH]
@@ -136,6 +140,7 @@ def search_object(problem: Problem, at: Signed, room: Room, end: int, limits: tu
         if (at[DEPTH] + 1) * (FRAME + width) > at[FRAMES_SIZE]:
             at[FRAMES_SIZE] *= 2
         optional = may_be_left_out(operations, current, ~events[at[POSITION]])
+        # Only a configuration with a choice is looked up and remembered.
         if not (optional or has_choice(operations, current)) or is_new(operations, at, current, entries, tables):
             push(operations, at, current, frames, optional)
         result = next_choice(events, operations, at, current[: width + state_words], frames)
@@ -146,22 +151,21 @@ def search_object(problem: Problem, at: Signed, room: Room, end: int, limits: tu
 def search_all(problem: Problem, at: Signed, finals: Words, objects: Signed, limits: tuple[int, int]) -> Signed:
     """Search every object: a row of `objects` has where its events begin and end, and the words of a configuration.
 
-    Returns a report, a row for each; the finals are those of the last object. `limits` are steps and bytes an object.
+    Returns a report with a row for each; the finals are those of the last object. `limits` has the largest numbers of
+    steps and of bytes for one object.
     """
     reports = np.empty((len(objects), 4), np.int64)
     _, _, initial = problem
     _, _, widths = objects.T
     _, bytes_max = limits
     widest = int(widths.max(initial=MASK)) + len(initial)
-    words = bytes_max // 4 + FIRST_ENTRIES * 4 * widest  # each grows to twice what is allowed at the most
+    # An array grows to at most twice the allowed bytes, and a word has 8 bytes.
+    words = 2 * bytes_max // 8 + FIRST_ENTRIES * 4 * widest
     current = np.zeros(widest, np.uint64)
-    room = (
-        finals,
-        current,
-        reserve_array((words,), np.uint64),
-        reserve_array((words,), np.uint64),
-        reserve_array((2 * words,), np.int32),
-    )
+    frames = reserve_array((words,), np.uint64)
+    entries = reserve_array((words,), np.uint64)
+    tables = reserve_array((2 * words,), np.int32)
+    room = (finals, current, frames, entries, tables)
     search_objects(problem, at, room, (objects, reports), limits)
     return reports
 
@@ -174,6 +178,7 @@ def search_objects(
     objects, reports = tables
     events, operations, _ = problem
     for number in range(objects.shape[0]):
+        # The columns of `objects`: 0 and 1 are the begin and the end of its events, and 2 a configuration's width.
         begin = objects[number, 0]
         at[POSITION] = begin
         at[FURTHEST] = begin

@@ -68,7 +68,7 @@ class Stepper:
         return max(1, *(len(action.parameters) for action in self.instance.actions))
 
     def number_of(self, action: str) -> int:
-        return [action.name for action in self.instance.actions].index(action)
+        return [known.name for known in self.instance.actions].index(action)
 
     @cached_property
     def reads(self) -> NDArray[np.bool_]:
@@ -116,11 +116,11 @@ def stepper(instance: Instance) -> Stepper:
     unsigned = np.dtype(np.uint64)
     signed = np.dtype(np.int64)
     kinds = (
-        ArrayOf(unsigned, (1, words)),
-        ArrayOf(unsigned, (words,)),
-        ArrayOf(signed, (parameters + 1,)),
-        ArrayOf(dtype, (2,)),
-        ArrayOf(unsigned, (generator.packing_words(),)),
+        ArrayOf(unsigned, (1, words)),  # the state
+        ArrayOf(unsigned, (words,)),  # the next state
+        ArrayOf(signed, (parameters + 1,)),  # the action with its parameters
+        ArrayOf(dtype, (2,)),  # `Stepper.records`
+        ArrayOf(unsigned, (generator.packing_words(),)),  # `Stepper.scratch`
     )
     records = np.zeros(2, dtype)
     fill_defaults(records[0], instance.struct)
