@@ -55,10 +55,11 @@ def _ends_in_header(rest: str | None, separator: str) -> bool:
 
 def _count_columns(rests: list[str | None], separator: str) -> int:
     """How many of headers, key and value the records have."""
-    columns = min(3, *(0 if rest is None else rest.count(separator) + 1 for rest in rests or [""]))
-    if columns == 3 and not all(HEADERS.fullmatch(str(rest).partition(separator)[0]) for rest in rests):
-        return 2
-    return columns
+    fewest = min((0 if rest is None else rest.count(separator) + 1 for rest in rests), default=1)
+    if fewest < 3:
+        return fewest
+    has_headers = all(HEADERS.fullmatch(str(rest).partition(separator)[0]) for rest in rests)
+    return 3 if has_headers else 2  # further separators are part of the values
 
 
 def read_console_consumer(file: ToolFile, start: bytes, chunks: Iterable[bytes]) -> None:
@@ -85,11 +86,12 @@ def read_console_consumer(file: ToolFile, start: bytes, chunks: Iterable[bytes])
         if partition is None:
             advice = "run the tool with the property print.partition=true, or name the partition with --partition"
             file.refuse(line, f"does not say which partition its offset is of; {advice}")
-        cells = [*(match["rest"] or "").split(separator, columns - 1), *[""] * columns][:columns]
+        printed = (match["rest"] or "").split(separator, columns - 1)
+        cells = (printed + [""] * columns)[:columns]  # the value is last, the key before it, the headers first
         headers = parse_headers(cells[0]) if columns > 1 and file.options.id else None
         key = cells[-2] if columns > 1 and cells[-2] not in ("null", "NO_HEADERS") else None
-        has_value = bool(cells) and not (columns > 1 and not cells[-1] and _ends_in_header(match["rest"], separator))
-        value = _value(cells[-1], more) if has_value else NOT_PRINTED
+        is_cut_in_header = columns > 1 and not cells[-1] and _ends_in_header(match["rest"], separator)
+        value = _value(cells[-1], more) if cells and not is_cut_in_header else NOT_PRINTED
         batch.append(line, ("", partition, int(match["offset"])), value, key, headers)
         if len(batch.lines) == BATCH_ROWS:
             file.builder.deliveries.append(file.records(client, batch, file.status(), shares=bool(file.options.group)))
@@ -98,8 +100,11 @@ def read_console_consumer(file: ToolFile, start: bytes, chunks: Iterable[bytes])
 
 
 def _value(first: str, more: list[str]) -> Any:
+    """A value from its first line and those after it. With further text, it is known only if the whole is JSON."""
     whole = "\n".join([first, *more]).rstrip("\n")
-    return exact(whole) if not "".join(more) or canonical(whole) is not whole else NOT_PRINTED
+    if any(more) and canonical(whole) is whole:  # `canonical` returns its argument unless that is JSON
+        return NOT_PRINTED
+    return exact(whole)
 
 
 def _records(
@@ -107,7 +112,8 @@ def _records(
 ) -> Iterator[tuple[int, re.Match[str], list[str]]]:
     """Yield each record with its line, and the lines after it that may continue its value."""
     last: tuple[int, re.Match[str], list[str]] | None = None
-    counted = printed = 0
+    counted = 0  # by the tool's own totals
+    printed = 0
     for line, data in numbered_lines(chunks, file.name):
         text = data.decode("utf-8", "replace").removesuffix("\r")
         if match := pattern.fullmatch(text):

@@ -36,7 +36,7 @@ def has_values_of(text: str, others: Sequence[bytes]) -> bool:
     lines = [line.strip() for line in text.split("\n")[:SAMPLE_LINES] if not is_chatter(line)]
     matches = 0
     for line in lines:
-        spellings = (line, json.dumps(line)[1:-1], line.replace('"', '""'))
+        spellings = (line, json.dumps(line)[1:-1], line.replace('"', '""'))  # as it is, and escaped for JSON and CSV
         field = "|".join(map(re.escape, spellings))
         pattern = rf'[",;:\t](?:{field})[",;}}\t\r\n]'.encode()
         if any(re.search(pattern, other) for other in others):
@@ -58,7 +58,8 @@ def read_console_values(file: ToolFile, _start: bytes, chunks: Iterable[bytes]) 
     unacknowledged = set(sends.payload[sends.status != Status.CERTAIN].tolist())
     rows = []
     places = []
-    counted = printed = 0
+    counted = 0  # by the tool's own totals
+    printed = 0
     for line, data in numbered_lines(chunks, file.name):
         text = data.decode("utf-8", "replace").removesuffix("\r")
         payload = digest(canonical(text) if file.options.is_canonical else text)

@@ -83,7 +83,7 @@ class Entry:
     """A record, the range of a batch whose records are not printed, or a position. Its status may still change."""
 
     line: int
-    place: tuple[str, int, int]
+    place: tuple[str, int, int]  # the topic, the partition and the offset
     status: Status
     sizes: tuple[int, int] = (NONE, NONE)  # of the key and the value
     text: list[bytes] = field(default_factory=list)
@@ -101,13 +101,14 @@ class DumpReader:
         self._folder = b""
         self._indent = b""
         self._entries: list[Entry] = []
-        self._open: dict[tuple[tuple[str, int], int], list[Entry]] = {}
+        self._open_entries: dict[tuple[tuple[str, int], int], list[Entry]] = {}
         """The entries of each open transaction, by partition and producer."""
         self._batch: Header | None = None
         self._printed = 0
         """The number of records that were printed of the batch."""
         self._range: Entry | None = None
-        self._next: int | None = None
+        """The entry that stands for all records of the batch, as long as none of them is printed."""
+        self._next_offset: int | None = None
         """The offset with which the segment must go on."""
         self._ends: dict[bytes, int | None] = {}
         """For each folder, the offset with which its last segment must go on."""
@@ -132,7 +133,7 @@ class DumpReader:
         elif GAPS.match(text) or (self._partition is None and not WARNING.match(text)):
             return
         elif match := START.fullmatch(text):
-            self._go_on(line, int(match[1]), int(match[1]), may_go_back=True)
+            self._advance(line, int(match[1]), int(match[1]), may_go_back=True)
             self._add(line, int(match[1]), Status.POSITION)
         elif match := OLD_RECORD.fullmatch(text):
             self._add_old_record(line, match)
@@ -153,8 +154,8 @@ class DumpReader:
     def _check_order(self, line: int, header: bytes, base: int, epoch: int) -> None:
         """Excerpts may be pasted in any order, so only a batch at a later position of the file proves damage."""
         problem = ""
-        if self._next is not None and base < self._next:
-            problem = f"the offsets go back from {self._next - 1}"
+        if self._next_offset is not None and base < self._next_offset:
+            problem = f"the offsets go back from {self._next_offset - 1}"
         elif leader_epoch_goes_back(epoch, self._leader_epoch):
             problem = f"leader epoch {epoch} follows {self._leader_epoch}"
         if problem:
@@ -169,12 +170,12 @@ class DumpReader:
 
     def _begin_segment(self, line: int, match: re.Match[bytes]) -> None:
         self._end_segment()
-        self._ends[self._folder] = self._next
+        self._ends[self._folder] = self._next_offset
         folder, topic, partition, log_suffix = match.groups()
         self._folder = folder or b""
         self._leader_epoch = NONE
         self._previous_header = b""
-        self._next = self._ends.get(self._folder)
+        self._next_offset = self._ends.get(self._folder)
         self._partition = ((topic or b"").decode("utf-8", "replace"), int(partition or NONE)) if log_suffix else None
         self._file.mark("assignments", self._client, NONE, 0, line)
         if self._partition is None:
@@ -199,15 +200,15 @@ class DumpReader:
             self._logs[place] = self._file.log(*place, line)
         return self._logs[place]
 
-    def _go_on(self, line: int, first: int, end: int, *, may_go_back: bool = False) -> None:
+    def _advance(self, line: int, first: int, end: int, *, may_go_back: bool = False) -> None:
         """Note the offsets of a batch. A dump has markers and aborted records, so only compaction leaves a gap."""
-        if self._next is not None and first > self._next:
-            self._file.builder.gaps.setdefault(self._log(line), (self._file.place(line), self._next, first - 1))
+        if self._next_offset is not None and first > self._next_offset:
+            self._file.builder.gaps.setdefault(self._log(line), (self._file.place(line), self._next_offset, first - 1))
             for transaction in self._unmarked.get(self._folder, {}).values():
                 transaction.is_before_gap = True
-        elif self._next is not None and first < self._next and not may_go_back:
+        elif self._next_offset is not None and first < self._next_offset and not may_go_back:
             self._doubt(line, f"offset {first}", "the offsets of the segment go back")
-        self._next = end
+        self._next_offset = end
 
     def _add(self, line: int, offset: int, status: Status) -> Entry:
         self._entries.append(Entry(line, (*self._place(line), offset), status))
@@ -219,16 +220,16 @@ class DumpReader:
             return self._add(line, offset, Status.UNCERTAIN if self._batch is None else Status.FAILED)
         entry = self._add(line, offset, Status.UNCERTAIN if self._batch.is_transactional else Status.CERTAIN)
         if entry.status == Status.UNCERTAIN:
-            self._open.setdefault((self._partition, self._batch.producer), []).append(entry)
+            self._open_entries.setdefault((self._partition, self._batch.producer), []).append(entry)
         return entry
 
     def _end_batch(self) -> None:
         batch = self._batch
         if batch is not None and self._range is not None and batch.is_control and self._partition:
-            self._open.pop((self._partition, batch.producer), None)  # its marker was not printed
+            self._open_entries.pop((self._partition, batch.producer), None)  # its marker was not printed
         if batch is not None and self._printed and batch.records not in (NONE, self._printed):
             self._doubt(batch.line, "its records", f"the batch has {batch.records}, and {self._printed} are printed")
-        if len(self._entries) >= BATCH_ROWS and not self._open:
+        if len(self._entries) >= BATCH_ROWS and not self._open_entries:
             self.flush()
         self._batch = None
         self._range = None
@@ -236,27 +237,33 @@ class DumpReader:
 
     def _begin_batch(self, line: int, match: re.Match[bytes]) -> None:
         self._end_batch()
-        base, last, count, sequence, producer, producer_epoch, epoch = (
-            int(digits or NONE) for digits in match.groups()[:7]
-        )
-        self._batch = Header(
-            line, last, count, producer, match["transactional"] == b"true", match["control"] == b"true"
-        )
+        base = int(match["base"])
+        last = int(match["last"])
+        count = int(match["count"] or NONE)
+        sequence = int(match["sequence"])
+        producer = int(match["producer"])
+        producer_epoch = int(match["producer_epoch"])
+        epoch = int(match["epoch"])
+        is_transactional = match["transactional"] == b"true"
+        self._batch = Header(line, last, count, producer, is_transactional, is_control=match["control"] == b"true")
         self._check_order(line, match.string, base, epoch)
-        self._go_on(line, base, last + 1, may_go_back=True)
+        self._advance(line, base, last + 1, may_go_back=True)
         if self._batch.is_transactional or self._unmarked:
             self._follow_transactions(self._batch, match)
-        is_rewritten = match["delete_horizon"] or 0 <= count <= last - base
+        has_fewer_records_than_offsets = 0 <= count <= last - base
+        is_rewritten = match["delete_horizon"] or has_fewer_records_than_offsets
         if is_rewritten:
             self._file.builder.rewritten.add(self._log(line))
         copy = hash((self._file.name, self._folder))
         crc = NONE if is_rewritten else int(match["crc"])
-        rest = producer, producer_epoch, sequence, int(match["time"]), self._file.place(line)
-        self._file.builder.batches.extend((copy, self._log(line), base, last, epoch, crc, *rest))
-        if count:
+        time_ms = int(match["time"])
+        place = self._file.place(line)
+        row = (copy, self._log(line), base, last, epoch, crc, producer, producer_epoch, sequence, time_ms, place)
+        self._file.builder.batches.extend(row)
+        if count != 0:
             self._range = self._add_message(line, base)
-            self._range.span = (count if count > 0 else last - base + 1, base, last)
-            if match["transactional"] == b"true" and match["control"] is None:  # it may as well be a marker
+            self._range.span = (last - base + 1 if count == NONE else count, base, last)
+            if is_transactional and match["control"] is None:  # it may as well be a marker
                 self._range.status = Status.UNCERTAIN
         if b"isvalid: false" in match.string:
             self._report_damage(line, base, "the checksum of the batch is wrong")
@@ -286,26 +293,26 @@ class DumpReader:
         digits, header, rest = match.groups()
         offset = int(digits)
         fields = {name.lower(): value for name, value in FIELD.findall(header)}
-        value_size = b"valuesize" if b"valuesize" in fields else b"payloadsize"
-        texts = (fields.get(name, b"") for name in (b"keysize", value_size, b"producerid"))
-        key, value, producer = (int(text) if text.lstrip(b"-").isdigit() else NONE for text in texts)
+        size_field = b"valuesize" if b"valuesize" in fields else b"payloadsize"
+        texts = (fields.get(name, b"") for name in (b"keysize", size_field, b"producerid"))
+        key_size, value_size, producer = (int(text) if text.lstrip(b"-").isdigit() else NONE for text in texts)
         is_transactional = fields.get(b"istransactional") == b"true"
         self._batch = Header(line, offset, NONE, producer, is_transactional, is_control=False)
         if fields.get(b"isvalid") == b"false":
             self._report_damage(line, offset, "the checksum of the record is wrong")
-        self._go_on(line, offset, offset + 1)
+        self._advance(line, offset, offset + 1)
         if b"size" in fields:  # the line of a batch in a later version of the tool
             self._range = self._add_message(line, offset)
             self._range.span = (1, offset, offset)
         else:
-            self._add_record(line, offset, (key, value), b" " + rest.lstrip(b" ") if rest.strip() else b"")
+            self._add_record(line, offset, (key_size, value_size), b" " + rest.lstrip(b" ") if rest.strip() else b"")
 
     def _add_record(self, line: int, offset: int, sizes: tuple[int, int], text: bytes) -> None:
-        if self._range is not None:
+        if self._range is not None:  # the records of the batch are printed, and take the place of its range
             self._entries.pop()
             self._range = None
         if self._batch is None:
-            self._go_on(line, offset, offset + 1)
+            self._advance(line, offset, offset + 1)
             if not self._printed:
                 reason = "no line of a batch is before them"
                 rule = "such records may belong to a transaction, and are taken so"
@@ -317,7 +324,7 @@ class DumpReader:
         if text.startswith(b" endTxnMarker: "):
             entry.status = Status.FAILED
             producer = self._batch.producer if self._batch else NONE
-            for record in self._open.pop((self._partition or ("", NONE), producer), ()):
+            for record in self._open_entries.pop((self._partition or ("", NONE), producer), ()):
                 record.status = Status.CERTAIN if text.startswith(b" endTxnMarker: COMMIT") else Status.FAILED
                 if record.status == Status.FAILED and record.span is None and record is not entry:
                     self._aborted += 1
@@ -345,14 +352,14 @@ class DumpReader:
         for entry in self._entries:
             if entry.span is None:
                 key, value = (
-                    _split(entry) if entry.status in (Status.CERTAIN, Status.UNCERTAIN) else (None, NOT_PRINTED)
+                    _key_and_value(entry) if entry.status in (Status.CERTAIN, Status.UNCERTAIN) else (None, NOT_PRINTED)
                 )
                 batch.append(entry.line, entry.place, value, key)
                 statuses.append(entry.status)
             else:
-                marks: Marks = file.summarise(
-                    self._client, file.log(*entry.place[:2], entry.line), entry.span, entry.line
-                )
+                topic, partition, _ = entry.place
+                log = file.log(topic, partition, entry.line)
+                marks: Marks = file.summarise(self._client, log, entry.span, entry.line)
                 parts.append(records_of(marks, np.full(len(marks), UNKNOWN), entry.status))
         rows = Records.join([*parts, file.records(self._client, batch, np.array(statuses, np.int8))])
         rows = rows.where(np.argsort(rows.place, kind="stable"))
@@ -370,16 +377,17 @@ def _printed_size(entry: Entry) -> int:
 
 
 def _lacks_bytes(entry: Entry) -> bool:
+    """Whether a record's key and payload are shorter than their sizes say, so that they go on in the next line."""
     is_printed = entry.text[0].startswith((b" key: ", b" payload: "))
     return is_printed and sum(map(len, entry.text)) + len(entry.text) <= _printed_size(entry)
 
 
-def _split(entry: Entry) -> tuple[Any, Any]:
+def _key_and_value(entry: Entry) -> tuple[Any, Any]:
     """The key and the value of a record. They are known only if they are printed with their exact sizes."""
     text = b"\n".join(entry.text)
     key_size, value_size = entry.sizes
     if len(text) != _printed_size(entry):
-        return None, None if value_size < 0 else NOT_PRINTED
+        return None, (None if value_size < 0 else NOT_PRINTED)  # a negative size stands for null
     key = exact(text[len(" key: ") :][:key_size].decode("utf-8", "replace")) if key_size >= 0 else None
     value = exact(text[len(text) - value_size :].decode("utf-8", "replace")) if value_size >= 0 else None
     return None if key is NOT_PRINTED else key, value

@@ -23,8 +23,9 @@ def read_end_offsets(file: ToolFile, _start: bytes, chunks: Iterable[bytes]) -> 
     for line, data in numbered_lines(chunks, file.name):
         text = data.decode("utf-8", "replace")
         if match := LINE.fullmatch(text):
-            log = file.log(match[1], int(match[2]), line)
-            ends[log] = max(ends.get(log, 0), int(match[3]))
+            topic, partition, offset = match.groups()
+            log = file.log(topic, int(partition), line)
+            ends[log] = max(ends.get(log, 0), int(offset))
         elif OTHER_TIME.search(text):
             file.refuse(line, "this command does not print end offsets; run it with --time -1")
         elif text.strip():

@@ -26,7 +26,9 @@ COLUMNS: Mapping[str, tuple[str, ...]] = {
 """The names of each column, the preferred one first, in lower case and without separators or a prefix."""
 PREFIX = re.compile(r"^(?:kafka|record|message)(?=topic|partition|offset|value|key|headers)")
 WHOLE = re.compile(r"\+?([0-9]{1,19})(?:[.,]0+)?")
+"""An integer, perhaps with a fraction of zeros: 12, 12.0 or 12,00."""
 GROUPED = re.compile(r"([1-9][0-9]{0,2}(?:([.,' \u2019\u00a0\u202f])[0-9]{3})(?:\2[0-9]{3}){0,5})(?:(?!\2)[.,]0+)?")
+"""An integer with a separator between groups of three digits: 1,234 or 1.234.567,00."""
 
 
 def plain_name(name: str) -> str:
@@ -36,7 +38,7 @@ def plain_name(name: str) -> str:
 
 def find_columns(names: Iterable[str]) -> dict[str, str]:
     """The name that a file has for each of the columns that it has."""
-    plain = {plain_name(name): name for name in reversed(list(names))}
+    plain = {plain_name(name): name for name in reversed(list(names))}  # reversed, so that the first of two wins
     candidates = {column: [plain[name] for name in known if name in plain] for column, known in COLUMNS.items()}
     return {column: matching[0] for column, matching in candidates.items() if matching}
 
@@ -48,6 +50,7 @@ class Integers:
         self._file = file
         self._name = name
         self._has_no_decimals = False
+        """Whether earlier cells show that the column has no decimals, so that "1,000" is a thousand and not one."""
 
     def parse(self, value: Any, line: int) -> int:
         """The integer. NONE stands for one that an acknowledgement lacks. Raises UserError."""
@@ -55,7 +58,8 @@ class Integers:
         if text.isascii() and text.isdigit() and len(text) < 20:
             self._has_no_decimals = True
             return int(text)
-        if type(number := without_fraction(value)) is int and number >= 0:
+        number = without_fraction(value)
+        if type(number) is int and number >= 0:
             return number
         if (
             self._file.options.is_sent

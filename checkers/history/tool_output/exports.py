@@ -63,6 +63,7 @@ class Export:
         self._offsets = Integers(file, "offset")
         self._clients: dict[str | None, int] = {}
         self._ends: dict[tuple[str, int], tuple[int, int]] = {}
+        """By topic and partition: the end offset that kcat has reported, and its line."""
         self._deliveries = file.builder.deliveries if is_kcat else RecordColumns()
         matching = [name for name in names if plain_name(name) == plain_name(file.options.id or "") and name.strip()]
         if matching and matching[0] not in self.columns.values():
@@ -70,11 +71,8 @@ class Export:
 
     def convert(self, fields: Mapping[str, Any], line: int, columns: Mapping[str, str] | None = None) -> Row | None:
         """The row for an object; None if it has neither a partition nor an offset. Raises UserError."""
-        cells = {
-            column: fields[name]
-            for column, name in (columns or self.columns | find_columns(fields)).items()
-            if name in fields
-        }
+        columns = columns or (self.columns | find_columns(fields))
+        cells = {column: fields[name] for column, name in columns.items() if name in fields}
         if cells.get("partition") in (None, "") and cells.get("offset") in (None, ""):
             return None
         cells["partition"] = self._partitions.parse(cells.get("partition"), line)
@@ -117,10 +115,13 @@ class Export:
     def note_end(self, text: bytes, line: int) -> None:
         """Keep the end of a partition, if kcat reports one in this line of its standard error."""
         if match := END.search(text):
-            self._ends[match[1].decode(), int(match[2])] = int(match[3]), line
+            topic, partition, offset = match.groups()
+            self._ends[topic.decode(), int(partition)] = int(offset), line
 
     def _headers(self, row: Row) -> dict[str, Any]:
-        return parse_headers(row.headers) | ({} if row.id in (None, "") else {str(self.file.options.id): row.id})
+        """The headers of a row. The cell of the column that `--id` names counts as one."""
+        headers = parse_headers(row.headers)
+        return headers if row.id in (None, "") else headers | {str(self.file.options.id): row.id}
 
     def add_all(self, rows: Iterator[tuple[int, Row]]) -> None:
         """Add rows that come one by one, each with the number of its line."""
@@ -170,18 +171,25 @@ def read_json_export(file: ToolFile, start: bytes, chunks: Iterable[bytes], *, i
         names.append("headers")
     export = Export(file, names, is_kcat=is_kcat)
     if next((is_line for _, is_line in first), False):
-        names_of = {column: column for column in Row.__struct_fields__} | {"id": "(none)"} | export.columns
-        fields = [
-            (column.name, column.type) if column.required else (column.name, column.type, column.default)
-            for column in msgspec.structs.fields(Row)
-        ]
-        plain = names_of if all(name.isprintable() and not set(name) & set('"\\') for name in names_of.values()) else {}
-        decoder: Any = msgspec.json.Decoder(msgspec.defstruct("Line", fields, rename=plain, gc=False))
+        decoder = _line_decoder(export.columns)
         for rows, lines in decode_blocks(file, chunks, decoder, export.convert, export.note_end):
             export.add(rows, lines)
     else:
         export.add_all(_rows_of_objects(export, chunks))
     export.finish()
+
+
+def _line_decoder(columns: Mapping[str, str]) -> msgspec.json.Decoder[Any]:
+    """A decoder for lines that have the fields of `Row`, under the names that a file has for them."""
+    # A field that happens to be called "id" is not read, unless `columns` asks for it.
+    names = {column: column for column in Row.__struct_fields__} | {"id": "(none)", **columns}
+    fields = [
+        (column.name, column.type) if column.required else (column.name, column.type, column.default)
+        for column in msgspec.structs.fields(Row)
+    ]
+    # msgspec refuses names that JSON must escape.
+    can_rename = all(name.isprintable() and not set(name) & set('"\\') for name in names.values())
+    return msgspec.json.Decoder(msgspec.defstruct("Line", fields, rename=names if can_rename else {}, gc=False))
 
 
 def _rows_of_objects(export: Export, chunks: Iterable[bytes]) -> Iterator[tuple[int, Row]]:
@@ -230,16 +238,14 @@ def read_csv(file: ToolFile, start: bytes, chunks: Iterable[bytes]) -> None:
                 line, f"two columns are called {shorten_value(name)}; rename or remove the one that is not meant"
             )
     texts = chain.from_iterable(map(_decode, io.BytesIO(block)) for block in whole_lines(chunks, file.name))
-    is_padded = f"{delimiter} " in next(islice(texts, line - 1, None))
-    limit = csv.field_size_limit(EVENT_BYTES_MAX)
+    header_text = next(islice(texts, line - 1, None))  # `texts` goes on after the header
+    is_padded = f"{delimiter} " in header_text
+    previous_limit = csv.field_size_limit(EVENT_BYTES_MAX)
     try:
-        export.add_all(
-            _rows_of_table(
-                export, header, csv.reader(texts, delimiter=delimiter, skipinitialspace=is_padded, strict=True)
-            )
-        )
+        reader = csv.reader(texts, delimiter=delimiter, skipinitialspace=is_padded, strict=True)
+        export.add_all(_rows_of_table(export, header, reader))
     finally:
-        csv.field_size_limit(limit)
+        csv.field_size_limit(previous_limit)
     export.finish()
 
 
@@ -251,14 +257,17 @@ def _rows_of_table(export: Export, header: tuple[int, str, list[str]], reader: A
     last = max(number for number, name in enumerate(names) if name.strip())
     try:
         for cells in reader:
-            if "".join(cells[len(names) :]).strip():
+            if "".join(cells[len(names) :]).strip():  # surplus cells can only be the rest of a value without quotes
                 if names[last] != export.columns.get("value"):
                     advice = f"put cells with {shorten_value(delimiter)} in quotes"
                     file.refuse(line, f"has {len(cells)} cells, and the header has {len(names)}; {advice}")
                 cells[last:] = [delimiter.join(cells[last:])]
-            if "".join(cells).strip() and [cell.strip() for cell in cells] != [name.strip() for name in names]:
+            is_empty = not "".join(cells).strip()
+            is_repeated_header = [cell.strip() for cell in cells] == [name.strip() for name in names]
+            if not is_empty and not is_repeated_header:
                 fields = dict.fromkeys(names, "") | dict(zip(names, cells, strict=False))
                 is_remark = not "".join(cells[1:]).strip() and not cells[0].strip().isdigit()
+                # A word like "total" is data, such as a topic, in the first row or if the row before has it too.
                 is_total = bool(TOTAL.fullmatch(cells[0].strip(" :"))) and previous_cell not in (None, cells[0])
                 previous_cell = cells[0]
                 row = None if is_remark or is_total else export.convert(fields, line, export.columns)

@@ -45,15 +45,15 @@ def decode_blocks(
             events = []
             lines = []
             for line, text in enumerate(block.split(b"\n")[:count], first):
+                is_cut = False
                 try:
                     event: Event | None = decoder.decode(text)
                 except ERRORS:
                     is_last = line == first + count - 1 and not block.endswith(b"\n")
                     may_be_cut = is_last or (line == 1 and not text.startswith(b'{"'))
                     decoded = _find_object(file, text, line, may_be_cut=may_be_cut)
-                    is_cut = (
-                        may_be_cut and decoded is None and (text.lstrip()[:1] == b"{" or text.rstrip()[-1:] == b"}")
-                    )
+                    has_brace = text.lstrip().startswith(b"{") or text.rstrip().endswith(b"}")
+                    is_cut = may_be_cut and decoded is None and has_brace
                     event = None if decoded is None else convert(decoded, line)
                 if event is not None:
                     events.append(event)

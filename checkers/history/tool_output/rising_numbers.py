@@ -34,7 +34,7 @@ class RisingNumbers:
         """None once a payload is no number."""
 
     def add(self, rows: Records, begin: int, values: Sequence[Any]) -> None:
-        """Set the client and the turn of the rows from `begin` on that have these values."""
+        """Take the values of the rows from `begin` on, and set their client and their `turn`, the order of sending."""
         self.count += len(values)
         if not values or self._numbers is None:
             return
@@ -47,7 +47,7 @@ class RisingNumbers:
         self._clients = self._clients or [self._file.client()]
         rows.turn[begin:end] = numbers
         rows.client[begin:end] = self._clients[-1]
-        if not self.has_start and not numbers.all():  # then the 0 may begin another run
+        if not self.has_start and numbers.min() == 0:  # the 0 may begin another run
             self._clients.append(self._file.client())
             rows.client[begin + int(np.argmin(numbers)) : end] = self._clients[-1]
 
@@ -56,8 +56,9 @@ class RisingNumbers:
         builder = self._file.builder
         numbers = np.sort(np.concatenate(self._numbers or [np.zeros(0, np.int32)]))
         if self._numbers is None or np.any(numbers[1:] == numbers[:-1]):
-            why = "its payloads are not rising numbers", "nothing says in which order they were sent"
-            builder.unread.append(NotExamined(f"the order of the sends of {self._file.name}", *why))
+            reason = "its payloads are not rising numbers"
+            rule = "nothing says in which order they were sent"
+            builder.unread.append(NotExamined(f"the order of the sends of {self._file.name}", reason, rule))
         else:
             for client in self._clients:
                 builder.clients[client] = replace(builder.clients[client], shows_order=True)

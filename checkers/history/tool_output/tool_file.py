@@ -53,7 +53,7 @@ UNNAMED_TOPIC = "(unnamed)"
 SHARE_GROUP = "(share group)"
 Stream = tuple[int, Status | None]
 """A client and a status. The lines of its records ascend."""
-ENCODER = msgspec.msgpack.Encoder(enc_hook=lambda _: None)
+ENCODER = msgspec.msgpack.Encoder(enc_hook=lambda _: None)  # NOT_PRINTED is kept as None
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,7 +109,7 @@ class Batch:
 
 
 def canonical(value: Json) -> Json:
-    """A text that is a JSON object or array without spaces, and with sorted fields. Any other value as it is."""
+    """A text that is a JSON object or array, rewritten without spaces and with sorted fields. Other values stay."""
     if isinstance(value, str) and value.lstrip().startswith(("{", "[")):
         with suppress(msgspec.DecodeError, RecursionError, UnicodeError):
             return text_of(msgspec.json.decode(value))
@@ -131,9 +131,13 @@ class ToolFile:
         self._marks: dict[str, list[tuple[int, int, int, int]]] = defaultdict(list)
         self._first_lines: dict[Stream, list[int]] = {}
         self._kept: dict[Stream, list[tuple[NDArray[Any], Ints | None, bytes]]] = {}
+        """The blocks of values for evidence: their lines from the first, their payloads if lines repeat, their data."""
         self._known_logs: dict[tuple[str, int], int] = {}
         self._skipped = SkippedLines()
-        self._counted = self._with_id = self._without_id = 0
+        self._counted = 0
+        """The number of messages that summaries count."""
+        self._with_id = 0
+        self._without_id = 0
 
     def refuse(self, line: int, problem: str) -> NoReturn:
         """Raise UserError about a line."""
@@ -153,7 +157,10 @@ class ToolFile:
 
     def client(self, group: Group | None = None, *, shows_order: bool = False) -> int:
         """A new client. It is in the group that the user has named, or in this one, or on its own."""
-        group = Group(self.options.group) if self.options.group else group or Group(self.name, is_group=False)
+        if self.options.group:
+            group = Group(self.options.group)
+        elif group is None:
+            group = Group(self.name, is_group=False)
         return self.builder.client(Client(self.name, self._number, self.builder.group(group), shows_order))
 
     def log(self, topic: str, partition: int, line: int) -> int:
@@ -199,7 +206,7 @@ class ToolFile:
         return Status.CERTAIN if is_committed or self.options.has_same_isolation else Status.UNCERTAIN
 
     def summarise(self, client: int, log: int, span: tuple[int, int, int], line: int) -> Marks:
-        """The marks for a number of messages from a first to a last offset. Raises UserError if they can't be."""
+        """The marks for a `span`: a count of messages, a first and a last offset. Raises UserError if it is invalid."""
         count, first, last = span
         place = self.place(line)
         if not (0 <= first <= last < MAX_INTEGER and 0 < count <= last - first + 1):
@@ -208,6 +215,7 @@ class ToolFile:
         if self._counted * BYTES_PER_RECORD > self.options.bytes_max:
             limit = self.options.bytes_max // BYTES_PER_RECORD
             self.refuse(line, f"counts more than the limit of {limit:,} messages; raise the limit with --max-size")
+        # With fewer messages than offsets, only the first and the last offset are known.
         offset = np.arange(first, last + 1) if count == last - first + 1 else np.array([first, last][:count])
         if len(offset) < last - first + 1:
             self.builder.summaries.append(Summary(client, log, first, last, max(count, 2), place))
@@ -216,12 +224,17 @@ class ToolFile:
         return Marks(np.full(size, client, np.int32), np.full(size, log, np.int32), offset, np.full(size, place))
 
     def _numbers(self, batch: Batch) -> tuple[Ints, Ints]:
+        """The partitions and the offsets of a batch. Raises UserError if one is too large."""
         with suppress(OverflowError):
             partition = int_column(batch.partitions)
             if not np.any(partition > PARTITION_MAX):
                 return partition, int_column(batch.offsets)
         rows = zip(batch.lines, batch.partitions, batch.offsets, strict=True)
-        line, number, offset = next(row for row in rows if abs(row[1]) > PARTITION_MAX or abs(row[2]) > MAX_INTEGER)
+        line, number, offset = next(
+            (line, number, offset)
+            for line, number, offset in rows
+            if abs(number) > PARTITION_MAX or abs(offset) > MAX_INTEGER
+        )
         return self.refuse(int(line), f"partition {number}, offset {offset}: must be below 2^31 and 2^63")
 
     def _logs(self, batch: Batch, partition: Ints) -> NDArray[np.int32]:
@@ -229,12 +242,14 @@ class ToolFile:
         line = int(batch.lines[0]) if len(partition) else 0
         has_one_topic = bool(topics) and batch.topics.count(topics[0]) == len(batch.topics)
         if has_one_topic and 0 <= partition.min() <= partition.max() < BATCH_ROWS:
+            # The usual case needs only a small table. In it, each partition's count is replaced by its log.
             logs = np.bincount(partition).astype(np.int32)
             for number in np.flatnonzero(logs).tolist():
                 logs[number] = self.log(topics[0], number, line)
             return logs[partition]
         topics = list(dict.fromkeys(batch.topics))
-        topic = np.fromiter(map({name: code for code, name in enumerate(topics)}.__getitem__, batch.topics), np.int64)
+        code_of = {name: code for code, name in enumerate(topics)}
+        topic = np.fromiter(map(code_of.__getitem__, batch.topics), np.int64)
         pairs = number_pairs(topic, np.maximum(partition, NONE))
         named = zip(pairs.major.tolist(), pairs.minor.tolist(), strict=True)
         return np.array([self.log(topics[code], number, line) for code, number in named], np.int32)[pairs.number]
@@ -243,7 +258,7 @@ class ToolFile:
         assert self.options.id is not None
         nothing = [None] * len(batch.values)
         parts = zip(batch.values, batch.keys or nothing, batch.headers or nothing, strict=True)
-        ids = [find_id(self.options.id, *part) for part in parts]
+        ids = [find_id(self.options.id, value, key, headers) for value, key, headers in parts]
         self._with_id += len(ids) - ids.count(None)
         self._without_id += sum(
             identifier is None and value not in (NOT_PRINTED, None)
@@ -252,6 +267,7 @@ class ToolFile:
         return [NOT_PRINTED if identifier is None else identifier for identifier in ids]
 
     def _digests(self, values: list[Any], *, is_plain: bool = False) -> Ints:
+        """The `digest` of each value, or UNKNOWN. `is_plain` says that all are texts, None or NOT_PRINTED."""
         if self.options.is_canonical or not (
             is_plain or set(map(type, values)) <= {str, type(None), type(NOT_PRINTED)}
         ):
@@ -268,7 +284,7 @@ class ToolFile:
         data = b""
         with suppress(OverflowError):
             data = ENCODER.encode(values)
-        if not 0 < len(data) <= KEPT_CHARACTERS * len(values):
+        if not data or len(data) > KEPT_CHARACTERS * len(values):
             texts = (None if value is NOT_PRINTED else text_of(value) for value in values)
             data = ENCODER.encode(
                 [text if len(text or "") <= KEPT_CHARACTERS else f"{str(text)[:KEPT_CHARACTERS]}..." for text in texts]
@@ -282,6 +298,7 @@ class ToolFile:
         line = place & LINES
         for stream, blocks in self._kept.items():
             firsts = self._first_lines[stream]
+            # The line may be in the last block that begins before it, and in all that begin with it.
             for number in reversed(range(max(bisect_left(firsts, line) - 1, 0), bisect_right(firsts, line))):
                 lines, payloads, data = blocks[number]
                 is_wanted = lines.astype(np.int64) + firsts[number] == line

@@ -51,12 +51,15 @@ STARTUP = "startup_complete"
 SHUTDOWN = "shutdown_complete"
 RESTARTS = (STARTUP, SHUTDOWN)
 TOTALS = "tool_data"
-OF_SHARE_GROUPS = ("offsets_acknowledged", "offset_reset_strategy_set")
-OTHER = "shutdown_requested"
+SHARE_GROUP_EVENTS = ("offsets_acknowledged", "offset_reset_strategy_set")
+SHUTDOWN_REQUESTED = "shutdown_requested"
 """An event that says nothing about messages."""
-OF_CONSUMERS = frozenset((RECORD, CONSUMED, COMMITTED, *REBALANCES, *RESTARTS))
-NAMES = OF_CONSUMERS | {SUCCESS, ERROR, TOTALS, *OF_SHARE_GROUPS, OTHER}
+CONSUMER_EVENTS = frozenset((RECORD, CONSUMED, COMMITTED, *REBALANCES, *RESTARTS))
+NAMES = CONSUMER_EVENTS | {SUCCESS, ERROR, TOTALS, *SHARE_GROUP_EVENTS, SHUTDOWN_REQUESTED}
 MISSING = -2
+"""The partition or offset of an event that has none. It differs from -1, which the tool prints with acks=0."""
+SAMPLED_EVENTS = 8
+"""The number of events at the start or the end of a block that are looked at in place of all."""
 ASSUMED_GROUP = Group(UNNAMED_GROUP, is_assumed=True)
 if TYPE_CHECKING:
     Name = str
@@ -102,7 +105,9 @@ class VerifiableReader:
         self._file = file
         self._producer = file.client()
         self._consumer = file.client(ASSUMED_GROUP, shows_order=True)
-        self._first_name = self._last_name = ""
+        self._first_name = ""
+        self._last_name = ""
+        """The names of the first and the last event of the consumer so far."""
         self._has_only_texts = True
         self._owns_partitions = False
         """Whether an event has shown that this is no share consumer, which prints its records in the same way."""
@@ -131,16 +136,19 @@ class VerifiableReader:
         """Add a block of events."""
         file = self._file
         names = [event.name for event in events]
-        self._first_name = self._first_name or next(filter(OF_CONSUMERS.__contains__, names), "")
-        self._last_name = next(filter(OF_CONSUMERS.__contains__, reversed(names[-8:])), self._last_name)
+        if not self._first_name:
+            self._first_name = next(filter(CONSUMER_EVENTS.__contains__, names), "")
+        for name in names[-SAMPLED_EVENTS:]:
+            if name in CONSUMER_EVENTS:
+                self._last_name = name
         # Most events of a block have one name, which is guessed from the first few.
-        main = SUCCESS if SUCCESS in names[:8] else RECORD
-        others = _places_of_others(names, main)
-        rest = [(number, events[number], int(lines[number])) for number in others]
+        main = SUCCESS if SUCCESS in names[:SAMPLED_EVENTS] else RECORD
+        other_places = _places_of_others(names, main)
+        rest = [(number, events[number], int(lines[number])) for number in other_places]
         self._owns_partitions |= any(event.name in (*REBALANCES, COMMITTED, CONSUMED) for _, event, _ in rest)
-        for number in reversed(others):
+        for number in reversed(other_places):
             del events[number]
-        batches = {main: self._batch(events, np.delete(lines, others))} if events else {}
+        batches = {main: self._batch(events, np.delete(lines, other_places))} if events else {}
         for name in (SUCCESS, RECORD, ERROR):
             if matching := [(event, line) for _, event, line in rest if event.name == name]:
                 batches[name] = self._batch(
@@ -160,11 +168,12 @@ class VerifiableReader:
     ) -> None:
         """`rest` has those of the `count` events of a block that are not of its `main` kind, with places and lines."""
         file = self._file
-        before = 0
+        next_place = 0
         for number, event, line in rest:
-            self._has_records |= (main == RECORD and number > before) or event.name == RECORD
-            before = number + 1
-            if event.name in OF_SHARE_GROUPS or (event.partitions and event.partitions[0].offsets):
+            # The places that `rest` leaves out have events of the main kind.
+            self._has_records |= (main == RECORD and number > next_place) or event.name == RECORD
+            next_place = number + 1
+            if event.name in SHARE_GROUP_EVENTS or (event.partitions and event.partitions[0].offsets):
                 file.join_share_group(self._consumer)
             if event.name == CONSUMED:
                 if not self._has_records:
@@ -172,7 +181,7 @@ class VerifiableReader:
                 self._has_records = False
             else:
                 self._add_marks(event, line)
-        self._has_records |= main == RECORD and count > before
+        self._has_records |= main == RECORD and count > next_place
         if deliveries:
             rows = Records.join(deliveries)
             file.builder.deliveries.append(
@@ -195,7 +204,7 @@ class VerifiableReader:
         """Hand the acknowledgements to the runs of the producer, which begin and end among the other events."""
         done = 0
         boundaries = [(other, line) for other, line in others if other.name in (STARTUP, TOTALS)]
-        for event, line in (*boundaries, (None, LINES)):
+        for event, line in (*boundaries, (None, LINES)):  # the last pair stands for the end of the block
             if rows is not None:
                 end = int(np.searchsorted(rows.place, self._file.place(line)))
                 self._run.add(rows, done, values[done:end])
@@ -233,9 +242,11 @@ class VerifiableReader:
         if name == RECORD:
             self._topics.update(file.builder.logs[log].topic for log in np.flatnonzero(np.bincount(rows.log)))
         if name != ERROR and (MISSING in batch.partitions or (rows.offset == NIL).any()):
+            offset_min = 0 if name == RECORD else -1  # with acks=0, a send has the offset -1
             for partition, offset, line in zip(batch.partitions, batch.offsets, map(int, batch.lines), strict=True):
-                if partition < 0 or offset < (0 if name == RECORD else NONE):
+                if partition < 0 or offset < offset_min:
                     file.refuse(line, f'{name} must have a "partition" and an "offset", which are integers from 0')
+        # `RisingNumbers` fills in the turns of sends, so these need a column that can be written.
         return replace(rows, turn=np.zeros(len(rows), np.int32)) if name == SUCCESS else rows
 
     def _summary(self, partition: Partition, line: int) -> Records:
