@@ -24,6 +24,7 @@ def sequence_goes_back(sequence: Any, previous: Any, epoch_change: Any, elapsed_
     A producer that the broker has forgotten begins at 0 again, with a later timestamp.
     """
     has_sequences = (sequence >= 0) & (previous >= 0)
+    # Sequence numbers wrap around, so one is behind another if it is less than half of the circle before it.
     is_behind = ((previous - sequence) & SEQUENCE_MAX) <= SEQUENCE_MAX >> 1
     is_remembered = (sequence != 0) | (elapsed_ms <= 0)
     return (epoch_change < 0) | ((epoch_change == 0) & has_sequences & is_behind & is_remembered)

@@ -139,19 +139,21 @@ class HistoryBuilder:
         for invoke, completion in pairs.earlier:
             self.events["partner"][invoke] = completion
         ends = len(self.rows["key"]) + np.cumsum(columns.rows)
-        cells = (
-            columns.index,
-            columns.time,
-            columns.process,
-            columns.type,
-            columns.function,
-            columns.error,
-            pairs.partner,
-        )
-        for (name, _), column in zip(EVENT_COLUMNS, (*cells, ends - columns.rows), strict=True):
+        event_columns = {
+            "index": columns.index,
+            "time": columns.time,
+            "process": columns.process,
+            "type": columns.type,
+            "function": columns.function,
+            "error": columns.error,
+            "partner": pairs.partner,
+            "rows": ends - columns.rows,
+        }
+        for name, column in event_columns.items():
             _extend(self.events[name], column)
         event = np.repeat(np.arange(first, first + count), columns.rows)
-        for (name, _), column in zip(ROW_COLUMNS, (event, rows.kind, rows.key, rows.offset, rows.value), strict=True):
+        row_columns = {"event": event, "kind": rows.kind, "key": rows.key, "offset": rows.offset, "value": rows.value}
+        for name, column in row_columns.items():
             _extend(self.rows[name], column)
         self._count = first + count
 
@@ -177,6 +179,7 @@ class HistoryBuilder:
         )
 
 
+# The name of each column, with its type code for `array`.
 EVENT_COLUMNS = (
     ("index", "q"),
     ("time", "q"),
@@ -263,6 +266,7 @@ def pair_completions(
     begins = np.append(True, process[1:] != process[:-1])
     process_codes = process[begins].tolist()
     before = [open_invokes.get(code, NONE) for code in process_codes]
+    # For each event, the invoke that its process has open just before it, or NONE.
     invoked = np.append(NONE, np.where(invokes[:-1], number[:-1], NONE))
     invoked[begins] = before
     invoked_function = np.append(np.int64(NONE), function[:-1])
@@ -272,12 +276,12 @@ def pair_completions(
         return None
     partner = np.full(len(order), NONE)
     partner[order] = np.where(completes, invoked, NONE)
-    here = completes & (invoked >= first)
-    earlier = completes & (invoked < first)
-    partner[invoked[here] - first] = number[here]
+    completes_new = completes & (invoked >= first)
+    completes_old = completes & (invoked < first)
+    partner[invoked[completes_new] - first] = number[completes_new]
     last = np.append(begins[1:], True)
     opened = dict(_pairs(process[last & invokes], number[last & invokes]))
-    return CompletionPairs(partner, list(_pairs(invoked[earlier], number[earlier])), process_codes, opened)
+    return CompletionPairs(partner, list(_pairs(invoked[completes_old], number[completes_old])), process_codes, opened)
 
 
 def _pairs(left: NDArray[np.int64], right: NDArray[np.int64]) -> Iterable[tuple[int, int]]:

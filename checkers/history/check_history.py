@@ -78,12 +78,20 @@ MODEL_OF: Mapping[Kind, str] = {
 }
 """The model of each kind of micro-operation. The models of a history are ordered as here."""
 INFORMATIVE = frozenset(Kind) - {
-    *(Kind.SEND, Kind.ASSIGN, Kind.SUBSCRIBE, Kind.WRITE, Kind.PUT, Kind.APPEND, Kind.ADD, Kind.DELETE, Kind.ENQUEUE)
+    Kind.SEND,
+    Kind.ASSIGN,
+    Kind.SUBSCRIBE,
+    Kind.WRITE,
+    Kind.PUT,
+    Kind.APPEND,
+    Kind.ADD,
+    Kind.DELETE,
+    Kind.ENQUEUE,
 }
 """The kinds of micro-operations whose results can show what became of others. The rest only write or prepare."""
 LOG_FUNCTIONS = {"send", "poll", "txn", "assign", "subscribe", *TOPIC_FUNCTIONS}
 """The functions that belong to the model of logs even if they have no micro-operations."""
-OF_MISSING_RECORDS = frozenset(
+MISSING_RECORD_ANOMALIES = frozenset(
     ("lost_write", "unseen", "missed_by_group", "passed_over", "poll_skip", "int_poll_skip", "torn_transaction")
 )
 """The anomalies that rest on a record that no poll has returned."""
@@ -288,7 +296,7 @@ def check_models(
         settings=options.settings,
         anomalies={},
         allowed={},
-        linearizability=results[0] if results else Linearizability("unknown", NO_MODEL, 0, ()),
+        linearizability=results[0] if results else Linearizability("unknown", NO_MODEL, operations=0, partitions=()),
         level=options.level,
         violations=find_violations(history, options.level) if options.level is not None else (),
         others=tuple(results[1:]),
@@ -334,12 +342,11 @@ def with_anomalies(result: CheckResult, analysis: Analysis) -> CheckResult:
 
 def with_polls_without_result(result: CheckResult, parts: Sequence[CheckResult]) -> CheckResult:
     """The result, given that the polls without a result in some histories may have returned what seems missing."""
-    count = sum(
-        WITHOUT_RESULT in fields for part in parts if part.analysis for fields in part.analysis.history.fields.values()
-    )
+    histories = [part.analysis.history for part in parts if part.analysis]
+    count = sum(WITHOUT_RESULT in fields for history in histories for fields in history.fields.values())
     if not count:
         return result
-    missing = [name for name in result.forbidden if name in OF_MISSING_RECORDS]
+    missing = [name for name in result.forbidden if name in MISSING_RECORD_ANOMALIES]
     unread = NotExamined(
         quantity(count, "poll"),
         "the history has no result for them; Maelstrom has it in history.txt, so give the directory of the test",
@@ -456,9 +463,10 @@ def require_operations(history: History, model: str | OwnModel) -> None:
     observed = model in (LOG, OFFSETS) and any(history.functions.find(name) != NONE for name in OBSERVATIONS)
     if observed or covered_functions(history, (model,)):
         return
-    model_of = {
-        name: other for other in reversed(tuple(MODELS)) for name in sorted(covered_functions(history, (other,)))
-    }
+    model_of: dict[str, str] = {}
+    for other in MODELS:
+        for function in covered_functions(history, (other,)):
+            model_of.setdefault(function, other)
     names = [str(history.functions.names[code]) for code in np.unique(history.function[operation_starts(history)])]
     present = ", ".join(f"{name} ({model_of.get(name, 'of no model')})" for name in names) or "no operations"
     name = name_of(model)
@@ -478,7 +486,9 @@ WEAKER: Mapping[str, tuple[str, ...]] = {
 
 def weaker_model(history: History, result: Linearizability, steps_max: int) -> str | None:
     """The strongest weaker model with which a violated history holds; None if there is none."""
-    weaker = WEAKER.get(result.model, ()) if result.verdict == "violated" else ()
-    return next(
-        (name for name in weaker if check_linearizability(history, name, steps_max=steps_max).verdict == "holds"), None
-    )
+    if result.verdict != "violated":
+        return None
+    for name in WEAKER.get(result.model, ()):
+        if check_linearizability(history, name, steps_max=steps_max).verdict == "holds":
+            return name
+    return None

@@ -58,12 +58,26 @@ from logproof.checkers.results.verdict import UserError
 
 TOLERABLE = frozenset(
     (
-        *("lost_write", "unseen", "missed_by_group", "passed_over", "missing_output", "poll_skip", "int_poll_skip"),
-        *("torn_transaction", "exactly_once_violation", "nonmonotonic_poll", "int_nonmonotonic_poll", "duplicate"),
-        *("phantom_read", "aborted_read", "not_linearizable"),
+        "lost_write",
+        "unseen",
+        "missed_by_group",
+        "passed_over",
+        "missing_output",
+        "poll_skip",
+        "int_poll_skip",
+        "torn_transaction",
+        "exactly_once_violation",
+        "nonmonotonic_poll",
+        "int_nonmonotonic_poll",
+        "duplicate",
+        "phantom_read",
+        "aborted_read",
+        "not_linearizable",
     )
 )
 """The findings that another option can take away."""
+SAMPLED_EVIDENCE_MAX = 1000
+"""The topics for a suggested --compacted come from at most this many cases of each finding."""
 CONFLICTS_MIN = 10
 """If a file differs from the others at this many offsets and agrees at none, it writes payloads in another way."""
 
@@ -104,10 +118,8 @@ def check_recordings(recordings: Recordings | History, request: Request) -> tupl
         foreign = frozenset[str]().union(*topics.values()) - family.names
         family_request = replace(request, options=replace(request.options, settings=settings_for(settings, foreign)))
         members = {number: history for number, history in histories.items() if number in family.files}
-        is_mixed = builder is not None and TOOLS in family.files
-        results.append(
-            _check_family(members, builder if builder and is_mixed else LedgerBuilder(names), family_request)
-        )
+        family_builder = builder if builder is not None and TOOLS in family.files else LedgerBuilder(names)
+        results.append(_check_family(members, family_builder, family_request))
     return results[0] if len(results) == 1 else (None, join_results([result for _, result in results]))
 
 
@@ -127,12 +139,12 @@ def _require_logs(histories: Iterable[History], options: CheckOptions) -> None:
 def _read_tools(recordings: Recordings, histories: Collection[History], request: Request) -> LedgerBuilder:
     """A builder with the files of all tools. Those that name no topic get that of the other files."""
     builder = LedgerBuilder([file.name for file in recordings.files])
-    is_partial = request.partial is not False
-    for history, used in zip(histories, map(names_in, histories), strict=True):
+    is_partial = request.partial is not False  # None is the default, and the files of tools are partial by default
+    for history in histories:
+        used = names_in(history)
         for name in history.keys.names:
-            if str(name) not in used:
-                continue
-            builder.log(Log(name, topic_of(name)))
+            if str(name) in used:
+                builder.log(Log(name, topic_of(name)))
     has_console = any(file.format == "console-consumer" for file in recordings.files) and len(recordings.files) > 1
     builder.strips_line_ends = has_console
     options = FileOptions(
@@ -162,8 +174,9 @@ def _check_family(
     )
     if len(histories) == 1 and not has_tools and not settings.recreated:
         (history,) = histories.values()
-        return history, _suggest(
-            lambda settings: check_history(history, replace(request.options, settings=settings)), settings, request.rule
+        options = request.options
+        return history, _check_and_suggest(
+            lambda variant: check_history(history, replace(options, settings=variant)), settings, request.rule
         )
     _require_logs(histories.values(), request.options)
     recreated = [topic for history in histories.values() for topic in restarts(history)]
@@ -176,7 +189,7 @@ def _check_family(
     for number, history in histories.items():
         part_settings = _settings_of_part(history, settings, request)
         ledger = ledger_of(identify_by_field(history, settings), part_settings)
-        if part_settings.isolation != settings.isolation:
+        if part_settings.isolation != settings.isolation:  # it is read_uncommitted, so it may have aborted records
             ledger.deliveries.status[ledger.deliveries.status == Status.CERTAIN] = Status.UNCERTAIN
         builder.add_ledger(number, ledger, digest_of)
     fates = fates_of(builder.build(lambda log: any(map(log.is_named, settings.compacted))), settings)
@@ -191,10 +204,10 @@ def _check_family(
         ]
         return _check_ledger(part_order, parts)
 
-    return None, _suggest(check, settings, request.rule)
+    return None, _check_and_suggest(check, settings, request.rule)
 
 
-def _suggest(check: Callable[[Settings], CheckResult], settings: Settings, rule: FailureRule) -> CheckResult:
+def _check_and_suggest(check: Callable[[Settings], CheckResult], settings: Settings, rule: FailureRule) -> CheckResult:
     """The result, with the options under which it would not be violated."""
     result = check(settings)
     names = {finding.name for finding in apply_failure_rule(result, rule).failures}
@@ -205,7 +218,7 @@ def _suggest(check: Callable[[Settings], CheckResult], settings: Settings, rule:
         for linearizability in result.linearizabilities
     ):
         return result
-    keys = {evidence.get("key") for name in names for evidence in result.anomalies.get(name, [])[:1000]}
+    keys = {evidence.get("key") for name in names for evidence in result.anomalies.get(name, [])[:SAMPLED_EVIDENCE_MAX]}
     topics = sorted(
         {row.topic for row in result.account.balances if row.missed} | {topic_of(key) for key in keys - {None}}
     )
@@ -213,15 +226,15 @@ def _suggest(check: Callable[[Settings], CheckResult], settings: Settings, rule:
     partial = () if settings.partial else ("--partial",)
     compacted = tuple(word for topic in topics for word in ("--compacted", topic))
 
-    def holds(words: tuple[str, ...]) -> bool:
-        more = topics if "--compacted" in words else []
-        other = replace(
-            settings, partial=settings.partial or "--partial" in words, compacted=(*settings.compacted, *more)
+    def removes_violation(words: tuple[str, ...]) -> bool:
+        more_compacted = topics if "--compacted" in words else []
+        variant = replace(
+            settings, partial=settings.partial or "--partial" in words, compacted=(*settings.compacted, *more_compacted)
         )
-        return bool(words) and apply_failure_rule(check(other), rule).verdict != "violated"
+        return bool(words) and apply_failure_rule(check(variant), rule).verdict != "violated"
 
-    options = [words for words in (partial, compacted) if holds(words)]
-    if not options and partial and compacted and holds(partial + compacted):
+    options = [words for words in (partial, compacted) if removes_violation(words)]
+    if not options and partial and compacted and removes_violation(partial + compacted):
         options = [partial + compacted]
     return replace(result, suggested_options=tuple(options))
 
@@ -248,14 +261,14 @@ def _settings_of_part(history: History, settings: Settings, request: Request) ->
 def _check_part(history: History, request: Request, others: OtherFiles) -> CheckResult:
     """Check the transactions and the linearizability of one of several histories."""
     settings = _settings_of_part(history, others.order.fates.settings, request)
-    is_recreated = np.array(
-        [bool({topic_of(name), str(name)} & {*settings.recreated}) for name in history.keys.names] + [False]
-    )
-    moved = is_recreated[history.key] & (history.kind != Kind.OBSERVE)  # they become empty polls, which say nothing
+    has_recreated_topic = [bool({topic_of(name), str(name)} & {*settings.recreated}) for name in history.keys.names]
+    is_recreated = np.array([*has_recreated_topic, False])  # the key NONE (-1) selects the last entry
+    # The rows of recreated topics become empty polls, which say nothing.
+    is_dropped = is_recreated[history.key] & (history.kind != Kind.OBSERVE)
     rest = replace(
         history,
-        kind=np.where(moved, np.int8(Kind.POLL), history.kind),
-        key=np.where(moved, np.int32(NONE), history.key),
+        kind=np.where(is_dropped, np.int8(Kind.POLL), history.kind),
+        key=np.where(is_dropped, np.int32(NONE), history.key),
     )
     has_others = any(model not in (LOG, OFFSETS) for model in applicable_models(history))
     return check_history(rest, replace(request.options, model=LOG if has_others else None, settings=settings), others)
@@ -276,7 +289,7 @@ def _check_ledger(order: Order, parts: Sequence[CheckResult]) -> CheckResult:
         settings=order.fates.settings,
         anomalies={**account.anomalies, **of_order},
         allowed=allowed,
-        linearizability=Linearizability("unknown", LOG, 0, ()),
+        linearizability=Linearizability("unknown", LOG, operations=0, partitions=()),
         others=tuple(
             checked for part in not_linear for checked in part.linearizabilities if checked.verdict == "violated"
         ),
@@ -306,6 +319,7 @@ def _check_ledger(order: Order, parts: Sequence[CheckResult]) -> CheckResult:
 def _not_examined(ledger: Ledger, parts: Sequence[CheckResult]) -> tuple[NotExamined, ...]:
     """What the checks of the histories have left out, and what several files can't show."""
     is_read = bool(np.any(ledger.deliveries.status != Status.POSITION))
+    # A single history need not read or show anything, since another file may do so.
     unread = [
         omission
         for part in parts

@@ -41,22 +41,24 @@ STORE_KINDS = frozenset((Kind.GET, Kind.PUT, Kind.APPEND))
 READ_KINDS = (Kind.READ, Kind.GET)
 LOG_KINDS = frozenset((Kind.SEND, Kind.POLL, Kind.RECORD, Kind.END, Kind.ASSIGN, Kind.SUBSCRIBE))
 KINDS_BY_OBJECT = (
-    *(REGISTER_KINDS, STORE_KINDS, LOG_KINDS),
+    REGISTER_KINDS,
+    STORE_KINDS,
+    LOG_KINDS,
     frozenset((Kind.COMMIT, Kind.FETCH)),
     frozenset((Kind.ACQUIRE, Kind.RELEASE)),
     frozenset((Kind.ENQUEUE, Kind.DEQUEUE, Kind.DRAIN)),
 )
 """The kinds of micro-operations, grouped by the kind of object that they access."""
 Events = NDArray[np.int64]
-COVER = (
+GENERAL_ADVICE = (
     "Use a specification that has them (--model path/to/own_spec.py:SPEC), or ignore those that change nothing "
     "(--ignore FUNCTION)."
 )
-TRANSACTIONS = (
+TRANSACTION_ADVICE = (
     "They are transactions on lists or registers, as in a database, which are out of scope. "
     "Elle can check these (elle-cli --model list-append or rw-register)."
 )
-ADDS = (
+ADD_ADVICE = (
     "Adds are taken for those of a set if every read returned a list without repeated elements, or for those of a "
     "counter if every read returned an integer, provided that there are no other writes."
 )
@@ -79,8 +81,8 @@ class UncoveredOperations:
         sentences = (
             f"No model has these operations, which may have changed the results of others: {functions}.",
             f"The check ended before the first of them, after {quantity(self.first, 'event')}." if self.first else "",
-            ADDS if "add" in self.counts else "",
-            TRANSACTIONS if self.transactions else COVER,
+            ADD_ADVICE if "add" in self.counts else "",
+            TRANSACTION_ADVICE if self.transactions else GENERAL_ADVICE,
         )
         return "some operations", " ".join(filter(None, sentences))
 
@@ -121,13 +123,17 @@ def _has_uncovered_rows(history: History, models: Sequence[str | OwnModel]) -> N
         return ~np.isin(history.function, _function_codes(history, actions))
     covered = {kind for model in models for kind in MODELS[str(model)].kinds} - {Kind.DELETE}
     known = set(covered)
+    # Objects that no selected model is about can't influence those that are checked.
     for kinds in KINDS_BY_OBJECT:
         if kinds == LOG_KINDS or not kinds & covered:
             known |= kinds
     present = set(map(Kind, np.unique(history.kind).tolist()))
     owners = [kinds for kinds in (REGISTER_KINDS, STORE_KINDS) if kinds & present]
     if len(owners) == 2:
-        known -= frozenset[Kind]().union(*(kinds for kinds in owners if not _has_reads_and_writes(kinds & present)))
+        # Registers or a store that are only read, or only written, may be the same objects as the others.
+        for kinds in owners:
+            if not _has_reads_and_writes(kinds & present):
+                known -= kinds
     if len(owners) == 1 and (not owners[0] & covered or _covers_deletes(models, owners[0])):
         known.add(Kind.DELETE)
     unknown = np.zeros(len(history), bool)
@@ -148,8 +154,8 @@ def unify_register_operations(history: History) -> History:
     present = set(map(Kind, np.unique(history.kind).tolist()))
     if not (present & REGISTER_KINDS and present & STORE_KINDS) or {Kind.READ, Kind.GET} <= present:
         return history
-    compared = np.isin(history.event, history.event[history.kind == Kind.EXPECT])
-    if Kind.PUT in present and np.any((history.kind == Kind.WRITE) & ~compared):
+    is_in_cas = np.isin(history.event, history.event[history.kind == Kind.EXPECT])
+    if Kind.PUT in present and np.any((history.kind == Kind.WRITE) & ~is_in_cas):
         return history
     if Kind.APPEND in present:
         replacements = {Kind.READ: Kind.GET, Kind.WRITE: Kind.PUT} if not present & {Kind.EXPECT, Kind.ADD} else {}

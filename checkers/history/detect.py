@@ -96,8 +96,10 @@ def _open(path: Path, format: str, bytes_max: int, progress: Progress | None) ->
     if format not in FORMATS:
         raise UserError(f"unknown format {shorten_value(format)}; choose from {', '.join(FORMATS)}")
     is_store = path.is_dir()
-    path = history_in(path) if is_store else path
-    start, chunks = peek(read_chunks(path, bytes_max, progress and partial(progress, str(path))), DETECTION_BYTES)
+    if is_store:
+        path = history_in(path)
+    report_progress = partial(progress, str(path)) if progress else None
+    start, chunks = peek(read_chunks(path, bytes_max, report_progress), DETECTION_BYTES)
     if is_store and path.suffix == ".edn" and path.with_suffix(".txt").is_file():
         return OpenFile(str(path), "edn", start, chunks, partial(read_both, chunks, path, bytes_max))
     return OpenFile(str(path), format, start, chunks)
@@ -126,13 +128,14 @@ def detect_format(start: bytes, name: str, others: Sequence[bytes] = ()) -> str:
         if is_detected:
             return format
     detected = _detect_json_format(start, name) or _detect_values(text, others)
-    if detected is None and end_offsets.LINE.search(text):
+    if detected is not None:
+        return detected
+    if end_offsets.LINE.search(text):
         return "get-offsets"
-    if detected is not None or text[0] in "{[(#;":
-        return detected or "edn"
-    advice = (
-        f"give the format with --format: {', '.join(FORMATS[1:])}. Output of a consumer needs partitions and offsets"
-    )
+    if text[0] in "{[(#;":
+        return "edn"
+    choices = ", ".join(choice for choice in FORMATS if choice != AUTO)
+    advice = f"give the format with --format: {choices}. Output of a consumer needs partitions and offsets"
     if text.startswith(JEPSEN_STORE_MAGIC):
         advice = "Jepsen writes the same history as history.edn and history.txt beside it: give one of these"
     first_line = shorten_value(text.partition("\n")[0])

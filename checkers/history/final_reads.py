@@ -44,11 +44,10 @@ def final_reads(history: History) -> FinalReads | None:
     values = list[Json]()
     bad_values = list[Json]()
     sums = (0, 0)
-    for key in np.unique(history.key[finals]).tolist()[::-1]:
-        certain, possible = (
-            [amount_of(history, row) for row in adds[(history.key[adds] == key) & chosen]]
-            for chosen in (is_certain, is_possible)
-        )
+    for key in reversed(np.unique(history.key[finals]).tolist()):  # so that `sums` ends as that of the first counter
+        is_of_key = history.key[adds] == key
+        certain = [amount_of(history, row) for row in adds[is_of_key & is_certain]]
+        possible = [amount_of(history, row) for row in adds[is_of_key & is_possible]]
         low = (history.initial if isinstance(history.initial, int) else 0) + sum(certain)
         low += sum(amount for amount in possible if amount < 0)
         sums = low, low + sum(map(abs, possible))

@@ -80,6 +80,7 @@ def last_before(group: NDArray[Any], time: NDArray[Any], mark_group: NDArray[Any
     order = np.lexsort((mark_time, mark_group))
     is_first = is_group_start(mark_group[order])
     groups = mark_group[order][is_first]
+    # A group and a time are packed into one number, so that a single binary search serves all groups.
     span = int(mark_time.max()) + 1
     marks = (np.cumsum(is_first) - 1) * span + mark_time[order]
     wanted = np.searchsorted(groups, group) * span
@@ -116,7 +117,7 @@ def number_pairs(major: NDArray[Any], minor: NDArray[Any]) -> DistinctPairs:
     sorts.
     """
     if len(major) == 0:
-        return DistinctPairs(*(np.empty(0, np.int64) for _ in range(3)))
+        return DistinctPairs(np.empty(0, np.int64), np.empty(0, np.int64), np.empty(0, np.int64))
     low = int(minor.min())
     high = int(minor.max())
     span = high - low + 1
@@ -185,14 +186,14 @@ class Findings(Sequence[Evidence]):
 
 def chain_findings(parts: Sequence[tuple[Ints, Callable[[int], Evidence]]]) -> Findings:
     """Several lists of evidence as one. Each is given by its rows and the function that makes evidence of a row."""
-    ends = np.cumsum([0, *(len(rows) for rows, _ in parts)])
+    bounds = np.cumsum([0, *(len(rows) for rows, _ in parts)])
 
     def show(number: int) -> Evidence:
-        part = int(np.searchsorted(ends, number, "right")) - 1
+        part = int(np.searchsorted(bounds, number, "right")) - 1
         rows, show_row = parts[part]
-        return show_row(int(rows[number - ends[part]]))
+        return show_row(int(rows[number - bounds[part]]))
 
-    return Findings(np.arange(ends[-1]), show)
+    return Findings(np.arange(bounds[-1]), show)
 
 
 def descending_order(amount: NDArray[Any]) -> Ints:

@@ -71,7 +71,8 @@ def label(history: History, invoke: int) -> str:
     completion = int(history.partner[invoke]) if invoked else invoke
     ending = STILL_OPEN if completion == NONE else ENDINGS[EventType(history.type[completion])]
     if RAW_VALUE in history.fields.get(invoke, ()):
-        return _format_call(history, invoke, NONE if ending or not invoked else completion) + ending
+        has_result = invoked and ending == ENDINGS[EventType.OK]
+        return _format_call(history, invoke, completion if has_result else NONE) + ending
     event = completion if completion != NONE and len(history.rows_of(completion)) else invoke
     completed = event == completion and history.type[event] == EventType.OK
     parts = [_format_part(history, rows, completed=completed) for rows in _group_rows(history, event)]
@@ -123,8 +124,8 @@ def _takes_one_column(character: str) -> bool:
         return character.isprintable()
     return (
         character.isprintable()
-        and unicodedata.east_asian_width(character) not in "WF"
-        and unicodedata.category(character)[0] != "M"
+        and unicodedata.east_asian_width(character) not in "WF"  # wide or fullwidth
+        and unicodedata.category(character)[0] != "M"  # a combining mark
     )
 
 
@@ -133,8 +134,8 @@ def _group_rows(history: History, event: int) -> list[list[int]]:
     parts: list[list[int]] = []
     for row in history.rows_of(event):
         kind = Kind(history.kind[row])
-        before = Kind(history.kind[parts[-1][0]]) if parts else None
-        if before is not None and (before == _CONTINUES.get(kind) or (kind in _LISTS and before == kind)):
+        part_kind = Kind(history.kind[parts[-1][0]]) if parts else None
+        if part_kind is not None and (part_kind == _CONTINUES.get(kind) or (kind in _LISTS and part_kind == kind)):
             parts[-1].append(row)
         else:
             parts.append([row])

@@ -26,9 +26,13 @@ def find_id(field: str, value: Json, key: Json = None, headers: Mapping[str, Jso
     """The id of a message; None if it has none."""
     if field in (KEY, OFFSET):
         return key if field == KEY else None
-    where, _, name = field.partition(":") if field.startswith(("value:", "header:")) else ("", "", field)
-    identifier = None if where == "header" else _look_up(value, name)
-    return (headers or {}).get(name) if identifier is None and where != "value" else identifier
+    headers = headers or {}
+    if field.startswith("value:"):
+        return _look_up(value, field.removeprefix("value:"))
+    if field.startswith("header:"):
+        return headers.get(field.removeprefix("header:"))
+    identifier = _look_up(value, field)
+    return headers.get(field) if identifier is None else identifier
 
 
 def _look_up(value: Any, name: str) -> Json:
@@ -65,6 +69,7 @@ def identify_by_field(history: History, settings: Settings) -> History:
     value = history.value.copy()
     values = history.values.copy()
     if settings.id == OFFSET:
+        # The remainder keeps a huge offset from being taken for the code of an interned value.
         value[rows] = np.where(history.offset[rows] == NIL, history.value[rows], history.offset[rows] % INTERNED)
         return replace(history, value=value, values=values, payloads=history.value)
     codes, number = np.unique(history.value[rows], return_inverse=True)

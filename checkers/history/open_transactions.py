@@ -53,6 +53,6 @@ class OpenTransaction:
             self.last_broker_ms = time_ms
 
     def finding(self) -> tuple[str, str]:
-        """See `classify`."""
+        """Whether the transaction is OPEN, HANGING or UNDECIDED, and a text that says why."""
         proved_ms = 0 if self.is_before_gap else self.last_broker_ms - self.first_broker_ms
         return classify(self.producer, self.epoch, proved_ms, self.latest_ms - self.begun_ms, TIMEOUT_MS)

@@ -32,7 +32,7 @@ def rows_at_outcomes(history: History, kinds: Sequence[Kind]) -> tuple[Ints, NDA
     owner = history.event[rows]
     partner = history.partner[owner]
     invoked = (history.type[owner] == EventType.INVOKE) & (partner != NONE)
-    has_rows = np.zeros(len(history) + 1, bool)
+    has_rows = np.zeros(len(history) + 1, bool)  # a partner of NONE (-1) selects the extra entry
     has_rows[owner[~invoked]] = True
     kept = ~invoked | ~has_rows[partner]
     rows = rows[kept]

@@ -47,12 +47,13 @@ def names_in(history: History) -> frozenset[str]:
 def families_of(names: Mapping[int, Collection[str]], settings: Settings) -> list[Family]:
     """The families of files with these names. A pipeline relates its topics. A file without any joins another."""
     any_names = next(filter(None, names.values()), ("",))
-    pipelines = (Family(frozenset(), frozenset(parse_pipeline(text)[:2])) for text in settings.pipelines)
+    singles = [Family(frozenset([file]), frozenset(file_names or any_names)) for file, file_names in names.items()]
+    pipelines = [
+        Family(files=frozenset(), names=frozenset((source, output)))
+        for source, output, _ in map(parse_pipeline, settings.pipelines)
+    ]
     families: list[Family] = []
-    for new in (
-        *(Family(frozenset([file]), frozenset(file_names or any_names)) for file, file_names in names.items()),
-        *pipelines,
-    ):
+    for new in (*singles, *pipelines):
         related = [family for family in families if family.names & new.names]
         joined = Family(
             new.files.union(*(relation.files for relation in related)),
@@ -64,13 +65,17 @@ def families_of(names: Mapping[int, Collection[str]], settings: Settings) -> lis
 
 def settings_for(settings: Settings, foreign: Collection[str]) -> Settings:
     """The settings without those that name the topics of other families. A name that no file has stays."""
-    pipelines = tuple(text for text in settings.pipelines if parse_pipeline(text)[0] not in foreign)
+    pipelines = []
+    for pipeline in settings.pipelines:
+        source, _, _ = parse_pipeline(pipeline)
+        if source not in foreign:
+            pipelines.append(pipeline)
     return replace(
         settings,
         compacted=tuple(name for name in settings.compacted if name not in foreign),
         retention=tuple(text for text in settings.retention if text.partition("=")[0] not in foreign),
         recreated=tuple(name for name in settings.recreated if name not in foreign),
-        pipelines=pipelines,
+        pipelines=tuple(pipelines),
         promise=Settings().promise if settings.pipelines and not pipelines else settings.promise,
     )
 
@@ -81,9 +86,10 @@ def join_anomalies(parts: Sequence[CheckResult]) -> tuple[dict[str, Sequence[Evi
     allowed = dict[str, str]()
     for name in dict.fromkeys(name for part in parts for name in part.anomalies):
         affected = [part for part in parts if name in part.anomalies]
+        # If some parts forbid an anomaly, only their evidence is kept.
         chosen = [result for result in affected if name not in result.allowed] or affected
         anomalies[name] = chain_findings(
-            [(np.arange(len(part.anomalies[name])), _Labelled(part, name)) for part in chosen]
+            [(np.arange(len(part.anomalies[name])), _EvidenceWithFile(part, name)) for part in chosen]
         )
         if name in chosen[0].allowed:
             allowed[name] = chosen[0].allowed[name]
@@ -91,8 +97,8 @@ def join_anomalies(parts: Sequence[CheckResult]) -> tuple[dict[str, Sequence[Evi
 
 
 @dataclass(frozen=True, slots=True)
-class _Labelled:
-    """Gives the evidence of a result. That of one history names events by their indexes, so it gets its file."""
+class _EvidenceWithFile:
+    """Gives the evidence of a result. Evidence from one history has only indexes, so the file's name is added."""
 
     result: CheckResult
     name: str
@@ -118,7 +124,7 @@ def join_results(parts: Sequence[CheckResult]) -> CheckResult:
         settings=replace(parts[0].settings, partial=any(part.settings.partial for part in parts)),
         anomalies=anomalies,
         allowed=allowed,
-        linearizability=Linearizability("unknown", LOG, 0, ()),
+        linearizability=Linearizability("unknown", LOG, operations=0, partitions=()),
         others=tuple(linearizability for part in parts for linearizability in part.linearizabilities),
         only_ends_are_stale=bool(not_linear) and all(result.only_ends_are_stale for result in not_linear),
         shortened_logs=sum(part.shortened_logs for part in parts),

@@ -78,10 +78,10 @@ class Mention:
 def _mention(history: History, row: int, periods: list[tuple[int, int]]) -> Mention:
     begin, end = span_of(history, int(history.event[row]))
     kind = int(history.kind[row])
-    passed = sum(last < begin for _, last in periods)
-    reached = sum(first < end for first, _ in periods)
+    deletions_ended = sum(last < begin for _, last in periods)
+    deletions_begun = sum(first < end for first, _ in periods)
     outcome = EventType.INFO if end == len(history) else int(history.type[end])
-    lifetime = passed if passed == reached or kind in (Kind.ASSIGN, Kind.SUBSCRIBE) else None
+    lifetime = deletions_ended if deletions_ended == deletions_begun or kind in (Kind.ASSIGN, Kind.SUBSCRIBE) else None
     return Mention(row, kind, (int(history.value[row]), int(history.offset[row])), begin, end, outcome, lifetime)
 
 
@@ -92,11 +92,12 @@ def _lifetimes(history: History, mentions: list[Mention]) -> Iterator[tuple[int,
         if mention.kind == Kind.SEND and mention.content[OFFSET] != NIL:
             sent.setdefault(mention.content, []).append(mention)
     placed = {send.begin for sends in sent.values() for send in sends}
-    loose = [mention for mention in mentions if mention.kind == Kind.SEND and mention.begin not in placed]
-    matched = dict(_match_records(history, mentions, sent, {mention.content[VALUE] for mention in loose}))
+    unplaced = [mention for mention in mentions if mention.kind == Kind.SEND and mention.begin not in placed]
+    matched = dict(_match_records(history, mentions, sent, {mention.content[VALUE] for mention in unplaced}))
     unmatched = [mention for mention in mentions if mention.kind == Kind.RECORD and mention.row not in matched]
-    unsure = _unsure(loose, unmatched, VALUE)
-    commits, fetches = ([mention for mention in mentions if mention.kind == kind] for kind in (Kind.COMMIT, Kind.FETCH))
+    unsure = _unsure(unplaced, unmatched, VALUE)
+    commits = [mention for mention in mentions if mention.kind == Kind.COMMIT]
+    fetches = [mention for mention in mentions if mention.kind == Kind.FETCH]
     unsure |= _unsure(commits, fetches, OFFSET)
     return (
         (mention.row, None if mention.row in unsure else matched.get(mention.row, mention.lifetime))
@@ -105,13 +106,13 @@ def _lifetimes(history: History, mentions: list[Mention]) -> Iterator[tuple[int,
 
 
 def _match_records(
-    history: History, mentions: list[Mention], sent: Mapping[tuple[int, int], list[Mention]], loose_values: set[int]
+    history: History, mentions: list[Mention], sent: Mapping[tuple[int, int], list[Mention]], unplaced_values: set[int]
 ) -> Iterator[tuple[int, int | None]]:
     """Yield the records that have the offset and the value of a send, each with its lifetime.
 
     A record is older than its poll only if the consumer had not got that far, and no other send can have written it.
     """
-    positions: dict[int, tuple[int, int]] = {}
+    positions: dict[int, tuple[int, int]] = {}  # by process: the lifetime and the offset of its last record
     for mention in mentions:
         if mention.kind != Kind.RECORD:
             continue
@@ -120,17 +121,20 @@ def _match_records(
         lifetimes = {send.lifetime for send in sent.get(mention.content, ()) if send.begin < mention.end}
         position = positions.get(process, (0, NONE))
         lifetime = mention.lifetime
-        ahead = [lifetime for lifetime in lifetimes if lifetime is not None and (lifetime, offset) > position]
+        ahead = [sent_in for sent_in in lifetimes if sent_in is not None and (sent_in, offset) > position]
         if lifetime is not None and lifetime in lifetimes:
             yield mention.row, lifetime
         elif ahead or None in lifetimes:
-            lifetime = ahead[0] if len(lifetimes) == len(ahead) == 1 and value not in loose_values else None
+            lifetime = ahead[0] if len(lifetimes) == len(ahead) == 1 and value not in unplaced_values else None
             yield mention.row, lifetime
         positions[process] = position if lifetime is None else (lifetime, offset)
 
 
 def _unsure(writes: list[Mention], reads: list[Mention], part: int) -> set[int]:
-    """The rows of writes that may have crossed a deletion, and of their reads. `part` of their contents shows which."""
+    """The rows of writes that may have crossed a deletion, and of their reads.
+
+    A read belongs to a write if their contents agree in `part`, which is VALUE or OFFSET.
+    """
     seen_in: dict[int, set[int | None]] = {}
     for read in reads:
         seen_in.setdefault(read.content[part], set()).add(read.lifetime)

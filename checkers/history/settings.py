@@ -38,7 +38,7 @@ class Settings:
     pipelines: tuple[str, ...] = ()
     """Pairs of topics as IN:OUT or IN:OUT:GROUP; see `checkers.history.accounting.pipelines`."""
     promise: str = "at-least-once"
-    """How often the pipelines must write the output of an input: this, or "exactly-once"."""
+    """How often the pipelines must write the output of an input: "at-least-once" or "exactly-once"."""
 
 
 def parse_pipeline(text: str) -> tuple[str, str, str | None]:

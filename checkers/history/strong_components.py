@@ -13,4 +13,5 @@ def strong_components(size: int, source: Ints, target: Ints) -> Ints:
     from scipy.sparse.csgraph import connected_components  # noqa: PLC0415
 
     matrix = coo_array((np.ones(len(source), bool), (source, target)), shape=(size, size)).tocsr()
-    return np.asarray(connected_components(matrix, directed=True, connection="strong")[1], np.int64)
+    _, component = connected_components(matrix, directed=True, connection="strong")
+    return np.asarray(component, np.int64)

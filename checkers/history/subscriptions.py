@@ -48,14 +48,18 @@ def is_subscribed(history: History, event: NDArray[Any], key: NDArray[Any], *, p
     if len(rows) == 0 or len(event) == 0:
         return np.where(choice == NONE, partial, np.False_)
     names = history.keys.names
-    size = len(history.keys.names) + 1
-    same = np.array([size - 1 if isinstance(name, int) else history.keys.find(name) for name in names], np.int64)
+    any_integer = len(names)  # one further code, which all integer keys share
+    size = any_integer + 1
+    partition = np.array(
+        [any_integer if isinstance(name, int) else history.keys.find(name) for name in names], np.int64
+    )
     topic = np.array([history.keys.find(topic_of(name)) for name in names], np.int64)
-    topic = np.where(topic == NONE, same, topic)
-    named = same[history.key[rows]]
-    pairs = history.event[rows].astype(np.int64) * size + named
-    is_named = np.isin(choice * size + same[key], pairs) | np.isin(choice * size + topic[key], pairs)
-    return np.where(choice == NONE, (np.isin(same, named) | np.isin(topic, named))[key] | partial, is_named)
+    topic = np.where(topic == NONE, partition, topic)
+    named = partition[history.key[rows]]
+    pairs = history.event[rows].astype(np.int64) * size + named  # a subscription and a name in it, as one number
+    is_named = np.isin(choice * size + partition[key], pairs) | np.isin(choice * size + topic[key], pairs)
+    is_named_by_anyone = (np.isin(partition, named) | np.isin(topic, named))[key]
+    return np.where(choice == NONE, is_named_by_anyone | partial, is_named)
 
 
 def rebalanced_keys(fields: Mapping[str, Json]) -> list[Json]:

@@ -30,8 +30,8 @@ def span_of(history: History, event: int) -> tuple[int, int]:
     """The first and the last event of an operation. One that is still open ends with the history."""
     partner = int(history.partner[event])
     if history.type[event] == EventType.INVOKE:
-        return event, len(history) if partner == NONE else partner
-    return event if partner == NONE else partner, event
+        return event, (len(history) if partner == NONE else partner)
+    return (event if partner == NONE else partner), event
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,8 +58,9 @@ def topic_operations(history: History) -> list[TopicOperation]:
         if event != begin or outcome == EventType.FAIL:
             continue
         function = history.function_name(event)
-        events = sorted({begin, end if end < len(history) else begin})
-        rows = [row for event in events for row in history.rows_of(event)]
+        rows = list(history.rows_of(begin))
+        if begin < end < len(history):
+            rows += history.rows_of(end)
         if function in (LOG_START, DELETE_RECORDS):
             topics = []
             offsets = {int(history.key[row]): int(history.offset[row]) for row in rows if history.offset[row] >= 0}
@@ -117,6 +118,8 @@ def log_starts(history: History) -> Iterator[tuple[int, int, int]]:
     observed: dict[int, int] = {}
     for operation in topic_operations(history):
         for key, offset in operation.offsets.items():
-            yield key, offset, operation.begin if operation.function == DELETE_RECORDS else observed.get(key, 0)
+            # What an observation finds removed may have gone at any time since the previous observation.
+            since = operation.begin if operation.function == DELETE_RECORDS else observed.get(key, 0)
+            yield key, offset, since
             if operation.function == LOG_START:
                 observed[key] = operation.begin

@@ -25,10 +25,13 @@ def without_the_past(history: History, is_foreign_key: Bools, *, has_all_commits
     sends = np.flatnonzero((kind == Kind.SEND) & is_ok & (history.offset != NIL))
     both = np.append(records, sends)
     slot = number_pairs(history.key[both], np.maximum(history.offset[both], NONE)).number
-    kind[records[~np.isin(slot[: len(records)], slot[len(records) :])]] = Kind.OBSERVE
+    record_slot, send_slot = np.split(slot, [len(records)])
+    kind[records[~np.isin(record_slot, send_slot)]] = Kind.OBSERVE
+    if has_all_commits:
+        return replace(history, kind=kind)
     first_commit: dict[tuple[str | None, int], int] = {}
     committed: set[tuple[str | None, int, int]] = set()
-    for row in np.flatnonzero(((kind == Kind.COMMIT) | (kind == Kind.FETCH)) & (not has_all_commits)).tolist():
+    for row in np.flatnonzero((kind == Kind.COMMIT) | (kind == Kind.FETCH)).tolist():
         event = int(history.event[row])
         register = (string_field(history, event, "group"), int(history.key[row]))
         if kind[row] == Kind.COMMIT:

@@ -45,6 +45,7 @@ OTHERS = {
 ON_REQUEST = {OFFSET_JUMP: "jumps", OFFSET_REWIND: "rewinds", REPEATED_PAYLOAD: "repeated_payloads"}
 """The findings that count only if the rule names them, with their attributes of an account."""
 RANKS = tuple(SEVERITIES)
+"""The severities, the worst first."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,7 +104,7 @@ class Assessment:
         return self.conclusion.verdict
 
     def scope(self, result: CheckResult) -> Scope:
-        """The whole account, with what the options allow."""
+        """All that was and was not examined: the scope of the result, and the gaps under this rule."""
         return result.scope + Scope((), self.conclusion.scope.gaps)
 
 
@@ -118,21 +119,21 @@ def apply_failure_rule(result: CheckResult, rule: FailureRule) -> Assessment:
     return Assessment(rule, Conclusion(scope, bool(failures)), failures, tolerated)
 
 
-def _findings(outcome: CheckResult, rule: FailureRule) -> Iterator[HistoryFinding]:
+def _findings(result: CheckResult, rule: FailureRule) -> Iterator[HistoryFinding]:
     """Yield all that is wrong. An anomaly that the settings allow is wrong only if the rule names it."""
-    for name, evidence in outcome.anomalies.items():
-        if name not in outcome.allowed or name in rule.names:
+    for name, evidence in result.anomalies.items():
+        if name not in result.allowed or name in rule.names:
             yield HistoryFinding(name, SEVERITY_OF[name], len(evidence), EXPLANATIONS[name])
-    for result in outcome.linearizabilities:
-        if result.verdict == "violated":
-            if result.model == LOG and outcome.shortened_logs:
-                yield HistoryFinding(SHORTENED_LOG, "loss", outcome.shortened_logs, OTHERS[SHORTENED_LOG])
-                if outcome.only_ends_are_stale:
+    for linearizability in result.linearizabilities:
+        if linearizability.verdict == "violated":
+            if linearizability.model == LOG and result.shortened_logs:
+                yield HistoryFinding(SHORTENED_LOG, "loss", result.shortened_logs, OTHERS[SHORTENED_LOG])
+                if result.only_ends_are_stale:
                     continue
-            name, severity = _classify(outcome, result.model)
-            objects = sum(partition.verdict == "violated" for partition in result.partitions)
+            name, severity = _classify(result, linearizability.model)
+            objects = sum(partition.verdict == "violated" for partition in linearizability.partitions)
             yield HistoryFinding(name, severity, max(objects, 1), OTHERS[name])
-    yield from _other_findings(outcome, rule)
+    yield from _other_findings(result, rule)
 
 
 def _other_findings(result: CheckResult, rule: FailureRule) -> Iterator[HistoryFinding]:

@@ -72,11 +72,12 @@ def _recorded_faults(history: History) -> list[Fault]:
     heals = _events(history, HEAL)
     begins = _events(history, FAULT_BEGINS)
     faults = list[Fault]()
-    before = NONE
+    previous_fault = NONE
     for event in _events(history, FAULT):
-        begin = next((begin for begin in begins if before < begin < event), event)
-        faults.append(Fault(_text(history, event), begin, next((heal for heal in heals if heal > event), None)))
-        before = event
+        begin = next((begin for begin in begins if previous_fault < begin < event), event)
+        end = next((heal for heal in heals if heal > event), None)
+        faults.append(Fault(_text(history, event), begin, end))
+        previous_fault = event
     return faults
 
 
@@ -97,12 +98,14 @@ def _nemesis_faults(history: History) -> list[Fault]:
     previous_name = ""
     for event in events:
         name = history.function_name(event)
+        if name == previous_name:  # the second report of an action
+            continue
         action, _, target = name.partition("_")
         start_action = next((start_action for start_action, end in ENDED_BY.items() if end == action), None)
-        if name != previous_name and start_action is not None and (start_action, target) in open_faults:
+        if start_action is not None and (start_action, target) in open_faults:
             number = open_faults.pop((start_action, target))
             faults[number] = replace(faults[number], end=event)
-        elif name != previous_name and action in ENDED_BY and (action, target) not in open_faults:
+        elif action in ENDED_BY and (action, target) not in open_faults:
             open_faults[action, target] = len(faults)
             faults.append(Fault(name.replace("_", " "), event))
         previous_name = name

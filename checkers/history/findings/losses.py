@@ -71,7 +71,7 @@ def losses_of(account: Account, history: History | None = None) -> Losses | None
 
     The groups and the example need the history from which the account was made.
     """
-    if not account.acknowledged or not (history is None or account.fates.ledger.has_polls):
+    if not account.acknowledged or (history is not None and not account.fates.ledger.has_polls):
         return None
     is_reported = history is not None and account.gone > 0
     return Losses(
@@ -123,20 +123,20 @@ def _example(fates: Fates) -> LostMessage | None:
     if not is_shown[chosen]:
         return None
     message = int(gone[chosen])
-    other = int(successor[chosen]) if is_replaced[chosen] else None
+    replacement = int(successor[chosen]) if is_replaced[chosen] else None
 
     def first_poll(message: int) -> int | None:
         return int(ledger.deliveries.place[fates.reader[message]]) if fates.is_read[message] else None
 
-    writer = NONE if other is None else fates.writer[other]
+    writer = NONE if replacement is None else fates.writer[replacement]
     return LostMessage(
         key=ledger.logs[messages.log[message]].name,
         value=value_of(fates, message),
         offset=int(messages.offset[message]),
         acknowledged=int(acknowledged_at[chosen]),
         polled=first_poll(message),
-        successor=None if other is None else value_of(fates, other),
+        successor=None if replacement is None else value_of(fates, replacement),
         successor_sent=None if writer == NONE else int(ledger.sends.place[writer]),
-        successor_polled=None if other is None else first_poll(other),
+        successor_polled=None if replacement is None else first_poll(replacement),
         later_polled=int(ledger.deliveries.place[fates.reader[later[chosen]]]),
     )
