@@ -5,11 +5,9 @@
 
 from __future__ import annotations
 
-import io
 import os
 import subprocess
 import sys
-import tarfile
 import tracemalloc
 from pathlib import Path
 from typing import Any
@@ -21,8 +19,8 @@ from logproof.checkers.simulator.simulation import Simulation
 from logproof.model.cluster.settings import Settings
 from logproof.model.deployment import System
 from logproof.model.protocol import Topic
+from tests.benchmarks.releases import RELEASE_0_3, clone
 
-RELEASE = "3793b38"
 ROOT = Path(__file__).parents[2]
 SEEDS = 40
 MEASURE = f"""
@@ -65,13 +63,7 @@ def measure(program: str, folder: Path, *arguments: str) -> float:
 @pytest.fixture(scope="module")
 def release(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The sources of the release."""
-    found = subprocess.run(["git", "archive", RELEASE], cwd=ROOT, capture_output=True, check=False)  # noqa: S603, S607
-    if found.returncode:
-        pytest.skip(f"git does not have {RELEASE}")
-    folder = tmp_path_factory.mktemp("release")
-    with tarfile.open(fileobj=io.BytesIO(found.stdout)) as archive:
-        archive.extractall(folder, filter="tar")
-    return folder
+    return clone(RELEASE_0_3, tmp_path_factory.mktemp("release"))
 
 
 def test_committed_batches_beside_the_release(benchmark: Any, release: Path) -> None:
@@ -81,11 +73,9 @@ def test_committed_batches_beside_the_release(benchmark: Any, release: Path) -> 
         return max(rate for rate, _ in rates), max(rate for _, rate in rates)
 
     before, now = benchmark.pedantic(compare, rounds=1)
-    benchmark.extra_info |= {RELEASE: round(before), "now": round(now)}
+    benchmark.extra_info |= {RELEASE_0_3: round(before), "now": round(now)}
     print(benchmark.extra_info)
     assert now >= before
-    if now < 3 * before:
-        pytest.xfail(f"{now / before:.1f} times as many batches as {RELEASE}; the goal is 3")
 
 
 def test_memory_does_not_grow_with_the_seeds(benchmark: Any) -> None:

@@ -1,0 +1,44 @@
+"""`logproof verify`, `pytest` and `.ci/run` of the last commit, beside those of release 0.4.
+
+    pytest -o addopts= --benchmark-only -s tests/benchmarks/test_main_commands.py
+
+Each runs in a fresh clone with an environment of its own and an empty cache. All of it takes 45 minutes.
+"""
+
+import os
+import subprocess
+import venv
+
+import pytest
+
+from logproof.checkers.host.clock import now
+from tests.benchmarks.releases import RELEASE_0_4, clone
+
+COMMANDS = {
+    "quick": ("pip install .", "logproof verify --quick"),
+    "verify": ("pip install .", "logproof verify"),
+    "tests": ("pip install -e .[test]", "pytest"),
+    "ci": ("true", "bash .ci/run"),
+}
+"""The set-up, which does not count, and the command."""
+
+
+def seconds_of(name, commit, folder):
+    tree = clone(commit, folder / "tree")
+    venv.create(folder / "venv", with_pip=True)
+    environment = {key: value for key, value in os.environ.items() if not key.startswith(("PYTHON", "PYTEST"))}
+    environment["PATH"] = f"{folder / 'venv' / 'bin'}{os.pathsep}{os.environ['PATH']}"
+    environment["LOGPROOF_CACHE"] = str(folder / "cache")
+    set_up, command = COMMANDS[name]
+    subprocess.run(set_up.split(), cwd=tree, env=environment, check=True, capture_output=True)  # noqa: S603
+    started = now()
+    subprocess.run(command.split(), cwd=tree, env=environment, check=True)  # noqa: S603
+    return now() - started
+
+
+@pytest.mark.parametrize("name", COMMANDS)
+def test_beside_the_release(benchmark, tmp_path, name):
+    seconds = benchmark.pedantic(seconds_of, (name, "HEAD", tmp_path / "now"))
+    release_seconds = seconds_of(name, RELEASE_0_4, tmp_path / "release")
+    benchmark.extra_info |= {"now": seconds, RELEASE_0_4: release_seconds}
+    print(f"\n{name}: {seconds:.0f} s, {RELEASE_0_4}: {release_seconds:.0f} s, ratio {seconds / release_seconds:.2f}")
