@@ -54,7 +54,9 @@ def problem_of(proved: ProofResult) -> str | None:
         return f"{proved.verdict}: {proved.detail}"
     if proved.obligations == 0:
         return "proved, but nothing was asked"
-    silent = [control.broken for control in proved.controls if not control.failed]
-    if silent or not proved.controls:
-        return f"proved, but so it is with {', '.join(silent) or 'no negative control'}"
+    if not proved.controls:
+        return "proved, but it has no negative control"
+    passed_controls = [control.broken for control in proved.controls if not control.failed]
+    if passed_controls:
+        return f"proved, but so are these negative controls: {', '.join(passed_controls)}"
     return None

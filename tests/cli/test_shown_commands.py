@@ -76,11 +76,12 @@ SHORTER = {
     r"--recipe protocols": "--recipe protocols --set members=3",
     r"^(record (?!.*--duration).*--out .*)": r"\1 --operations 100",
     r"^(verify --(start|bootstrap).*)": r"\1 --quick OFF-5",
-    r"^prove$": "prove index_search",
 }
 """These take up to minutes. CI runs the shorter form, and `-m deep` the one that is shown."""
 RUN_ELSEWHERE = {
     *(f"record cluster --recipe {name}" for name in RECIPES),  # tests/systems/workload/test_recipes.py
+    *(f"record kafka --recipe {name}" for name in RECIPES),  # tests/systems/brokers/test_apache_kafka.py
+    "prove",  # `logproof verify` has the same proofs
     "simulate rebalance --recipe protocols --set members=3",  # tests/cli/test_group_recipes.py
     "simulate bugs groups --seeds 1000",  # tests/cli/test_group_bugs.py, as a deep test
     "simulate cover",  # tests/checkers/simulator/scenarios/schedules/test_state_cover.py, as a deep test

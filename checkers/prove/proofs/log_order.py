@@ -39,8 +39,9 @@ def prove_log_order(*, deep: bool) -> ProofResult:
     proof = prove_spec(SPEC, sizes)
     broken = prove_spec(replace(SPEC, actions=(produce, commit_again)), sizes)
     control = NegativeControl(commit_again.__name__, isinstance(broken.verdict, Violated), describe(broken))
-    queries = 2 * (proof.steps + 1) + 1
-    return ProofResult(proof.verdict.verdict, queries, proof.paths, now() - started, (control,), describe(proof))
+    lengths = proof.steps + 1
+    obligations = 2 * lengths + 1  # the last state and the next step for each length, and then the induction step
+    return ProofResult(proof.verdict.verdict, obligations, proof.paths, now() - started, (control,), describe(proof))
 
 
 def prove_spec(spec: Spec, sizes: Mapping[str, int]) -> BoundedResult:

@@ -332,6 +332,7 @@ class SymbolicInstance:
     def _enabled(self, action: Callable[..., Any], state: Any, *parameters: Any) -> SymbolicBool:
         """Whether an action is enabled for some values of its other parameters. The state does not change."""
         assert self._paths is not None
+        refuse_open_domains(action, self.bounds, given=len(parameters))
         free_parameters = action_parameters(action, self.instance.bounds, self.instance.spec.name)[len(parameters) :]
         free_bindings = itertools.product(*(scalar.values for _, scalar in free_parameters))
         take_step = by_positions(action, self._copy_of)

@@ -33,23 +33,8 @@ PENDING_MAX = 1024
 """The maximum number of queued paths. An endless loop queues one in each round."""
 CONDITIONS_MAX = 4096
 """The maximum number of conditions on one path, for an endless loop that does not fork."""
-ENGINE_MODULES = tuple(
-    f"logproof.checkers.prove.symbolic.{name}"
-    for name in [
-        "arithmetic",
-        "cells",
-        "instance",
-        "merging",
-        "operators",
-        "paths",
-        "quantifiers",
-        "state",
-        "tables",
-        "terms",
-        "values",
-    ]
-)
-"""Modules whose own assertions and value errors are not faults of the code that is run."""
+ENGINE_PACKAGES = ("logproof.checkers.prove.symbolic.", "z3.")
+"""The packages whose own assertions and value errors are not faults of the code that is run."""
 REFUSALS = (SpecError, TypeError, AttributeError)
 """The errors of Python when symbolic values do not support an operation."""
 
@@ -366,8 +351,8 @@ def is_from_engine(error: BaseException) -> bool:
     trace = error.__traceback__
     while trace is not None and trace.tb_next is not None:
         trace = trace.tb_next
-    module = trace.tb_frame.f_globals.get("__name__", "") if trace is not None else ""
-    return module in ENGINE_MODULES or module.partition(".")[0] == "z3"
+    module: str = trace.tb_frame.f_globals.get("__name__", "") if trace is not None else ""
+    return module.startswith(ENGINE_PACKAGES)
 
 
 def name_of(function: Callable[..., Any]) -> str:
@@ -381,7 +366,7 @@ def place_of(error: BaseException) -> str:
     trace = error.__traceback__
     while trace is not None:
         module = trace.tb_frame.f_globals.get("__name__", "")
-        if module not in ENGINE_MODULES and module.partition(".")[0] != "z3":
+        if not module.startswith(ENGINE_PACKAGES):
             code = trace.tb_frame.f_code
             place = f"{code.co_filename}:{trace.tb_lineno}: {code.co_name}"
         trace = trace.tb_next

@@ -90,12 +90,13 @@ def refuse_open_sizes(fields: Iterable[tuple[str, FieldType[Any]]], bounds: Boun
             refuse_open_sizes([(f"{where}[]", inner.element)], bounds)
 
 
-def refuse_open_domains(predicate: Any, bounds: Bounds) -> None:
-    """Raise SpecError for a property that is declared for an unknown number of values."""
-    for name, domain in getattr(predicate, "domains", {}).items():
+def refuse_open_domains(function: Any, bounds: Bounds, given: int = 0) -> None:
+    """Raise SpecError if the values of a function's parameters can't be listed, apart from the first `given` ones."""
+    domains = list(getattr(function, "domains", {}).items())
+    for name, domain in domains[given:]:
         inner = domain.inner if isinstance(domain, Maybe) else domain
         if not isinstance(inner, Bool) and is_open(inner, bounds):
-            raise SpecError(f"{predicate.__name__}: the number of values of {name} can't depend on an unbounded bound")
+            raise SpecError(f"{function.__name__}: the number of values of {name} can't depend on an unbounded bound")
 
 
 def is_open(declared: Any, bounds: Bounds) -> bool:

@@ -18,7 +18,7 @@ from logproof.checkers.prove.symbolic import paths
 from logproof.checkers.prove.symbolic.instance import SymbolicInstance
 from logproof.checkers.prove.symbolic.values import SymbolicBool, SymbolicInt
 from logproof.checkers.results.verdict import Unknown, Violated
-from logproof.specs.language import Array, Bag, Id, Int, Predicate, Seq, SetOf, Spec, SpecError
+from logproof.specs.language import Array, Bag, Id, Int, Predicate, Seq, SetOf, Spec, SpecError, action, enabled
 from logproof.specs.language.instance import at
 from tests.checkers.prove import deceptive
 from tests.checkers.prove.agreement import agreement
@@ -51,6 +51,26 @@ def test_a_conjunct_about_an_open_bound_alone_is_asked_for() -> None:
 def test_a_domain_is_as_large_as_the_open_bound(domain: Any) -> None:
     of = spec(deceptive.Counter, deceptive.setting(domain))
     assert [("choose", "x_is_small")] == failed(of, deceptive.x_is_small, (), ("top",))
+
+
+@action(value=Int(0, TOP))
+def take_a_large_value(_s, value):
+    return value > 100
+
+
+def no_large_value(s):
+    return not enabled(take_a_large_value, s)
+
+
+def zero_is_not_large(s):
+    return not enabled(take_a_large_value, s, 0)
+
+
+def test_enabled_does_not_try_only_some_values_of_an_open_domain() -> None:
+    of = spec(deceptive.Counter, deceptive.grow, take_a_large_value)
+    assert failed(of, zero_is_not_large, (), ("top",)) == []
+    with pytest.raises(SpecError, match="take_a_large_value: the number of values of value can't depend on"):
+        failed(of, no_large_value, (), ("top",))
 
 
 def test_a_domain_begins_where_the_open_bound_says() -> None:
