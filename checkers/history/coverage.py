@@ -165,7 +165,8 @@ def unify_register_operations(history: History) -> History:
     value = history.value
     for old_kind, new_kind in replacements.items():
         kind[history.kind == old_kind] = new_kind
-    if Kind.GET in replacements:  # a store has the empty text where a register has nothing
+    if Kind.GET in replacements and history.values.find("") != NONE:
+        # A store has the empty text where a register has nothing.
         value = np.where(value == INTERNED + history.values.find(""), NIL, value)
     return replace(history, kind=kind, value=value)
 

@@ -168,6 +168,8 @@ class Fences:
 
     def find_fence(self, scopes: list[Scope], number: int) -> Fence | None:
         """The first fence in any of the scopes that covers a number, or None."""
+        if number < 0:  # Kafka's -1 for a client without a generation or an epoch, which nothing can fence
+            return None
         for scope in scopes:
             highest_fenced, event = self.of_scope.get(scope, UNFENCED)
             if highest_fenced >= number:

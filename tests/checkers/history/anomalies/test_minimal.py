@@ -572,6 +572,17 @@ MORE: dict[str, tuple[str, list[Event], list[dict[str, Any]]]] = {
             | {"writer": 2, "fenced_by": 0},
         ],
     ),
+    "clients without a generation or an epoch are no zombies": (
+        "zombie_write",
+        [
+            *whole(0, "commit", {"x": 4}, group="g", generation=-1),
+            *observe(1, "assigned", ["x"], group="g", generation=4, member="n"),
+            *observe(1, "revoked", ["x"], group="g", generation=4, member="n"),
+            *whole(0, "commit", {"x": 5}, group="g", generation=-1),
+            *call(0, "send", ("x", "b", 1), producer_id=-1, producer_epoch=-1),
+        ],
+        [],
+    ),
     "a commit of a member that was fenced": (
         "zombie_write",
         [
