@@ -80,10 +80,10 @@ SHORTER = {
 """These take up to minutes. CI runs the shorter form, and `-m deep` the one that is shown."""
 RUN_ELSEWHERE = {
     *(f"record cluster --recipe {name}" for name in RECIPES),  # tests/systems/workload/test_recipes.py
-    *(f"record kafka --recipe {name}" for name in RECIPES),  # tests/systems/brokers/test_apache_kafka.py
+    *(f"record kafka --recipe {name}" for name in RECIPES if not RECIPES[name].bug),  # test_apache_kafka.py
     "prove",  # `logproof verify` has the same proofs
     "simulate rebalance --recipe protocols --set members=3",  # tests/cli/test_group_recipes.py
-    "simulate bugs groups --seeds 1000",  # tests/cli/test_group_bugs.py, as a deep test
+    "simulate bugs groups --seeds 1000",  # tests/cli/test_group_bugs.py, with fewer seeds
     "simulate cover",  # tests/checkers/simulator/scenarios/schedules/test_state_cover.py, as a deep test
     *(it.values[0] for it in test_models_page.COMMANDS if not it.marks),
     *re.findall(r"^logproof (verify) --jobs", (ROOT / ".ci" / "run").read_text(), re.MULTILINE),

@@ -5,10 +5,8 @@ from __future__ import annotations
 import pytest
 
 from logproof.checkers.host.files.json_input import parse_json
-from logproof.checkers.simulator.bugs import KNOWN_RUNS, PROFILES, bugs_of
-from logproof.checkers.simulator.options import RunOptions
+from logproof.checkers.simulator.bugs import KNOWN_RUNS, PROFILES
 from logproof.checkers.simulator.plan import Plan
-from logproof.checkers.simulator.profiles import simulate
 from logproof.checkers.simulator.reproduce import Search
 from logproof.checkers.simulator.saved.file import known_run
 from logproof.checkers.simulator.saved.settings import read_quorum, read_system
@@ -43,15 +41,6 @@ SHOWN_BY = {
 }
 
 
-WRITTEN = {
-    "deposed_controller_refuses",
-    "retries_go_first",
-    "other_partitions_keep_sequences",
-    "observer_refuses_pre_votes",
-    "follower_out_of_range_resets",
-    "old_batch_confirmed_at_once",
-}
-"""The bugs whose runs are from written scenarios, since random runs hardly ever show them."""
 WITH_A_RUN = [name for name in PROFILES if name not in WITHOUT_A_RUN]
 
 
@@ -77,9 +66,3 @@ def test_the_same_events_are_right_without_the_bug(bug: str) -> None:
     system = (read_system if "cluster" in fields["settings"].mapping() else read_quorum)(fields["settings"])
     assert system != plan.system
     assert Search(missing=saved.missing).reproduce(Plan(system, plan.steps)) is None
-
-
-@pytest.mark.deep
-@pytest.mark.parametrize("bug", [name for name in WITH_A_RUN if name not in WRITTEN])
-def test_random_runs_find_every_known_bug(bug: str) -> None:
-    assert any(simulate(seed, RunOptions(PROFILES[bug], bugs_of(bug))).violations for seed in range(1000))
