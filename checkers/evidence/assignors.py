@@ -79,26 +79,26 @@ def try_bug(bug: AssignorBug) -> CheckOutcome:
 def try_assignor(name: str) -> CheckOutcome:
     """Give an assignor every small group."""
     entry = CATALOGUE[name]
-    for_all = {
+    main_families = {
         f"any owners of {OWNED}": every_group(OWNED),
         f"any static members of {STATIC}": groups_with_static_members(STATIC),
     }
-    of_owners = [search_families(name, OWNERSHIP, {f"any racks of {IN_RACKS}": groups_with_racks(IN_RACKS)})]
+    ownership_results = [search_families(name, OWNERSHIP, {f"any racks of {IN_RACKS}": groups_with_racks(IN_RACKS)})]
     if entry.is_sticky and entry.protocol is not Protocol.CONSUMER:  # only consumers make claims
         equal = entry.protocol is Protocol.COOPERATIVE
         claims = "any claims with equal subscriptions" if equal else "any claims"
-        for_all[f"{claims} of {CLAIMED}"] = groups_with_claims(CLAIMED, equal=equal)
+        main_families[f"{claims} of {CLAIMED}"] = groups_with_claims(CLAIMED, equal=equal)
         disputed = {f"any claims of {DISPUTED}": groups_with_claims(DISPUTED, equal=True)}
-        of_owners.append(search_families(name, (*OWNERSHIP, "ASSIGN-5 then"), disputed))
-    of_all = search_families(name, PROMISES[name], for_all)
-    results = [of_all, *of_owners]
+        ownership_results.append(search_families(name, (*OWNERSHIP, "ASSIGN-5 then"), disputed))
+    main_result = search_families(name, PROMISES[name], main_families)
+    results = [main_result, *ownership_results]
     rules = [rule for result in results for rule in result.rules.values()]
     broken = next((rule.smallest for rule in rules if rule.smallest), None)
     gap = next((rule.gap for rule in rules if rule.gap), None)
-    further_families = [family for result in of_owners for family in result.enumerated]
+    further_families = [family for result in ownership_results for family in result.enumerated]
     return CheckOutcome(
         verdict=worst(rule.verdict for rule in rules),
-        summary=f"holds for {'; '.join(of_all.enumerated)}; ownership also for {'; '.join(further_families)}",
+        summary=f"holds for {'; '.join(main_result.enumerated)}; ownership also for {'; '.join(further_families)}",
         problem=gap if broken is None else f"{broken.rule}: {broken.what} ({format_group(broken.group)})",
         figures={"groups": sum(result.rules["ends"].groups for result in results)},
     )
@@ -121,4 +121,5 @@ def search_families(
 
 def check_first_round(promise: Promise, rebalance: Rebalance) -> str:
     """A promise of the catalogue as a rule."""
-    return promise(rebalance.assign, *rebalance.rounds[0])
+    group, assignment = rebalance.rounds[0]
+    return promise(rebalance.assign, group, assignment)

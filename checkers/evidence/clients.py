@@ -42,7 +42,8 @@ def linger_is_a_ms_too_long() -> TrialResult:
     """A producer that waits for a ms more than it should."""
 
     def make(settings: ProducerSettings) -> Producer:
-        return Producer(0, replace(settings, linger_ms=settings.linger_ms + 1, delivery_timeout_ms=1 << 20))
+        ample_timeout_ms = 1 << 20  # the delivery timeout must also cover the longer linger
+        return Producer(0, replace(settings, linger_ms=settings.linger_ms + 1, delivery_timeout_ms=ample_timeout_ms))
 
     return first_problem(partial(wrong_batches, make=make), "producers")
 

@@ -125,10 +125,10 @@ def catch_bug(bug: Bug) -> CheckOutcome:
 
 def check_of_goals(goals: Sequence[Goals]) -> GuaranteeCheck:
     """The check that follows all runs of a budget, from what each of their checks has reached and missed."""
-    reached = {goal for of_check in goals for goal in of_check.reached}
+    reached = {goal for check_goals in goals for goal in check_goals.reached}
     missed: dict[str, set[str]] = {}
-    for of_check in goals:
-        missed.setdefault(of_check.fuzzer, set()).update(set(of_check.missed) - reached)
+    for check_goals in goals:
+        missed.setdefault(check_goals.fuzzer, set()).update(set(check_goals.missed) - reached)
     wanted = {name: sorted(own) for name, own in sorted(missed.items()) if own}
     run = partial(reach_goals, wanted, len(reached))
     return GuaranteeCheck("fuzz-goals", "fuzz-goals", "logproof verify", (), run, "gate", OF_CLUSTER, FAMILY)

@@ -41,7 +41,7 @@ class Recording:
     """All that are found, also those that are allowed."""
     linearizable: VerdictName
     silent_on: tuple[str, ...]
-    """Anomalies that it could not show, since nothing was recorded that they are found in."""
+    """The anomalies that the recording could not show, since it lacks the kinds of events that they need."""
 
 
 def checks() -> Iterator[GuaranteeCheck]:

@@ -125,7 +125,8 @@ def compaction_keeps_the_last_values(history: History) -> RuleResult:
         last = dict[str, tuple[Completed, Row]]()
         offsets = [row.offset for row in scan.rows if row.offset != NIL]
         kept = set[str]()
-        for send, row in sorted(sends[scan.key], key=lambda pair: pair[1].offset):
+        by_offset = sorted(sends[scan.key], key=lambda send_and_row: send_and_row[1].offset)
+        for send, row in by_offset:
             if send.begin < scan.end and "record_key" in send.fields:
                 name = str(send.fields["record_key"])
                 last[name] = send, row
@@ -145,15 +146,16 @@ def compaction_keeps_the_last_values(history: History) -> RuleResult:
 def old_leader_epochs_are_refused(history: History) -> RuleResult:
     """REP-5: once a broker has served a request of a leader epoch, it serves none of an earlier one."""
     result = RuleResult()
+    # For each partition and broker: the events at which the epoch rose, each with the new epoch.
     served = defaultdict[str, list[tuple[int, int]]](list)
     for request in completed_events(history, "request"):
         epoch = request.fields.get("leader_epoch")
         broker = request.fields.get("broker")
         if isinstance(epoch, int):
             rises = served[f"{request.key} {broker}"]
-            known = max((later for end, later in rises if end < request.begin), default=epoch)
+            known = max((risen_to for end, risen_to in rises if end < request.begin), default=epoch)
             result.require(request, f"broker {broker} serves leader epoch {epoch} after {known}", holds=epoch >= known)
-            if not rises or epoch > rises[-1][1]:
+            if all(epoch > risen_to for _, risen_to in rises):
                 rises.append((request.end, epoch))
     return result
 

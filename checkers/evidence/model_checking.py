@@ -24,7 +24,7 @@ from logproof.specs.guarantees import AREAS, GUARANTEES
 from logproof.specs.language import Expect, Spec, SpecError
 from logproof.specs.language.instance import Instance, at, variants
 
-PREFIX = re.compile(r"([A-Z]+-\d+(?:, [A-Z]+-\d+)*): ")
+GUARANTEE_IDS = re.compile(r"([A-Z]+-\d+(?:, [A-Z]+-\d+)*): ")
 PREFIXES = frozenset(name.partition("-")[0] for name in GUARANTEES) | frozenset(AREAS)
 _verdicts: dict[str, Verdict] = {}
 """What the checks of variants have found in this process."""
@@ -88,7 +88,7 @@ def evidence_of(spec: Spec) -> tuple[Evidence, ...]:
 
 def guarantees_named(spec: Spec, promise: Property) -> tuple[str, ...]:
     """The ids that a property's docstring starts with. SpecError for one that looks like a guarantee and is none."""
-    match = PREFIX.match(promise.doc)
+    match = GUARANTEE_IDS.match(promise.doc)
     ids = tuple(match[1].split(", ")) if match else ()
     ours = tuple(name for name in ids if name.partition("-")[0] in PREFIXES)
     for name in ours:

@@ -32,14 +32,14 @@ RECORDINGS: Final[tuple[tuple[Rule, str, str], ...]] = (
 
 def checks() -> Iterator[GuaranteeCheck]:
     """Two checks for each pair of histories."""
-    for rule, kept, control in RECORDINGS:
+    for rule, clean, control in RECORDINGS:
         guarantee = doc_of(rule).partition(":")[0]
-        for name in (kept, control):
+        for name in (clean, control):
             yield GuaranteeCheck(
                 name=f"history-rules_{name}",
                 group="histories",
                 command=f"logproof verify {guarantee}",
-                evidence=(Evidence(guarantee, "H", f"apache_kafka_{kept}", rule.__name__, (control,)),),
+                evidence=(Evidence(guarantee, "H", f"apache_kafka_{clean}", rule.__name__, (control,)),),
                 run=partial(check_rule, rule, name, is_control=name == control),
             )
 

@@ -30,25 +30,30 @@ ROLL = Operation.ROLL
 DELETE_ALL = Operation.DELETE_ALL
 RETENTION = Operation.RETENTION
 CRASHES = (
+    # all operations
     CrashBounds(2, medium=LARGE_SECTORS),
+    # a flush of records in a new segment
     CrashBounds(4, (APPEND, ROLL, Operation.FLUSH), LARGE_SECTORS),
+    # compaction and truncation of a part
     CrashBounds(3, (APPEND, ROLL, Operation.TRUNCATE, Operation.COMPACT), LARGE_SECTORS),
+    # retention: by size, of the whole log, and of several segments
     CrashBounds(2, (RETENTION, Operation.RESTART), LARGE_SECTORS, prepared=(APPEND, ROLL, APPEND, APPEND)),
     CrashBounds(2, (RETENTION, Operation.RESTART), LARGE_SECTORS, prepared=(APPEND, ROLL, DELETE_ALL)),
     CrashBounds(1, (RETENTION,), LARGE_SECTORS, prepared=(APPEND, ROLL, APPEND, ROLL, APPEND, APPEND)),
+    # compaction of several segments, and truncation at the gap that it leaves
     CrashBounds(
         3,
         (Operation.COMPACT, Operation.FETCH, Operation.TRUNCATE),
         LARGE_SECTORS,
         prepared=(APPEND, ROLL, APPEND, ROLL),
     ),
+    # truncation of all segments, and of fetched batches
     CrashBounds(1, (Operation.TRUNCATE_FULLY,), LARGE_SECTORS, prepared=(APPEND, ROLL)),
     CrashBounds(3, (APPEND, Operation.FETCH, Operation.TRUNCATE), LARGE_SECTORS),
+    # a second crash after the recovery
     CrashBounds(2, (APPEND,), SMALL_SECTORS, afterwards=CrashBounds(1, (APPEND, Operation.ELECT, Operation.FLUSH))),
 )
-"""All operations; a flush of records in a new segment; compaction and truncation of a part; retention by size, of all
-that there is and of several segments; compaction of several segments, and truncation at the gap that it leaves;
-truncation of them all; and a crash after a recovery. `pytest -m deep` has longer programs."""
+"""`verify --deep` has longer programs."""
 ERRORS = (
     ErrorBounds(1, Fault.ERROR, prepared=(APPEND,)),
     ErrorBounds(1, Fault.FULL, prepared=(APPEND,)),
@@ -69,7 +74,10 @@ def crashes_leave_a_prefix() -> TrialResult:
 
 def crash_programs(all_bounds: Sequence[CrashBounds]) -> TrialResult:
     """Let power fail at every point of all programs within some bounds."""
-    programs = points = outcomes = images = 0
+    programs = 0
+    points = 0
+    outcomes = 0
+    images = 0
     for bounds in all_bounds:
         result = crash_points(bounds)
         programs += result.programs
@@ -112,7 +120,7 @@ def misdirect_writes(operations: tuple[Operation, ...] = tuple(Operation), confi
     """Misdirect each write of each operation to each place."""
     result = misdirected_writes(1, BATCH_BYTES, (APPEND, APPEND, Operation.FLUSH), operations, config)
     summary = f"{result.noticed + result.intact} misdirected writes: {result.noticed} noticed, {result.intact} harmless"
-    return TrialResult(summary, "".join(result.findings[:1]))
+    return TrialResult(summary, result.findings[0] if result.findings else "")
 
 
 def log_that_does_not_stop() -> TrialResult:
@@ -128,7 +136,7 @@ def fail_disks(all_bounds: Sequence[ErrorBounds]) -> TrialResult:
     outcomes = sum(result.outcomes for result in results)
     findings = [finding for result in results for finding in result.findings]
     summary = f"{programs} programs on failing disks: {errors:,} errors, {outcomes:,} outcomes"
-    return TrialResult(summary, "".join(findings[:1]))
+    return TrialResult(summary, findings[0] if findings else "")
 
 
 @tries("LOG-5")
@@ -151,7 +159,7 @@ def cleaned_transactions_keep_to_the_spec() -> TrialResult:
 
 
 def in_step(spec: str) -> TrialResult:
-    """Walks of the implementation, one a seed."""
+    """Walks of the implementation, one for each seed."""
     result = run_walks(spec, SEEDS)
     problem = "" if result.difference is None else f"seed {result.seed}:\n{result.difference}"
     removed = f"{result.removed} removed records, {result.tombstones_removed} of them tombstones or markers"

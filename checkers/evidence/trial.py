@@ -59,6 +59,14 @@ def trial_checks(kind: Kind, subject: str, trial: Trial, *injected_bugs: Trial) 
         yield replace(check, name=f"{name}-{bug.__name__}", run=partial(run_injected_bug, bug))
 
 
+def comparison_checks(subject: str, trial: Trial, *injected_bugs: Trial) -> Iterator[GuaranteeCheck]:
+    """The checks of a trial that compares a formula with the reference cluster, and so is evidence of both kinds."""
+    for check in trial_checks("M", subject, trial, *injected_bugs):
+        (mathematical,) = check.evidence
+        simulated = replace(mathematical, kind="S")
+        yield replace(check, evidence=(mathematical, simulated))
+
+
 def run_trial(trial: Trial) -> CheckOutcome:
     """The outcome of a trial; one with a problem does not hold."""
     result = trial()

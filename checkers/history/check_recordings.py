@@ -18,7 +18,7 @@ from logproof.checkers.history.accounting.fates import Fates
 from logproof.checkers.history.accounting.from_history import ledger_of
 from logproof.checkers.history.accounting.ledger import LINE_BITS, UNKNOWN, Ledger, Log, Status, digest, text_of
 from logproof.checkers.history.accounting.ledger_builder import LedgerBuilder
-from logproof.checkers.history.accounting.ordering import OF_ORDER, Order
+from logproof.checkers.history.accounting.ordering import ORDER_ANOMALIES, Order
 from logproof.checkers.history.anomalies.allowed import allowed_in
 from logproof.checkers.history.anomalies.analysis import OtherFiles
 from logproof.checkers.history.check_history import (
@@ -279,7 +279,7 @@ def _check_ledger(order: Order, parts: Sequence[CheckResult]) -> CheckResult:
     ledger = order.fates.ledger
     account = account_for(order.fates)
     allowed = allowed_in(order)
-    of_order = {name: evidence for name, find in OF_ORDER.items() if len(evidence := find(order))}
+    of_order = {name: evidence for name, find in ORDER_ANOMALIES.items() if len(evidence := find(order))}
     not_linear = [part for part in parts if any(checked.verdict == "violated" for checked in part.linearizabilities)]
     names = [part.analysis.history.source for part in not_linear if part.analysis]
     notes = (f"{name} is not linearizable by itself. Check it alone to see why." for name in names)

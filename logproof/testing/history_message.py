@@ -10,7 +10,7 @@ from pathlib import Path
 import numpy as np
 
 from logproof.check_request import LogOptions, command_words
-from logproof.checkers.history.anomalies.catalogue import EXPLANATIONS, OF_ACCOUNTS
+from logproof.checkers.history.anomalies.catalogue import ACCOUNT_ANOMALIES, EXPLANATIONS
 from logproof.checkers.history.check_history import CheckResult
 from logproof.checkers.history.history import NONE, EventType, History, Json, Kind
 from logproof.checkers.results.printable import printable
@@ -117,7 +117,7 @@ def describe_anomalies(history: History, result: CheckResult, names: Sequence[st
         events = (lost.acknowledged, lost.polled, lost.successor_sent, poll)
         involved = {operation_at(history, int(history.index[event])) for event in events if event is not None}
     rest = {name: evidence for name, evidence in anomalies.items() if name not in reported}
-    if result.account is not None and not {*OF_ACCOUNTS, "lost_write"}.isdisjoint(rest):
+    if result.account is not None and not {*ACCOUNT_ANOMALIES, "lost_write"}.isdisjoint(rest):
         yield from map(printable, describe_account(result.account, everything=False))
     if anomalies:
         yield from map(printable, suggestions(result))

@@ -25,9 +25,9 @@ from logproof.systems.blackbox.readers import LATEST
 from logproof.systems.blackbox.rebalances import SILENCE_SECONDS
 from logproof.systems.blackbox.runner import Runner
 from logproof.systems.blackbox.sequences import (
-    OF_GROUPS,
-    OF_THE_CONTROLLER,
-    OF_TRANSACTIONS,
+    CONTROLLER_APIS,
+    GROUP_APIS,
+    TRANSACTION_APIS,
     Player,
     differences,
     recorded_sequences,
@@ -165,7 +165,7 @@ class Replay:
             if not (lines and READS.search(api)):
                 break
         self._differs |= bool(lines)
-        self._may_lag = not self._differs and (self._may_lag or bool(OF_THE_CONTROLLER.search(api)))
+        self._may_lag = not self._differs and (self._may_lag or bool(CONTROLLER_APIS.search(api)))
         return lines
 
     def _translate(self, value: Any, name: str = "") -> Any:
@@ -184,18 +184,18 @@ class Replay:
         return {"a b": f"{self.prefix}a b", f"{self.prefix}a b": "a b"}.get(value, value)
 
     def _route(self, api: str, fields: Fields) -> Route:
-        if OF_GROUPS.search(api):
+        if GROUP_APIS.search(api):
             named = (fields.get(key) for key in ("groups", "groups_names", "group_ids"))
             group = next(filter(None, named), [fields])[0]
             name = group if isinstance(group, str) else group.get("group_id")
             return "coordinator", name or f"{self.prefix}g", GROUP
-        if OF_TRANSACTIONS.search(api):
+        if TRANSACTION_APIS.search(api):
             names = [fields.get(f"{prefix}transactional_id") for prefix in ("", "v3_and_below_")]
             name = next(filter(None, names + fields.get("transactional_ids", [])), f"{self.prefix}x")
             return "coordinator", name, TRANSACTION
         if PARTITION_APIS.search(api):
             return "leader", f"{self.prefix}t", 0
-        return CONTROLLER if OF_THE_CONTROLLER.search(api) else ANY
+        return CONTROLLER if CONTROLLER_APIS.search(api) else ANY
 
     def _send_request(self, api: str, version: int, expected: set[int], fields: Fields) -> Fields:
         cluster = self.runner.cluster
@@ -248,7 +248,7 @@ class Replay:
             if "ConsumerGroupHeartbeat" in apis:
                 requests.append(("ConsumerGroupHeartbeat", identity | unset))
         init = {"transactional_id": f"{self.prefix}x", "transaction_timeout": 10_000, "producer_epoch": -1}
-        if any(map(OF_TRANSACTIONS.search, apis)):
+        if any(map(TRANSACTION_APIS.search, apis)):
             requests.append(("InitProducerId", init))
         self.client.cluster = self.runner.cluster.for_cleanup()
         with suppress(Stuck):

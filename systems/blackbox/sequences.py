@@ -23,11 +23,11 @@ from logproof.systems.kafka_client.requests import errors_in
 from logproof.systems.wire.codec import ErrorCode, Fields
 
 RECORDED = Path(__file__).with_name("apache_kafka_sequences.jsonl.zst")
-OF_GROUPS = re.compile("Group|^Heartbeat|^Offset(Commit|Fetch|Delete)|TxnOffsetCommit")
+GROUP_APIS = re.compile("Group|^Heartbeat|^Offset(Commit|Fetch|Delete)|TxnOffsetCommit")
 """Matches the APIs that a group coordinator serves."""
-OF_TRANSACTIONS = re.compile("ToTxn|EndTxn|InitProducerId|Transactions")
+TRANSACTION_APIS = re.compile("ToTxn|EndTxn|InitProducerId|Transactions")
 """Matches the APIs that a transaction coordinator serves."""
-OF_THE_CONTROLLER = re.compile("Create|DeleteTopics|AlterConfigs")
+CONTROLLER_APIS = re.compile("Create|DeleteTopics|AlterConfigs")
 """Matches the APIs that the controller serves."""
 LOCAL = {"host", "port", "cluster_id", "controller_id", "node_id", "log_dir", "total_bytes", "usable_bytes"}
 """The fields that have other values on each cluster."""

@@ -31,7 +31,7 @@ KINDS: Final[Mapping[str, Severity]] = {
     "open transaction": "note",
     "behind": "note",
 }
-OF_THE_PARTITION: Final = frozenset({"sequence repeats", "hanging transaction", "committed offset beyond the log"})
+PARTITION_DAMAGE: Final = frozenset({"sequence repeats", "hanging transaction", "committed offset beyond the log"})
 """Damage that a faithful copy has, too. It does not count against the copy."""
 SKIP_REASONS: Final[Mapping[str, tuple[str, str]]] = {
     "foreign": ("no segment, index or checkpoint", "a broker reads no records from there"),
@@ -120,4 +120,4 @@ class Findings:
     @property
     def is_faithful(self) -> bool:
         """Whether nothing speaks against the copy itself."""
-        return all(KINDS[kind] == "note" or kind in OF_THE_PARTITION for kind in self.counts)
+        return all(KINDS[kind] == "note" or kind in PARTITION_DAMAGE for kind in self.counts)

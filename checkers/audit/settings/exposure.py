@@ -147,7 +147,7 @@ CONDITIONS: Final[Mapping[str, tuple[Callable[[Usage], bool], tuple[str, ...]]]]
     "tiered storage": (lambda usage: usage.has_setting("remote.storage.enable"), ("orphaned-remote-data",)),
 }  # fmt: skip
 """For each feature, whether it is in use, and the findings that need it."""
-OF_CLIENTS: Final = (
+CLIENT_FEATURES: Final = (
     "librdkafka's idempotent producer",
     "transactions of aiokafka",
     "transactions of kafka-python",
@@ -166,5 +166,5 @@ def findings_for(cluster: ClusterFacts, clients: Sequence[Client]) -> dict[str, 
     return {
         feature: names
         for feature, (is_used, names) in CONDITIONS.items()
-        if is_used(usage) and (cluster.is_kafka or feature in OF_CLIENTS)
+        if is_used(usage) and (cluster.is_kafka or feature in CLIENT_FEATURES)
     }

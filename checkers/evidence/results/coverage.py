@@ -61,8 +61,8 @@ def coverage(
     return tuple(
         Coverage(
             GUARANTEES[name],
-            tuple(one for one in pieces if one not in refuted),
-            {one: refuted[one] for one in pieces if one in refuted},
+            tuple(piece for piece in pieces if piece not in refuted),
+            {piece: refuted[piece] for piece in pieces if piece in refuted},
             tuple(sorted({omitted.kind for omitted in left_out if omitted.guarantee == name})),
         )
         for name, pieces in by_guarantee.items()

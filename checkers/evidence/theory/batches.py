@@ -38,7 +38,7 @@ GAIN_MIN: Final = 1.1
 def mean_batch(settings: ProducerSettings, seed: int) -> float:
     """Records per batch of the reference producer, when records arrive at random and every request gets a response."""
     producer = Producer(0, settings)
-    chance = np.random.default_rng(seed)
+    generator = np.random.default_rng(seed)
     producer.update_leader(0, Leader(0, 0))
     now = 0
     batches = 0
@@ -51,7 +51,7 @@ def mean_batch(settings: ProducerSettings, seed: int) -> float:
             records += request.batch.header.record_count
             producer.handle_response(request.number, Produced(Error.NONE, 0), now, 0)
 
-    for ticket, gap in enumerate(chance.exponential(GAP_MS, RECORDS).tolist()):
+    for ticket, gap in enumerate(generator.exponential(GAP_MS, RECORDS).tolist()):
         arrival = now + round(gap)
         while (due := producer.next_poll_ms(now)) <= arrival:
             now = due
@@ -103,10 +103,11 @@ def compare_compression(size_with: Callable[[dict[int, int], int], float]) -> Tr
     sizes = dict[tuple[str, Compression], dict[int, int]]()
     for row in measured_sizes():
         sizes.setdefault((row.payload, row.compression), {})[row.records] = row.batch_bytes
-    few = BATCH_SIZES[1]
-    many = BATCH_SIZES[-1]
+    counts = [count for count in BATCH_SIZES if count > 1]  # only the control needs batches of one record
+    few = min(counts)
+    many = max(counts)
     for (payload, codec), measured in sizes.items():
-        batch_bytes = {count: size_with(measured, count) for count in BATCH_SIZES[1:]}
+        batch_bytes = {count: size_with(measured, count) for count in counts}
         per_record = (batch_bytes[many] - batch_bytes[few]) / (many - few)
         for count, size in batch_bytes.items():
             line = batch_bytes[few] + per_record * (count - few)
@@ -114,7 +115,7 @@ def compare_compression(size_with: Callable[[dict[int, int], int], float]) -> Tr
                 return TrialResult(
                     "", f"{payload}, {codec.name}: {count} records take {size:.0f} bytes, not {line:.0f}"
                 )
-        gain = batch_bytes[few] / few / (batch_bytes[many] / many)
+        gain = (batch_bytes[few] / few) / (batch_bytes[many] / many)
         if codec is not Compression.NONE and payload != "random" and gain < GAIN_MIN:
             return TrialResult("", f"{payload}, {codec.name}: records take {gain:.2f} times less in large batches")
     return TrialResult(f"{len(sizes)} kinds of batches of {few} to {many:,} records, within {TOLERANCE:.0%}")

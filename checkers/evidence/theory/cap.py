@@ -29,14 +29,17 @@ Responses = tuple[tuple[Operation, int | None], ...]
 
 
 def every_protocol(messages: int) -> Iterator[Replicas[int]]:
-    """All protocols whose replicas have two states. Both use the same tables. Without messages, none is listened to."""
+    """All protocols whose replicas have two states. Both use the same tables. Only messages need `hear`."""
     pairs = len(STATES) * len(STATES)
     hearing = list(product(STATES, repeat=pairs)) if messages else [KEEP_STATE]
-    tables = product(product(STATES, repeat=pairs), product(STATES, repeat=2), hearing, product(VALUES, repeat=2))
-    for write, read, hear, respond in tables:
-        for second in STATES:
+    writing = product(STATES, repeat=len(STATES) * len(VALUES))
+    reading = product(STATES, repeat=len(STATES))
+    responding = product(VALUES, repeat=len(STATES))
+    for write, read, hear, respond in product(writing, reading, hearing, responding):
+        for second_state in STATES:
+            initial_states = (0, second_state)
             yield Replicas(
-                (0, second), partial(look_up, write), read.__getitem__, partial(look_up, hear), respond.__getitem__
+                initial_states, partial(look_up, write), read.__getitem__, partial(look_up, hear), respond.__getitem__
             )
 
 

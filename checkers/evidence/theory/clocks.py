@@ -41,11 +41,12 @@ class RunSoFar:
         previous = self.latest.get(event.process)
         direct = {position for position in (previous, event.received_from) if position is not None}
         vector = (0,) * PROCESSES if previous is None else self.vectors[previous]
-        times = (0 if position is None else self.lamport[position] for position in (previous, event.received_from))
+        own_time = 0 if previous is None else self.lamport[previous]
+        received_time = 0 if event.received_from is None else self.lamport[event.received_from]
         return RunSoFar(
             (*self.events, event),
             (*self.vectors, vector_time(event, self.vectors, vector, entry)),
-            (*self.lamport, lamport_time(*times)),
+            (*self.lamport, lamport_time(own_time, received_time)),
             (*self.causes, frozenset(direct).union(*(self.causes[position] for position in direct))),
             {**self.latest, event.process: len(self.events)},
         )

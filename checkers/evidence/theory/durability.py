@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
 
 import numpy as np
 from scipy.special import pdtr, stdtrit
 
 from logproof.checkers.evidence.check import GuaranteeCheck
-from logproof.checkers.evidence.trial import TrialResult, trial_checks, tries
+from logproof.checkers.evidence.trial import TrialResult, comparison_checks, tries
 from logproof.checkers.simulator.scenarios.experiments.failing_brokers import observe
 from logproof.model.cluster.switches import NO_BUGS, Switches
 from logproof.model.theory.durability import HOURS_PER_YEAR, Failures, Scheme, forecast
@@ -75,7 +74,5 @@ def last_replica_standing() -> TrialResult:
 
 def checks() -> Iterator[GuaranteeCheck]:
     """The checks of this module."""
-    for trial, *bugs in ((chain_agrees_with_the_cluster, last_replica_standing), (chain_agrees_with_weaker_settings,)):
-        for check in trial_checks("M", "durability", trial, *bugs):
-            evidence = (*check.evidence, *(replace(evidence, kind="S") for evidence in check.evidence))
-            yield replace(check, evidence=evidence)
+    yield from comparison_checks("durability", chain_agrees_with_the_cluster, last_replica_standing)
+    yield from comparison_checks("durability", chain_agrees_with_weaker_settings)

@@ -11,7 +11,7 @@ import numpy as np
 
 from logproof.checkers.environment.choices import Choices, choices_from_seed
 from logproof.checkers.evidence.check import GuaranteeCheck
-from logproof.checkers.evidence.trial import TrialResult, trial_checks, tries
+from logproof.checkers.evidence.trial import TrialResult, comparison_checks, tries
 from logproof.checkers.simulator.scenarios.experiments.timing import (
     measure_consumer,
     measure_latencies,
@@ -29,7 +29,8 @@ from logproof.model.theory.performance import (
 
 TOLERANCE: Final = 0.1
 TOLERANCE_AT_LIMITS: Final = 0.15
-"""Where two resources limit a producer equally, the formula may be this far off, for one setting in twenty."""
+"""Where two resources limit a producer equally, the formula may be this far off, for a small share of settings."""
+FAR_OFF_SHARE_MAX: Final = 0.05
 PRODUCERS = 20
 CONSUMERS = 8
 LATENCIES = 6
@@ -80,7 +81,7 @@ def compare_producers(formula: Formula) -> TrialResult:
         if deviation := differs(expected, rate, subject):
             far_off.append(deviation)
     near = f"{PRODUCERS - len(far_off)} of {PRODUCERS} producers with random settings within {TOLERANCE:.0%}"
-    problem = "; ".join(far_off) if len(far_off) * 20 > PRODUCERS else ""
+    problem = "; ".join(far_off) if len(far_off) / PRODUCERS > FAR_OFF_SHARE_MAX else ""
     return TrialResult(f"{near}, and all within {TOLERANCE_AT_LIMITS:.0%}", problem)
 
 
@@ -115,7 +116,7 @@ def latencies_are_as_the_formula_says() -> TrialResult:
         choices = choices_from_seed(seed)
         hardware = draw_hardware(choices)
         replicas = choices.between(2, 5, "replicas")
-        hardware = Hardware(hardware.latency, hardware.jitter)
+        hardware = Hardware(hardware.latency, hardware.jitter)  # without limits of the network and the disk
         linger = choices.between(0, 5000, "linger in µs")
         measured = measure_latencies(hardware, replicas, linger, RECORDS, seed)
         for share in PERCENTILES:
@@ -128,13 +129,7 @@ def latencies_are_as_the_formula_says() -> TrialResult:
 
 
 def checks() -> Iterator[GuaranteeCheck]:
-    """The checks of this module. Each is a model and a simulation at once."""
-    for trial, *bugs in (
-        (producers_are_as_fast_as_the_formula, followers_cost_nothing),
-        (consumers_are_as_fast_as_the_formula,),
-        (latencies_are_as_the_formula_says,),
-    ):
-        for check in trial_checks("M", "performance", trial, *bugs):
-            yield replace(
-                check, evidence=(*check.evidence, *(replace(evidence, kind="S") for evidence in check.evidence))
-            )
+    """The checks of this module."""
+    yield from comparison_checks("performance", producers_are_as_fast_as_the_formula, followers_cost_nothing)
+    yield from comparison_checks("performance", consumers_are_as_fast_as_the_formula)
+    yield from comparison_checks("performance", latencies_are_as_the_formula_says)

@@ -48,16 +48,16 @@ class Case(NamedTuple):
 
 def exponential(rate: float) -> Draw:
     """Memoryless service times."""
-    return lambda chance, count: chance.exponential(1 / rate, count)
+    return lambda generator, count: generator.exponential(1 / rate, count)
 
 
 CASES = (
     Case("M/M/1", mmc(0.7, 1.0), 0.7, exponential(1.0)),
     Case("M/M/3", mmc(2.1, 1.0, 3), 2.1, exponential(1.0), servers=3),
-    Case("M/M/1 behind M/M/1", tandem(0.7, [0.9, 1.0])[1], 0.7, exponential(1.0), rate_before=0.9),
+    Case("M/M/1 behind M/M/1", tandem(0.7, [0.9, 1.0])[-1], 0.7, exponential(1.0), rate_before=0.9),
     Case("M/M/1/5", mm1k(1.2, 1.0, 5), 1.2, exponential(1.0), room=5),
     Case("M/D/1", md1(0.7, 1.0), 0.7, lambda _, count: np.ones(count)),
-    Case("M/G/1", mg1(0.7, 1.0, 0.75), 0.7, lambda chance, count: chance.choice((0.25, 1.75), count)),
+    Case("M/G/1", mg1(0.7, 1.0, 0.75), 0.7, lambda generator, count: generator.choice((0.25, 1.75), count)),
 )
 """The times of M/G/1 are 0.25 or 1.75, which have a mean of 1 and a deviation of 0.75."""
 
@@ -150,6 +150,7 @@ def outside_interval(case: Case) -> str:
     samples = np.array([simulate(case, seed) for seed in range(REPLICATIONS)])
     expected = case.formula.waiting_time, case.formula.refused
     for name, values, formula in zip(("waiting time", "share of refused customers"), samples.T, expected, strict=True):
+        # `stdtrit` gives the quantile of Student's t distribution.
         half_width = stdtrit(REPLICATIONS - 1, (1 + CONFIDENCE) / 2) * values.std(ddof=1) / REPLICATIONS**0.5
         if abs(values.mean() - formula) > half_width:
             return (
@@ -160,12 +161,12 @@ def outside_interval(case: Case) -> str:
 
 def simulate(case: Case, seed: int) -> tuple[float, float]:
     """The mean waiting time and the share of refused customers in a run, after its queue has filled."""
-    chance = np.random.default_rng(seed)
-    arrivals = np.cumsum(exponential(case.arrival_rate)(chance, CUSTOMERS)).tolist()
+    generator = np.random.default_rng(seed)
+    arrivals = np.cumsum(exponential(case.arrival_rate)(generator, CUSTOMERS)).tolist()
     if case.rate_before is not None:
-        before = serve(arrivals, exponential(case.rate_before)(chance, CUSTOMERS).tolist())
+        before = serve(arrivals, exponential(case.rate_before)(generator, CUSTOMERS).tolist())
         arrivals = [visit.departure for visit in before]
-    visits = serve(arrivals, case.service(chance, CUSTOMERS).tolist(), case.servers, case.room)
+    visits = serve(arrivals, case.service(generator, CUSTOMERS).tolist(), case.servers, case.room)
     waits = [visit.start - visit.arrival for visit in visits if visit.arrival >= arrivals[WARM_UP]]
     return sum(waits) / len(waits), 1 - len(waits) / (CUSTOMERS - WARM_UP)
 

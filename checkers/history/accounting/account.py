@@ -11,7 +11,7 @@ import numpy as np
 from logproof.checkers.history.accounting import batches, evidence, limits, repeats
 from logproof.checkers.history.accounting.fates import Fates
 from logproof.checkers.history.accounting.ledger import Ledger, Offsets, Source, Status
-from logproof.checkers.history.accounting.message_anomalies import OF_MESSAGES
+from logproof.checkers.history.accounting.message_anomalies import MESSAGE_ANOMALIES
 from logproof.checkers.history.accounting.pipelines import EXACTLY_ONCE, PROMISES, Pipeline, Throughput
 from logproof.checkers.history.accounting.placement import (
     invent_offsets,
@@ -27,7 +27,7 @@ from logproof.checkers.results.scope import NotExamined
 from logproof.checkers.results.verdict import UserError
 
 FINDERS: Mapping[str, Callable[[Fates], Sequence[Evidence]]] = {
-    **OF_MESSAGES,
+    **MESSAGE_ANOMALIES,
     "divergent_leaders": lambda fates: batches.divergent_leaders(fates.ledger),
     "sequence_repeated": lambda fates: batches.sequence_repeated(fates.ledger),
     "missed_by_group": evidence.missed_by_group,

@@ -218,7 +218,7 @@ def unseen(fates: Fates) -> Sequence[Evidence]:
     return Findings(descending_order(counts)[: np.count_nonzero(counts)], show)
 
 
-OF_MESSAGES: Mapping[str, Callable[[Fates], Sequence[Evidence]]] = {
+MESSAGE_ANOMALIES: Mapping[str, Callable[[Fates], Sequence[Evidence]]] = {
     find.__name__: find for find in (inconsistent_offsets, duplicate, phantom_read, aborted_read, lost_write, unseen)
 }
 """The function that finds each anomaly of messages, by the anomaly's name."""

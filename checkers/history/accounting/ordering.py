@@ -268,7 +268,7 @@ def _of_kind(steps: Steps, *, internal: bool, skips: bool) -> Steps:
     return steps.where((steps.is_internal == internal) & ((steps.delta > 1) == skips))
 
 
-OF_ORDER: Mapping[str, Callable[[Order], Findings]] = {
+ORDER_ANOMALIES: Mapping[str, Callable[[Order], Findings]] = {
     "poll_skip": lambda order: order.poll_findings(internal=False, skips=True),
     "nonmonotonic_poll": lambda order: order.poll_findings(internal=False, skips=False),
     "nonmonotonic_send": lambda order: order.send_findings(internal=False, skips=False),

@@ -9,8 +9,8 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 
-from logproof.checkers.history.accounting.message_anomalies import OF_MESSAGES
-from logproof.checkers.history.accounting.ordering import OF_ORDER
+from logproof.checkers.history.accounting.message_anomalies import MESSAGE_ANOMALIES
+from logproof.checkers.history.accounting.ordering import ORDER_ANOMALIES
 from logproof.checkers.history.anomalies import brokers
 from logproof.checkers.history.anomalies.analysis import Analysis, analyse
 from logproof.checkers.history.anomalies.committed_offsets import committed_offset_regression
@@ -38,7 +38,7 @@ def of_messages(name: str, analysis: Analysis) -> Sequence[Evidence]:
     """A finding of the accounting. Among several files, it belongs to all of them and not to one history."""
     if analysis.others:
         return []
-    return OF_ORDER[name](analysis.order) if name in OF_ORDER else OF_MESSAGES[name](analysis.fates)
+    return ORDER_ANOMALIES[name](analysis.order) if name in ORDER_ANOMALIES else MESSAGE_ANOMALIES[name](analysis.fates)
 
 
 def accounting_entry(name: str, severity: Severity, explanation: str, *guarantees: str) -> dict[str, Anomaly]:
@@ -212,7 +212,7 @@ ANOMALIES: Mapping[str, Anomaly] = {
         ("REP-7", "LOG-3"),
     ),
 }
-OF_ACCOUNTS: Mapping[str, tuple[Severity, str]] = {
+ACCOUNT_ANOMALIES: Mapping[str, tuple[Severity, str]] = {
     "missed_by_group": (
         "loss",
         "A group committed beyond an acknowledged message that none of its members received. (OFF-2)",
@@ -230,11 +230,11 @@ OF_ACCOUNTS: Mapping[str, tuple[Severity, str]] = {
 """The findings that only `checkers.history.accounting` makes, with their severities and explanations."""
 EXPLANATIONS: Mapping[str, str] = {
     **{name: f"{anomaly.explanation} ({', '.join(anomaly.guarantees)})" for name, anomaly in ANOMALIES.items()},
-    **{name: explanation for name, (_, explanation) in OF_ACCOUNTS.items()},
+    **{name: explanation for name, (_, explanation) in ACCOUNT_ANOMALIES.items()},
 }
 SEVERITY_OF: Mapping[str, Severity] = {
     **{name: anomaly.severity for name, anomaly in ANOMALIES.items()},
-    **{name: severity for name, (severity, _) in OF_ACCOUNTS.items()},
+    **{name: severity for name, (severity, _) in ACCOUNT_ANOMALIES.items()},
 }
 
 

@@ -16,7 +16,7 @@ LINEARIZABLE: Final = {
     "log": Property("LOG-9", "log_is_linearizable", "each partition looks like a single copy", "clients"),
     "offsets": Property("OFF-1", "offsets_are_linearizable", "each committed offset is one register", "clients"),
 }
-OF_ACCOUNTS: Final = "OFF-2"
+ACCOUNT_ANOMALIES: Final = "OFF-2"
 """The guarantee of the findings that come from the account of messages, and not from an anomaly's own function."""
 HIDDEN: Final = frozenset({"key", "group", "operations", "writer", "writers", "reader", "index", "max_read_index"})
 """What the evidence of an anomaly has about its place, and about lines of the history."""
@@ -63,7 +63,7 @@ def find_anomalies(
 
 def property_of(anomaly: str, *, is_of_group: bool) -> Property:
     """The absence of an anomaly. It is not counted: the history checkers don't say which anomalies were possible."""
-    guarantees = ANOMALIES[anomaly].guarantees if anomaly in ANOMALIES else (OF_ACCOUNTS,)
+    guarantees = ANOMALIES[anomaly].guarantees if anomaly in ANOMALIES else (ACCOUNT_ANOMALIES,)
     of_groups = [name for name in guarantees if is_of_group and name.startswith(("OFF", "GRP"))]
     return Property((of_groups or guarantees)[0], anomaly, f"no {anomaly} in what clients see", "clients")
 

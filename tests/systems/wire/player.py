@@ -10,7 +10,7 @@ from contextlib import ExitStack
 from functools import partial
 from itertools import count
 
-from logproof.systems.blackbox.sequences import OF_GROUPS, OF_THE_CONTROLLER, OF_TRANSACTIONS, Player
+from logproof.systems.blackbox.sequences import CONTROLLER_APIS, GROUP_APIS, TRANSACTION_APIS, Player
 from logproof.systems.kafka_client.requests import errors_in, exchange
 from tests.systems.wire.scripts import pause
 
@@ -145,11 +145,11 @@ class Cluster(ExitStack):
         return responses
 
     def request_and_wait(self, prefix, api, version, fields):
-        broker = self.groups if OF_GROUPS.search(api) else self.transactions if OF_TRANSACTIONS.search(api) else 0
+        broker = self.groups if GROUP_APIS.search(api) else self.transactions if TRANSACTION_APIS.search(api) else 0
         response = self.send_request(broker, api, version, fields)
         if api == "AlterPartitionReassignments":
             eventually(lambda: not self.send_request(0, "ListPartitionReassignments", 0, {"topics": None})["topics"])
-        if (OF_THE_CONTROLLER.search(api) or re.match("Alter|Elect", api)) and not fields.get("validate_only"):
+        if (CONTROLLER_APIS.search(api) or re.match("Alter|Elect", api)) and not fields.get("validate_only"):
             self.wait_for_metadata()
         elif api in ("EndTxn", "InitProducerId") and fields["transactional_id"]:
             requested = {"transactional_ids": [f"{prefix}x", f"{prefix}n"]}

@@ -111,7 +111,7 @@ DAMAGE = {
         lambda b: b.write([*orders()[:9], *(replace(one, leader_epoch=2) for one in orders()[9:])]),
         "replicas differ", position(9), 16),
 }  # fmt: skip
-OF_THE_PARTITION = {
+PARTITION_DAMAGE = {
     "a sequence repeats": (lambda b: b.write_changed(8, *ALL, producer=Producer(7, 0, 4)), "sequence repeats", 14),
     "the first sequence repeats": (
         lambda b: b.write_changed(1, *ALL, producer=Producer(7, 0, 0), records=data(2, 0, minute=0).records),
@@ -206,9 +206,9 @@ def test_damage_is_found_with_its_place_and_the_other_copies_are_whole(brokers, 
     assert result.partitions[-1].whole == [brokers.folder(1), brokers.folder(3)]
 
 
-@pytest.mark.parametrize("name", OF_THE_PARTITION)
+@pytest.mark.parametrize("name", PARTITION_DAMAGE)
 def test_what_all_copies_have_is_found_and_blames_none(brokers, name):
-    inject, kind, offset = OF_THE_PARTITION[name]
+    inject, kind, offset = PARTITION_DAMAGE[name]
     inject(brokers)
     result, found = audit(brokers)
     assert (result.verdict, {(f.kind, f.offset) for f in found}) == ("violated", {(kind, offset)})

@@ -7,7 +7,7 @@ import pytest
 from logproof.checkers.audit.settings.audit import audit_settings
 from logproof.checkers.audit.settings.clients import client_of
 from logproof.checkers.audit.settings.cluster import ELR_FEATURE, ClusterFacts, Placement, TopicFacts
-from logproof.checkers.audit.settings.exposure import CONDITIONS, OF_CLIENTS, findings_for
+from logproof.checkers.audit.settings.exposure import CLIENT_FEATURES, CONDITIONS, findings_for
 from logproof.checkers.audit.settings.properties import parse_properties
 from logproof.reports.settings_audit import as_json, as_page, lines_of
 from logproof.specs.findings import FINDINGS
@@ -171,4 +171,6 @@ def test_librdkafka_repeats_without_retries_and_needs_some_to_be_idempotent():
 
 def test_the_findings_in_clients_apply_with_any_broker():
     in_clients = {finding.name for finding in FINDINGS if finding.system != "Apache Kafka"}
-    assert {feature for feature, (_, names) in CONDITIONS.items() if in_clients.issuperset(names)} == set(OF_CLIENTS)
+    assert {feature for feature, (_, names) in CONDITIONS.items() if in_clients.issuperset(names)} == set(
+        CLIENT_FEATURES
+    )

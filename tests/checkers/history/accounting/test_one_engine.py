@@ -8,8 +8,8 @@ import numpy as np
 import pytest
 
 import logproof
-from logproof.checkers.history.accounting.message_anomalies import OF_MESSAGES
-from logproof.checkers.history.accounting.ordering import OF_ORDER
+from logproof.checkers.history.accounting.message_anomalies import MESSAGE_ANOMALIES
+from logproof.checkers.history.accounting.ordering import ORDER_ANOMALIES
 from tests.checkers.history.accounting.test_rules import ALL, SENT, assign, call, commit, poll, reader, send, subscribe
 from tests.checkers.history.anomalies.plain_rules import PlainRules
 from tests.checkers.history.anomalies.test_plain_rules import Chaos
@@ -37,10 +37,10 @@ def summary(anomalies, history):
     unknown = {"poll_skip", "nonmonotonic_poll"} if any(each["f"] == "subscribe" for each in history) else set()
     return {
         name: Counter(
-            json.dumps([each.get(part) for part in (STEP if name in OF_ORDER else MESSAGE)]) for each in found
+            json.dumps([each.get(part) for part in (STEP if name in ORDER_ANOMALIES else MESSAGE)]) for each in found
         )
         for name, found in anomalies.items()
-        if name in {*OF_MESSAGES, *OF_ORDER} - unknown and name != "lost_write"
+        if name in {*MESSAGE_ANOMALIES, *ORDER_ANOMALIES} - unknown and name != "lost_write"
     } | {"lost_write": Counter((each["key"], each["value"]) for each in anomalies.get("lost_write", ()))}
 
 
@@ -60,7 +60,7 @@ def test_a_history_that_is_split_by_process_keeps_jepsens_results(tmp_path, seed
         other = logproof.check_history(files[-2::-1])
         assert (summary(other.anomalies, history), other.account.gone) == (expected, found.account.gone), seed
         seen |= {name for name, counts in expected.items() if counts}
-    assert seen >= {*OF_MESSAGES, "int_poll_skip", "int_send_skip"} - {"phantom_read"}
+    assert seen >= {*MESSAGE_ANOMALIES, "int_poll_skip", "int_send_skip"} - {"phantom_read"}
 
 
 class Small:
@@ -138,10 +138,12 @@ def test_repeated_payloads_get_the_same_findings_in_every_form(tmp_path, seeds):
             forms.append(small.tools())
         for form in forms:
             found = logproof.check_history(write(tmp_path, *form), partial=partial).anomalies
-            counts = {n: len(it) for n, it in found.items() if n in OF_MESSAGES and not (partial and n == "unseen")}
+            counts = {
+                n: len(it) for n, it in found.items() if n in MESSAGE_ANOMALIES and not (partial and n == "unseen")
+            }
             assert counts == small.expected(partial=partial), (seed, len(form))
             seen |= set(counts)
-    assert seen == set(OF_MESSAGES)
+    assert seen == set(MESSAGE_ANOMALIES)
 
 
 def forbidden(folder, *files, **options):
