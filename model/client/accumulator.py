@@ -31,7 +31,7 @@ class RecordAccumulator:
         queue = self.queues[partition]
         batch = queue[-1] if queue else None
         if batch is None or not batch.has_room(size):
-            new = ProducerBatch(partition, record.timestamp, 0)
+            new = ProducerBatch(partition, record.timestamp, limit_bytes=0)
             new.limit_bytes = max(self.settings.batch_size, new.size_bytes + size)
             if new.limit_bytes > self.settings.buffer_memory:
                 raise ValueError(

@@ -23,7 +23,7 @@ from logproof.model.client.classic_member import ClassicMember
 from logproof.model.client.consumer_protocol_member import ALL, ConsumerProtocolMember
 from logproof.model.client.fetcher import ConsumedRecord, ConsumerSettings, Fetcher, Position, ReadRequest
 from logproof.model.client.group_member import GroupMember, Identity, MemberObserver
-from logproof.model.client.network_client import Exchange, NetworkClient
+from logproof.model.client.network_client import LONG_AGO, Exchange, NetworkClient
 from logproof.model.client.producer import NO_ID, Producer
 from logproof.model.client.producer_batch import Delivery, SendOutcome
 from logproof.model.client.settings import ProducerSettings
@@ -96,6 +96,7 @@ class Applications:
     brokers: int
     effects: list[Effect]
     on_check: Callable[[Position], None]
+    """Called for a position when the request that validates it (OffsetForLeaderEpoch) has ended."""
     seen: list[Sent | Delivered | Polled] = field(default_factory=list)
     """What the applications have done and seen, in order."""
     tickets: int = 0
@@ -115,7 +116,9 @@ class Sender(NetworkClient):
         """The records that it sends as soon as it knows their topic and is not blocked."""
         self.pending = 0
         """How many of its records have no outcome."""
-        self.is_in_doubt = self.awaits_id = False
+        self.is_in_doubt = False
+        """Whether an outcome is unknown, so that a new producer takes over when no record is pending."""
+        self.awaits_id = False
 
     def send(self, count: int, topic: str, key: int | None, now: int) -> bool:
         """Send some records, if the outcome of all earlier ones is known."""
@@ -131,6 +134,7 @@ class Sender(NetworkClient):
 
     def draw(self, now: int) -> int:
         """A number for the backoff, which scatters clients and follows from the time, so that a replay repeats it."""
+        # The factors are arbitrary primes.
         return (self.number * 577 + now * 263) % DRAWS
 
     def hand_over(self, now: int) -> None:
@@ -140,7 +144,7 @@ class Sender(NetworkClient):
             partitions = self.metadata.newest.get(sent.topic)
             key = None if sent.key is None else b"%d" % sent.key
             if partitions is None and now >= sent.now + self.producer.settings.max_block_ms:
-                self.producer.deliveries.append(Delivery((ticket,), -1, SendOutcome.FAILED))
+                self.producer.deliveries.append(Delivery((ticket,), partition=-1, outcome=SendOutcome.FAILED))
             elif partitions is None:
                 self.metadata.is_needed = True
                 return
@@ -153,15 +157,15 @@ class Sender(NetworkClient):
         producer = self.producer
         settings = self.producer.settings
         # A poll may free buffer memory, so repeat until the producer takes no more records.
-        unsent_before = -1
-        while unsent_before != len(self.unsent):
+        while True:
             unsent_before = len(self.unsent)
             self.hand_over(now)
             for number, broker, connection, partition, batch in producer.poll(now, self.draw(now)):
                 request = ProduceRequest(settings.acks, settings.request_timeout_ms, ((partition, batch.data),))
                 done = partial(self.take_result, number) if settings.acks else None
                 self.send_request(Exchange(broker, request, done, connection), now)
-            unsent_before = unsent_before if self.unsent else 0
+            if not self.unsent or len(self.unsent) == unsent_before:
+                break
         for delivery in producer.deliveries:
             self.pending -= len(delivery.tickets)
             self.is_in_doubt |= delivery.outcome is SendOutcome.UNKNOWN
@@ -217,8 +221,9 @@ class Consumer(NetworkClient):
         self.fetcher = Fetcher(settings, self.metadata)
         self.member: GroupMember | None = None
         self.coordinator = NO_LEADER
-        self.is_looking = False
-        self.look_ms = -NEVER
+        self.awaits_coordinator = False
+        self.next_lookup_ms = LONG_AGO
+        """The earliest time for the next FindCoordinator."""
         self.busy_end = 0
         """Until when the application is busy with the records of its last poll, if it needs longer than usual."""
         if group is not None:
@@ -254,15 +259,16 @@ class Consumer(NetworkClient):
     def take_records(
         self, broker: int, request: ReadRequest, since: tuple[int, int], _id: int, response: Response | None, now: int
     ) -> None:
-        """Take the response to a request about records."""
+        """Take the response to a request about records. `since` has the time and `len(seen)` when it was sent."""
         self.fetcher.handle_response(broker, request, response, now)
         if isinstance(request, OffsetForLeaderEpochRequest):
             for query in request.partitions:
                 if query.partition in self.fetcher.positions:
                     self.shared.on_check(self.fetcher.positions[query.partition])
         if self.member is None:
-            for partition, records in self.fetcher.take_records(NEVER):
-                self.shared.seen.append(Polled(now, self.number, *since, records, partition))
+            since_ms, seen_before = since
+            for partition, records in self.fetcher.take_records(count=NEVER):  # no limit
+                self.shared.seen.append(Polled(now, self.number, since_ms, seen_before, records, partition))
 
     # -- as a member of a group
 
@@ -283,16 +289,15 @@ class Consumer(NetworkClient):
         for request in member.requests:
             named = structs.replace(request, group_id=settings.group_id)
             extra_ms = settings.max_poll_interval_ms if isinstance(request, JoinGroupRequest) else 0
-            number = self.send_request(
-                Exchange(max(self.coordinator, 0), named, self.take_group_response), now, extra_ms
-            )
+            broker = max(self.coordinator, 0)  # broker 0 while no coordinator is known
+            number = self.send_request(Exchange(broker, named, self.take_group_response), now, extra_ms)
             member.awaited[number] = named
             member.observer.send(member, number, named)
         member.requests.clear()
-        if member.needs_coordinator and not self.is_looking and not member.is_closed:
-            if now < self.look_ms:
-                return self.look_ms
-            self.is_looking = True
+        if member.needs_coordinator and not self.awaits_coordinator and not member.is_closed:
+            if now < self.next_lookup_ms:
+                return self.next_lookup_ms
+            self.awaits_coordinator = True
             self.send_request(
                 Exchange(self.next_broker(), FindCoordinatorRequest(settings.group_id), self.take_coordinator), now
             )
@@ -301,8 +306,8 @@ class Consumer(NetworkClient):
     def take_coordinator(self, _number: int, response: Response | None, now: int) -> None:
         """Take the response to FindCoordinator, and give up the requests to a former coordinator."""
         assert self.member is not None
-        self.is_looking = False
-        self.look_ms = now + self.member.settings.retry_backoff_ms
+        self.awaits_coordinator = False
+        self.next_lookup_ms = now + self.member.settings.retry_backoff_ms
         if isinstance(response, FindCoordinatorResponse) and not response.error:
             if response.node_id != self.coordinator:
                 self.effects += (
@@ -376,7 +381,7 @@ class Consumer(NetworkClient):
         self.member.stop()
         self.forget()
         self.fetcher = Fetcher(self.settings, self.metadata)
-        self.is_looking = False
+        self.awaits_coordinator = False
         self.busy_end = 0
         self.start(self.group, self.member.spare_ids[1:])
         return self.run(now)

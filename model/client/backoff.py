@@ -28,7 +28,7 @@ def next_interval_ms(interval_ms: int, max_ms: int) -> int:
 
 
 def with_jitter_ms(interval_ms: int, max_ms: int, draw: int) -> int:
-    """The time to wait for an interval."""
+    """The time to wait for an interval: from 80 % of it for the draw 0, up to nearly 120 % for the highest draw."""
     interval_ms = min(interval_ms, max_ms)
     jittered = interval_ms * ((10 - JITTER_TENTHS) * DRAWS + 2 * JITTER_TENTHS * draw) // (10 * DRAWS)
     return min(jittered, max_ms)

@@ -10,7 +10,7 @@ Source: AbstractCoordinator and ConsumerCoordinator of Apache Kafka's clients; K
 from __future__ import annotations
 
 from enum import Enum, auto
-from typing import Final
+from typing import Final, NamedTuple
 
 from logproof.model.client.fetcher import Fetcher
 from logproof.model.client.group_member import OTHER_COORDINATOR, GroupMember, Identity, MemberObserver
@@ -40,7 +40,7 @@ from logproof.model.protocol import (
 REFUSALS: Final = frozenset({Error.UNKNOWN_MEMBER_ID, Error.ILLEGAL_GENERATION})
 """After these errors, the consumer has lost its partitions, and joins again."""
 
-OF_MEMBERS: Final = JoinGroupRequest, SyncGroupRequest, HeartbeatRequest, LeaveGroupRequest
+MEMBER_REQUESTS: Final = JoinGroupRequest, SyncGroupRequest, HeartbeatRequest, LeaveGroupRequest
 
 
 class Stage(Enum):
@@ -59,6 +59,13 @@ class Stage(Enum):
     STABLE = auto()
 
 
+class AssignedTopics(NamedTuple):
+    """The topics whose partitions the leader of a generation has assigned."""
+
+    generation: int
+    topics: Topics
+
+
 class ClassicMember(GroupMember):
     """One consumer."""
 
@@ -67,15 +74,19 @@ class ClassicMember(GroupMember):
         super().__init__(identity, settings, observer, fetcher)
         self.stage = Stage.ABSENT
         self.must_rejoin = True
+        """Whether a poll is to begin a new join, for whatever reason."""
         self.rejoin_needed = False
-        """Whether the consumer has given up partitions that others get when all have joined again."""
+        """Whether the consumer has given up partitions that others get when all have joined again.
+
+        Only checks read this. The consumer itself acts on `must_rejoin`.
+        """
         self.refusal: Error | None = None
         """Why the consumer is no member of the current generation. It gives up its partitions with the next poll."""
         self.assignment: PartitionSet = 0
         self.user_data = NO_USER_DATA
         """What the consumer remembers of its last assignment, as Kafka's StickyAssignor does."""
-        self.assigned: tuple[int, Topics] | None = None
-        """If it is the leader: its generation, and the topics whose partitions it has assigned."""
+        self.assigned: AssignedTopics | None = None
+        """None unless the consumer is the leader."""
         self.revocation_end = 0
         """Until when the consumer tries to commit the offsets of the partitions that it gives up."""
 
@@ -115,7 +126,7 @@ class ClassicMember(GroupMember):
 
     def has_other_topics(self) -> bool:
         """Whether the consumer is the leader, and the topics have changed since it has assigned their partitions."""
-        return self.assigned is not None and self.assigned[1] != self.topics()
+        return self.assigned is not None and self.assigned.topics != self.topics()
 
     def lose_membership(self, refusal: Error) -> None:
         """Be in no generation any more. The partitions are lost: others may own them already."""
@@ -211,17 +222,24 @@ class ClassicMember(GroupMember):
     def send_join(self) -> None:
         """Send JoinGroup, unless one is in flight already."""
         if self.now >= self.retry_ms and not self.is_awaiting(JoinGroupRequest):
-            claims = (self.owned, NO_USER_DATA) if self.is_cooperative else (0, self.user_data)
+            owned = self.owned if self.is_cooperative else 0
+            user_data = NO_USER_DATA if self.is_cooperative else self.user_data
             self.requests.append(
                 JoinGroupRequest(
-                    self.member_id, self.spare_ids[0], self.instance, self.generation, *claims, topics=self.subscription
+                    self.member_id,
+                    self.spare_ids[0],
+                    self.instance,
+                    self.generation,
+                    owned,
+                    user_data,
+                    topics=self.subscription,
                 )
             )
 
     def handle_group_response(self, request: Request, response: Response) -> None:
         """Take the response to a request of the group's protocol."""
         if response.error is Error.FENCED_INSTANCE_ID:
-            if isinstance(request, OF_MEMBERS) and request.member_id == self.member_id:
+            if isinstance(request, MEMBER_REQUESTS) and request.member_id == self.member_id:
                 self.lose_partitions()
                 self.end_membership()
         elif isinstance(response, JoinGroupResponse) and self.stage is Stage.JOINING:
@@ -285,9 +303,9 @@ class ClassicMember(GroupMember):
         """Assign the partitions to all members."""
         switches = self.settings.switches
         assignor = self.settings.assignor
-        if self.assigned is None or self.assigned[0] != self.generation:
-            self.assigned = self.generation, self.topics()
-        _, topics = self.assigned
+        if self.assigned is None or self.assigned.generation != self.generation:
+            self.assigned = AssignedTopics(self.generation, self.topics())
+        topics = self.assigned.topics
         if assignor == "sticky":
             members = tuple(
                 member._replace(generation=member.user_data.generation, owned=member.user_data.partitions)

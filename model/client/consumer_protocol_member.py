@@ -52,6 +52,7 @@ class ConsumerProtocolMember(GroupMember):
         self.has_left = False
         """Whether the consumer has left the group. It joins again with the next poll, unless it is closed."""
         self.revocation_end = 0
+        """Until when the consumer tries to commit the offsets of the partitions that it gives up."""
 
     # -- the application
 
@@ -78,7 +79,7 @@ class ConsumerProtocolMember(GroupMember):
         self.learn_name()
 
     def learn_name(self) -> None:
-        """Get the name of a topic that it needs. The metadata comes before the next poll."""
+        """Learn the name of one assigned topic from the metadata, or request metadata if it has none of them."""
         unknown = self.assignment & ~self.named
         metadata = self.fetcher.metadata
         if unknown:
@@ -137,7 +138,7 @@ class ConsumerProtocolMember(GroupMember):
         """Leave the group. A static member keeps its partitions until it comes back, or its session times out."""
         self.generation = LEAVES if self.instance is None else LEAVES_FOR_A_WHILE
         self.awaited.clear()
-        self.requests.append(ConsumerGroupHeartbeatRequest(self.member_id, self.instance, self.generation, 0))
+        self.requests.append(ConsumerGroupHeartbeatRequest(self.member_id, self.instance, self.generation, owned=0))
         self.observer.leave(self)
         self.has_left = True
 
@@ -172,8 +173,8 @@ class ConsumerProtocolMember(GroupMember):
         """Learn of the assignment, or that the coordinator has given the partitions to others."""
         assert isinstance(request, ConsumerGroupHeartbeatRequest)
         assert isinstance(response, ConsumerGroupHeartbeatResponse)
-        is_of_before = request.member_epoch < JOINS and not self.settings.switches.any_answer_ends_leaving
-        if self.has_left or is_of_before:
+        responds_to_leave = request.member_epoch < JOINS and not self.settings.switches.any_answer_ends_leaving
+        if self.has_left or responds_to_leave:
             return
         if response.error is Error.NONE:
             self.generation = response.member_epoch

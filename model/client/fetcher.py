@@ -160,15 +160,16 @@ class Position:
         self.leader = NO_HINT
         self.high_watermark = 0
         self.preferred_read_replica: int | None = None
-        self.preferred_until_ms = self.retry_ms = 0
+        self.preferred_until_ms = 0
+        self.retry_ms = 0
         self.query: Query | None = None
         """The query that is in flight."""
         self.fetches_from_follower = False
         """Whether the query in flight has gone to a read replica. News of a leader may come before its response."""
         self.uncertain_checks: list[tuple[int, int]] = []
-        """The checks of the position that a leader responded to with an earlier epoch, and where the consumer went on.
+        """For each validation that got an earlier epoch than it asked for: that epoch, and where the consumer went on.
 
-        The leader's log may differ even before this offset, and the consumer doesn't notice. It never uses this list.
+        The leader's log may differ even before this offset, and the consumer doesn't notice. Only checks read the list.
         """
 
     @property
@@ -200,8 +201,8 @@ class Position:
                 self.preferred_read_replica = None
                 self.buffer = []
                 self.fetched = None
-                is_checked = self.offset_epoch == NO_EPOCH or self.settings.switches.position_not_validated
-                self.state = FetchState.FETCHING if is_checked else FetchState.AWAIT_VALIDATION
+                skips_validation = self.offset_epoch == NO_EPOCH or self.settings.switches.position_not_validated
+                self.state = FetchState.FETCHING if skips_validation else FetchState.AWAIT_VALIDATION
         self.observer.hear_of_leader(self, leader)
 
     def reset(self) -> None:
@@ -351,7 +352,7 @@ class Fetcher:
         ready = [
             position
             for partition, position in self.positions.items()
-            if position.fetched is not None and not paused >> partition & 1
+            if position.fetched is not None and not (paused >> partition) & 1
         ]
         return [Records(position.partition, taken) for position in ready if (taken := position.take(count))]
 
@@ -381,7 +382,9 @@ class Fetcher:
             settings = self.settings
             is_read_committed = settings.isolation_level == "read_committed"
             return FetchRequest(queries, settings.fetch_max_wait_ms, settings.client_rack, is_read_committed)
-        return (OffsetForLeaderEpochRequest if isinstance(queries[0], EpochQuery) else ListOffsetsRequest)(queries)
+        if isinstance(queries[0], EpochQuery):
+            return OffsetForLeaderEpochRequest(queries)
+        return ListOffsetsRequest(queries)
 
     def handle_response(self, broker: int, request: ReadRequest, response: Response | None, now: int) -> None:
         """Take the response to a request, or give it up."""

@@ -150,10 +150,10 @@ class GroupMember(ABC):
         self.reconcile()
         if now >= self.commit_ms and not self.revoking and not self.is_awaiting(OffsetCommitRequest):
             self.commit_ms = now + self.settings.auto_commit_interval_ms
-            old = set_of(
+            already_committed = set_of(
                 partition for partition, offset, _ in self.processed.values() if offset == self.committed.get(partition)
             )
-            self.commit(self.owned if self.settings.commits_old_positions else self.owned & ~old)
+            self.commit(self.owned if self.settings.commits_old_positions else self.owned & ~already_committed)
         self.fetch_offsets()
         paused = 0 if self.settings.switches.processing_while_revoking else self.revoking
         return self.fetcher.take_records(self.settings.max_poll_records, paused)
@@ -242,7 +242,7 @@ class GroupMember(ABC):
     # -- responses
 
     def handle_response(self, number: int, response: Response, now: int) -> None:
-        """Take the response to a request that is in flight. Any other one is ignored."""
+        """Take the response to a request that is in flight. A closed consumer ignores it."""
         self.now = now
         request = self.awaited.pop(number)
         if not self.is_closed:
@@ -290,7 +290,8 @@ class GroupMember(ABC):
         if is_refused and self.settings.switches.refusal_means_no_offset:
             offsets = tuple(PartitionOffset(partition, NO_OFFSET) for partition in partitions_of(request.partitions))
         for partition, offset, epoch in offsets:
-            if self.owned & ~self.revoking & 1 << partition and partition not in self.positions:
+            readable = self.owned & ~self.revoking
+            if readable & (1 << partition) and partition not in self.positions:
                 self.fetcher.add(partition, offset, epoch)
 
     @abstractmethod

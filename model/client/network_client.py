@@ -23,7 +23,9 @@ from logproof.model.protocol import Leader, MetadataRequest, MetadataResponse, P
 IDS_PER_MS: Final = 16
 METADATA_BACKOFF_MS = 10
 METADATA_BACKOFF_MAX_MS = 160
-AT_ONCE: Final = 1 - NEVER
+LONG_AGO: Final = -NEVER
+"""A time before any that a clock shows. As the end of a timer, it means that `run` has set none yet."""
+AT_ONCE: Final = LONG_AGO + 1
 """The end of a timer that is due whatever the clock says."""
 
 Done = Callable[[int, Response | None, int], None]
@@ -54,7 +56,7 @@ class NetworkClient:
         self.metadata_max_age_ms = max_age_ms
         self.exchanges: dict[int, Exchange] = {}
         self.last_id = 0
-        self.turn = number
+        self.broker_cursor = number
         self.forget()
         effects.append(Timer(number, 0, events.Wake(number)))
 
@@ -62,8 +64,13 @@ class NetworkClient:
         """Begin as a new process."""
         self.metadata = ClientMetadata()
         self.is_requesting = False
-        self.wake_ms = self.refresh_ms = self.request_ms = -NEVER
-        """When the timer ends, when the metadata is too old, and when the client may ask for it again."""
+        """Whether a request for metadata is in flight."""
+        self.wake_ms = LONG_AGO
+        """When the timer ends."""
+        self.refresh_ms = LONG_AGO
+        """When the metadata is too old."""
+        self.request_ms = LONG_AGO
+        """When the client may request metadata again."""
         self.backoff_ms = METADATA_BACKOFF_MS
         for number in tuple(self.exchanges):
             self.abandon(number)
@@ -80,8 +87,8 @@ class NetworkClient:
 
     def next_broker(self) -> int:
         """A broker for a request that any one can serve."""
-        self.turn += 1
-        return self.turn % self.brokers
+        self.broker_cursor += 1
+        return self.broker_cursor % self.brokers
 
     def send_request(self, exchange: Exchange, now: int, extra_ms: int = 0) -> int:
         """Send a request. Returns its correlation id. One with a connection has a time limit of its own."""
@@ -95,7 +102,7 @@ class NetworkClient:
         return number
 
     def in_order(self, number: int) -> list[tuple[int, Exchange]]:
-        """An exchange, after the earlier ones of its connection."""
+        """The exchanges of one connection up to this correlation id, each with its id, oldest first."""
         last = self.exchanges[number]
         if last.connection is None:
             return [(number, last)]
@@ -162,7 +169,7 @@ class NetworkClient:
                 self.send_request(Exchange(self.next_broker(), MetadataRequest(), self.take_metadata), now)
             else:
                 wake_ms = min(wake_ms, due_ms)
-        if wake_ms < self.wake_ms or self.wake_ms == -NEVER:
+        if wake_ms < self.wake_ms or self.wake_ms == LONG_AGO:
             self.wake_ms = wake_ms
             self.effects.append(Timer(self.number, max(wake_ms - now, 0), events.Wake(self.number)))
         return True

@@ -24,7 +24,7 @@ MASK = 0xFFFFFFFF
 
 def murmur2(key: bytes) -> int:
     """Kafka's 32-bit hash of a key, signed as in Java."""
-    whole = len(key) & ~3
+    whole = len(key) & ~3  # where the whole words of 4 bytes end
     mixed = (SEED ^ len(key)) & MASK
     for start in range(0, whole, 4):
         word = int.from_bytes(key[start : start + 4], "little") * MULTIPLIER & MASK
@@ -58,7 +58,7 @@ class StickyBatches:
     """None before the first record."""
 
     def after_batch(self, full: int | None, available: Sequence[int], partitions: int, draw: Draw) -> StickyBatches:
-        """The next partitioner after a batch of the partition `full` was completed, or None at the start.
+        """The next partitioner after a batch of the partition `full` was completed. At the start, `full` is None.
 
         If another thread has already switched to another partition, nothing changes. `available` are the partitions
         that have a leader. If there are none, any of the `partitions` partitions may be chosen.

@@ -19,10 +19,11 @@ from logproof.model.client import events
 from logproof.model.client.applications import Applications, Consumer, Membership, Polled
 from logproof.model.client.fetcher import ConsumedRecord, ConsumerSettings, ReadRequest, Records
 from logproof.model.client.group_member import MemberObserver
+from logproof.model.client.network_client import LONG_AGO
 from logproof.model.client.producer import ProducerObserver
 from logproof.model.client.producer_batch import SendOutcome
 from logproof.model.client.transactional_producer import Phase, Transaction, TransactionalProducer
-from logproof.model.events import NEVER, Timer
+from logproof.model.events import Timer
 from logproof.model.protocol import OffsetCommitRequest, PartitionId, Response
 from logproof.model.transactions.settings import TransactionSettings
 
@@ -92,9 +93,9 @@ class Reader(Consumer):
     """A consumer of the outputs. What it gets is not among what the other applications have seen."""
 
     def __init__(self, number: int, supervisor: Supervisor) -> None:
-        applications = Applications(supervisor.shared.brokers, supervisor.shared.effects, lambda _: None)
+        applications = Applications(supervisor.shared.brokers, supervisor.shared.effects, on_check=lambda _: None)
         super().__init__(
-            number, supervisor.consumer_settings((supervisor.settings.output_topic.name,)), applications, None
+            number, supervisor.consumer_settings((supervisor.settings.output_topic.name,)), applications, group=None
         )
         self.supervisor = supervisor
 
@@ -116,7 +117,10 @@ class Processor(Consumer):
     def __init__(
         self, number: int, transactional_id: str, supervisor: Supervisor, member_ids: range, version: int = 2
     ) -> None:
-        """The first one with a transactional id is meant to have it. It uses a version if the cluster has that."""
+        """The first processor with a transactional id is meant to have it; a later one waits for `take_over`.
+
+        `version` is that of the transaction protocol. If the cluster has only a lower one, the processor uses that.
+        """
         group = Membership(supervisor.settings.group, supervisor.group_observer, member_ids)
         super().__init__(number, supervisor.consumer_settings(()), supervisor.shared, group)
         self.transactional_id = transactional_id
@@ -124,7 +128,7 @@ class Processor(Consumer):
         self.transactions = replace(supervisor.settings, version=min(version, supervisor.settings.version))
         self.producer = TransactionalProducer(transactional_id, self.transactions, self, ProducerObserver())
         self.attempt: Attempt | None = None
-        self.stall_end = -NEVER
+        self.stall_end = LONG_AGO
         if supervisor.meant.setdefault(transactional_id, number) != number:
             self.vanish(0)
 
@@ -141,7 +145,10 @@ class Processor(Consumer):
         self.effects.append(Timer(self.number, member.settings.processing_ms, events.Poll(self.number)))
         topic = self.supervisor.settings.output_topic
         outputs = self.metadata.topics.get(topic.name)
-        if self.producer.phase is Phase.READY and outputs and now >= self.stall_end and (inputs := member.poll(now)):
+        may_begin = self.producer.phase is Phase.READY and now >= self.stall_end
+        if not may_begin or not outputs:
+            return self.run(now)
+        if inputs := member.poll(now):
             number = len(self.supervisor.attempts)
             records = tuple(
                 (outputs[(partition + record.offset) % len(outputs)], b"%d:%d:%d" % (number, partition, record.offset))
@@ -170,7 +177,8 @@ class Processor(Consumer):
                 self.vanish(now)
                 return super().work(now)
             self.replace_producer()
-        return min(self.stall_end if now < self.stall_end else self.producer.work(now), super().work(now))
+        producer_wake_ms = self.stall_end if now < self.stall_end else self.producer.work(now)
+        return min(producer_wake_ms, super().work(now))
 
     def replace_producer(self) -> None:
         """Go on with a producer that has no id yet."""
@@ -217,7 +225,7 @@ class Processor(Consumer):
         self.leave_attempt(now)
         self.supervisor.report(now, self.number, why)
         self.replace_producer()
-        self.stall_end = -NEVER
+        self.stall_end = LONG_AGO
         return super().restart_client(now)
 
     def leave_attempt(self, now: int) -> None:

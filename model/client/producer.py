@@ -25,7 +25,7 @@ from logproof.model.client.settings import ProducerSettings
 from logproof.model.events import NEVER
 from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.log.records.record import Record
-from logproof.model.protocol import NO_HINT, NO_LEADER, Error, Leader, PartitionId, Produced
+from logproof.model.protocol import NO_HINT, NO_LEADER, NO_OFFSET, Error, Leader, PartitionId, Produced
 
 NOTHING_APPENDED: Final = frozenset(
     {
@@ -116,7 +116,9 @@ class Producer:
         self.observer = ProducerObserver()
         self.accumulator = RecordAccumulator(settings)
         first = settings.first_sequence
-        self.sequences = defaultdict[int, Sequences](lambda: Sequences(settings.switches, 0, first, first - 1))
+        self.sequences = defaultdict[int, Sequences](
+            lambda: Sequences(settings.switches, epoch=0, next_sequence=first, last_acked_sequence=first - 1)
+        )
         self.leaders: dict[PartitionId, Leader] = {}
         self.sticky: dict[PartitionId, StickyBytes] = {}
         """Where records without a key go, by the first partition of their topic."""
@@ -309,7 +311,7 @@ class Producer:
     # -- outcomes
 
     def finish(
-        self, batch: ProducerBatch, outcome: SendOutcome, error: Error = Error.NONE, base_offset: int = -1
+        self, batch: ProducerBatch, outcome: SendOutcome, error: Error = Error.NONE, base_offset: int = NO_OFFSET
     ) -> None:
         """Report the outcome of a batch to the application, and free its memory."""
         if outcome is SendOutcome.ACKNOWLEDGED and batch.has_sequence:
@@ -321,7 +323,10 @@ class Producer:
         """End a batch without success. If nothing can be in the log, the ones behind it need new sequence numbers."""
         if batch.has_sequence:
             self.sequences[batch.partition].give_up(batch)
-            (self.unresolved if batch.is_doubtful else self.restarting).add(batch.partition)
+            if batch.is_doubtful:
+                self.unresolved.add(batch.partition)
+            else:
+                self.restarting.add(batch.partition)
         self.finish(batch, SendOutcome.UNKNOWN if batch.is_doubtful else SendOutcome.FAILED, error)
         self.observer.give_up(batch, error)
 
@@ -356,7 +361,8 @@ class Producer:
                     self.restarting.add(partition)
         if not self.restarting:
             return
-        self.epoch += 0 if self.settings.switches.sequences_restart_in_same_epoch else 1
+        if not self.settings.switches.sequences_restart_in_same_epoch:
+            self.epoch += 1
         for partition in sorted(self.restarting):
             self.drop(self.sequences[partition].restart(self.epoch))
         self.restarting.clear()

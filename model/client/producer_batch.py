@@ -91,7 +91,7 @@ class ProducerBatch:
         self.is_closed = self.size_bytes >= self.limit_bytes
 
     def set_sequence(self, epoch: int, sequence: int) -> None:
-        """Give it a sequence number in an epoch of its producer."""
+        """Give the batch a sequence number in an epoch of its producer."""
         self.is_resequenced = self.has_sequence
         self.producer_epoch = epoch
         self.base_sequence = sequence

@@ -11,7 +11,7 @@ from typing import Literal, NamedTuple
 
 from logproof.model.client.applications import Applications
 from logproof.model.client.fetcher import ConsumedRecord
-from logproof.model.client.network_client import Exchange, NetworkClient
+from logproof.model.client.network_client import LONG_AGO, Exchange, NetworkClient
 from logproof.model.events import NEVER
 from logproof.model.log.records.batch import read_header, records
 from logproof.model.protocol import (
@@ -47,6 +47,7 @@ class ShareConsumer(NetworkClient):
         self.settings = settings
         self.reported = reported
         self.polls = number
+        """Chooses the partition of the next fetch. Each member begins to count at its own number."""
         timeout_ms = 2 * settings.request_timeout_ms  # a leader may have to wait for a coordinator
         super().__init__(number, shared.brokers, shared.effects, timeout_ms, settings.metadata_max_age_ms)
 
@@ -54,8 +55,9 @@ class ShareConsumer(NetworkClient):
         """Begin as a new process, whose records stay locked for a while."""
         super().forget()
         self.acquired: Shared | None = None
-        self.is_waiting = self.gives_up = False
-        self.busy_end = -NEVER
+        self.is_waiting = False
+        self.gives_up = False
+        self.busy_end = LONG_AGO
 
     def work(self, now: int) -> int:
         """Acknowledge the records that are processed, or fetch those of the next partition."""
@@ -81,12 +83,12 @@ class ShareConsumer(NetworkClient):
     def acknowledge(self, acquired: Shared, now: int) -> None:
         """Accept all records, or only every second one if the application has given up."""
         accepted = acquired.records[1::2] if self.gives_up else acquired.records
-        offsets = tuple(record.offset for record in accepted)
+        accepted_offsets = tuple(record.offset for record in accepted)
         acquired_offsets = [record.offset for record in acquired.records]
-        released = tuple(offset for offset in acquired_offsets if offset not in offsets)
+        released = tuple(offset for offset in acquired_offsets if offset not in accepted_offsets)
         gaps = tuple(offset for offset in acquired.response.acquired if offset not in acquired_offsets)
         partition = acquired.request.partition
-        request = ShareAcknowledgeRequest(self.group_id, self.number, partition, offsets, released, gaps)
+        request = ShareAcknowledgeRequest(self.group_id, self.number, partition, accepted_offsets, released, gaps)
         self.acquired = None
         self.gives_up = False
         self.reported.append(acquired._replace(what="accepted", records=accepted))

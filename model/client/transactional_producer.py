@@ -18,7 +18,7 @@ from functools import partial
 from typing import Final
 
 from logproof.model.client.group_member import OTHER_COORDINATOR
-from logproof.model.client.network_client import Exchange, NetworkClient
+from logproof.model.client.network_client import LONG_AGO, Exchange, NetworkClient
 from logproof.model.client.producer import OUTDATED_METADATA, Producer, ProducerObserver
 from logproof.model.client.producer_batch import SendOutcome
 from logproof.model.client.settings import ProducerSettings
@@ -98,17 +98,22 @@ class TransactionalProducer:
         self.client = client
         self.phase = Phase.STARTING
         self.producer = (NO_PRODUCER_ID, NO_EPOCH)
+        """The producer id and its epoch."""
         self.records = self.new_records(observer)
+        """The idempotent producer that sends the records of this epoch."""
         self.transaction = Transaction((), outcome=SendOutcome.FAILED)
         """The current transaction, or else the last one."""
         self.additions: list[Request] = []
+        """With version 1: the requests that have yet to add a partition or the group to the transaction."""
         self.unacknowledged = 0
-        self.needs_epoch = self.is_in_doubt = False
-        """Whether sequence numbers may be missing, and whether a request of this phase has had no response."""
+        self.needs_epoch = False
+        """Whether sequence numbers may be missing."""
+        self.is_in_doubt = False
+        """Whether a request of this phase has had no response."""
         self.coordinators: dict[bool, int] = {}
         """The brokers that it takes for the coordinator of the group (True) and of the transactional id (False)."""
         self.awaited: int | None = None
-        self.retry_ms = -NEVER
+        self.retry_ms = LONG_AGO
 
     def new_records(self, observer: ProducerObserver) -> Producer:
         """The sender of the records of one epoch."""
@@ -202,9 +207,15 @@ class TransactionalProducer:
         if self.phase is Phase.ADDING:
             return self.additions[0]
         if self.phase is Phase.STAGING and offsets is not None:
-            member = offsets.member_id, offsets.instance_id, offsets.generation
             return TxnOffsetCommitRequest(
-                *member, offsets.offsets, name, self.producer, version, group_id=offsets.group_id
+                offsets.member_id,
+                offsets.instance_id,
+                offsets.generation,
+                offsets.offsets,
+                name,
+                self.producer,
+                version,
+                group_id=offsets.group_id,
             )
         if self.phase is Phase.ENDING:
             return EndTxnRequest(name, self.producer, self.transaction.commits, version=version)
@@ -216,7 +227,7 @@ class TransactionalProducer:
         client = self.client
         for partition, leader in client.metadata.leaders.items():
             records.update_leader(partition, leader)
-        ready = records.poll(now, 0)
+        ready = records.poll(now, draw=0)
         client.metadata.is_needed |= records.needs_metadata
         records.needs_metadata = False
         if any(delivery.outcome is not SendOutcome.ACKNOWLEDGED for delivery in records.deliveries):
@@ -241,7 +252,7 @@ class TransactionalProducer:
         result = response.partitions[0] if isinstance(response, ProduceResponse) else Produced(Error.NETWORK_EXCEPTION)
         if records is self.records and number in records.requests and self.phase is Phase.WRITING:
             if result.error in RETRIED:
-                records.handle_response(number, result, now, 0)
+                records.handle_response(number, result, now, draw=0)
             elif result.error is Error.INVALID_PRODUCER_ID_MAPPING:
                 self.take_refusal(result.error)
             else:
@@ -260,6 +271,7 @@ class TransactionalProducer:
             self.retry_ms = now + self.settings.retry_backoff_ms
         elif response.error is Error.INVALID_PRODUCER_ID_MAPPING:
             self.take_refusal(response.error)
+        # What is no TransactionResponse comes from the group's coordinator, and is about the staged offsets.
         elif not isinstance(response, TransactionResponse):
             if response.error:
                 self.abort()

@@ -250,7 +250,7 @@ IN_COMPONENTS = {
 }  # fmt: skip
 WITHOUT_A_BROKER = {
     "a client always asks the same broker": (
-        "client/network_client.py", "self.turn += 1", "pass", "cluster", "REP-8",
+        "client/network_client.py", "self.broker_cursor += 1", "pass", "cluster", "REP-8",
     ),
     "a producer fails every record": (
         "client/applications.py", "partitions is None and now >= sent.now + self.producer.settings.max_block_ms",
