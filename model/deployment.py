@@ -42,10 +42,13 @@ from logproof.model.share.settings import ShareSettings
 from logproof.model.transactions.settings import TransactionSettings
 
 MEMBER_IDS: Final = 1 << 40
+"""Member ids are below this. Each of the n consumers of a group has every n-th id for itself."""
 OUTSIDE: Final = 1 << 30
 """The client that stands for all real ones."""
-ABOUT_MEMBERSHIP: Final = frozenset({JoinGroupRequest, SyncGroupRequest, ConsumerGroupHeartbeatRequest})
-OF_MEMBERS: Final = frozenset(GROUP_RESPONSES) - {TxnOffsetCommitRequest}
+JOINING_REQUESTS: Final = frozenset({JoinGroupRequest, SyncGroupRequest, ConsumerGroupHeartbeatRequest})
+"""The requests by which a member gets its place in a group, and its partitions."""
+MEMBER_REQUESTS: Final = frozenset(GROUP_RESPONSES) - {TxnOffsetCommitRequest}
+"""All that a consumer may send to its group's coordinator."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,7 +110,7 @@ class Deployment:
             self.add_processors(system.cluster.transactions)
         self.share_members: list[ShareConsumer] = []
         self.shared: list[Shared] = []
-        """What those members have done and seen, in order."""
+        """What the members of share groups have done and seen, in order."""
         if system.cluster.share is not None:
             self.add_share_members(system.cluster.share)
         elif system.share_members:
@@ -186,7 +189,7 @@ class Deployment:
         transactions = self.system.cluster.transactions
         if transactions is not None and last.done is None and not may_arrive_late(transactions, last.request):
             return False
-        if type(last.request) in OF_MEMBERS and not self.announce(client, correlation_id, broker):
+        if type(last.request) in MEMBER_REQUESTS and not self.announce(client, correlation_id, broker):
             return False
         for number, exchange in client.in_order(correlation_id):
             if not exchange.has_arrived:
@@ -218,7 +221,8 @@ class Deployment:
     def is_assumed_lost(self, client: int, broker: int, request: Request) -> bool:
         """Whether a response of a replaced coordinator is dropped, because runs assume that it never arrives."""
         kind = type(request)
-        if kind in ABOUT_MEMBERSHIP or (kind is OffsetFetchRequest and client > self.operator):
+        # Of the clients that fetch offsets, only processors are numbered after the operator.
+        if kind in JOINING_REQUESTS or (kind is OffsetFetchRequest and client > self.operator):
             assert isinstance(request, GroupRequest)
             return self.is_former_coordinator(broker, request.group_id)
         return self.supervisor is not None and not may_respond(self.cluster, broker, request)

@@ -37,6 +37,7 @@ EARLIEST: Final = -2
 JOINS: Final = 0
 """The member epoch of a consumer that joins (KIP-848)."""
 LEAVES: Final = -1
+"""The member epoch of a consumer that leaves for good."""
 LEAVES_FOR_A_WHILE: Final = -2
 """The member epoch of a static member that stops, but will come back."""
 NO_PRODUCER_ID: Final = -1
@@ -140,6 +141,7 @@ class Leader(NamedTuple):
 
 
 NO_HINT: Final = Leader()
+"""Stands for a leader that the sender does not know, or does not name."""
 
 
 # --------------------------------------------------------------------------------------------------------------- topics
@@ -322,7 +324,7 @@ class Fetched(Struct, frozen=True):
     preferred_read_replica: int | None = None
     current_leader: Leader = NO_HINT
     aborted_transactions: tuple[tuple[int, int], ...] = ()
-    """With read_committed: the producer id and the first offset of each that the batches are part of."""
+    """With read_committed: the producer id and the first offset of each aborted transaction in the batches."""
 
 
 class FetchResponse(Response, frozen=True):
@@ -448,7 +450,7 @@ class ClaimingMember(NamedTuple):
     owned: PartitionSet
     user_data: UserData = NO_USER_DATA
     topics: tuple[str, ...] | None = None
-    """None: those of the group's settings."""
+    """The member's subscription. None stands for the topics of the group's settings."""
 
 
 class JoinGroupResponse(Response, frozen=True):
@@ -594,7 +596,7 @@ class FindTransactionCoordinatorRequest(Request, frozen=True):
 
 
 class VersionedRequest(Request, frozen=True, kw_only=True):
-    """A request whose API version tells the version of its transaction. A cluster of version 1 takes all for that."""
+    """A request whose API version tells the version of its transaction. In a cluster of version 1, it is always 1."""
 
     version: int = 2
 
@@ -610,7 +612,7 @@ class InitTransactionsRequest(TransactionRequest, frozen=True):
     """InitProducerId with a transactional id. A new process has `NO_PRODUCER_ID`."""
 
     transaction_timeout_ms: int | None = None
-    """None: that of the cluster's settings."""
+    """None stands for the timeout in the cluster's settings."""
 
 
 class AddPartitionsToTxnRequest(TransactionRequest, frozen=True):
@@ -657,7 +659,7 @@ class TxnOffsetCommitRequest(OffsetCommitRequest, frozen=True):
 
 
 class WriteTxnMarkerRequest(VersionedRequest, frozen=True):
-    """A coordinator ends a transaction in a partition. The response is that to Produce."""
+    """A coordinator ends a transaction in a partition. The response is a `ProduceResponse`."""
 
     partition: PartitionId
     producer: ProducerIdAndEpoch

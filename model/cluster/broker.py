@@ -92,11 +92,12 @@ class Broker:
         """How many producer ids the broker has given out."""
         self.replicas: dict[PartitionId, Replica] = {}
         self.described: MetadataResponse | None = None
+        """The response to a MetadataRequest, kept until the broker reads more metadata."""
         is_client = self.settings.transactions is not None or self.settings.share is not None
         self.client = BrokerClient(number, self.settings.brokers, self.effects) if is_client else None
         self.transactions: TransactionService | None = None
         self.shares: ShareService | None = None
-        self.stop()
+        self.stop()  # This also creates the services and the table of handlers.
 
     # -- requests
 
@@ -124,7 +125,7 @@ class Broker:
                     )
                     for partition in ids
                 )
-                topics.append(TopicMetadata(name, ids[0], tuple(parts)))
+                topics.append(TopicMetadata(name, ids[0], tuple(parts)))  # A topic has the id of its first partition.
             brokers = tuple(number for number in range(self.settings.brokers) if number not in self.metadata.fenced)
             self.described = MetadataResponse(Error.NONE, brokers, tuple(topics))
         self.respond(request_id, self.described)
@@ -229,7 +230,7 @@ class Broker:
             replica.stop()
         partition.observer.readd(self.number)
         replica.wake()
-        self.follow(replica, 0)
+        self.follow(replica, now=0)
 
     # -- logs
 
@@ -299,7 +300,7 @@ class Broker:
         self.has_stopped = False
         self.epoch = metadata.broker_epochs[self.number]
         for number in [number for number in self.replicas if number not in metadata.partitions]:
-            self.remove_replica(number, 0)
+            self.remove_replica(number, now=0)
         for number, state in metadata.partitions_at(self.number):
             self.storage.configure(number, state, self.add_replica(self.context.partitions[number]).log)
         self.effects.append(Timer(self.number, 0, events.SendHeartbeat(self.number)))
@@ -322,7 +323,7 @@ class Broker:
                 partition.observer.restart(self.number)
             else:
                 partition.observer.restart_uncleanly(self.number)
-            self.leave_if_moved(partition, 0)
+            self.leave_if_moved(partition, now=0)
 
 
 BROKER_HANDLERS: Final = Handlers[Broker]()

@@ -15,7 +15,7 @@ class BrokerClient(NetworkClient):
     """The requests and the timer that the services of a broker share. Each request has a time limit of its own."""
 
     def __init__(self, number: int, brokers: int, effects: list[Effect]) -> None:
-        super().__init__(number, brokers, effects, 0, NEVER)
+        super().__init__(number, brokers, effects, timeout_ms=0, max_age_ms=NEVER)
 
     def forget(self) -> None:
         """Begin without services. The broker's own metadata is all that it needs."""

@@ -13,7 +13,7 @@ Left out: a broker that restarts has read all metadata when its registration is 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from itertools import zip_longest
 from typing import Final
@@ -88,7 +88,7 @@ class Cluster:
             self.controllers = ControllerQuorum(settings, self.metadata, self.commit, self.effects, watcher)
             self.context.controllers = self.controllers.addresses
         for broker in self.brokers:
-            broker.start(self.metadata, 0)
+            broker.start(self.metadata, metadata_offset=0)
 
     def use_one_controller(self) -> None:
         """Let a single controller decide from now on. It begins with what is committed."""
@@ -196,7 +196,8 @@ class Cluster:
                     partition.observer.elect(leader)
 
     def change_session(self, broker: int, changed: list[Partition], *, is_fenced: bool) -> None:
-        """Notify observers that a broker was fenced or unfenced. One that shuts down does so when the others know."""
+        """Notify observers that a broker was fenced or unfenced. If it shuts down, set the timer for that."""
+        # Each changed partition has just got a new state, so `states[-2]` is the one before the change.
         successors = {
             partition.id: partition.state.leader for partition in changed if partition.states[-2].leader == broker
         }
@@ -214,8 +215,8 @@ class Cluster:
         if count:
             self.sent_offsets[broker] = len(self.log)
             delivery = events.ReadMetadata(broker, count)
-            again = events.SendMetadata(broker)
-            self.effects.append(Message(self.controllers.newest, broker, delivery, again))
+            on_loss = events.SendMetadata(broker)
+            self.effects.append(Message(self.controllers.newest, broker, delivery, on_loss))
         return count > 0
 
     def read_metadata(self, broker: int, count: int, now: int = 0) -> bool:
@@ -334,8 +335,8 @@ class Cluster:
         if self.brokers[broker].has_stopped:
             return False
         address = self.controllers.addresses[broker]
-        loss = None if self.controllers.retry_ms is None else events.FindController(broker)
-        self.effects.append(Message(broker, address, events.Heartbeat(broker, address), loss))
+        on_loss = None if self.controllers.retry_ms is None else events.FindController(broker)
+        self.effects.append(Message(broker, address, events.Heartbeat(broker, address), on_loss))
         self.effects.append(Timer(broker, self.settings.broker_heartbeat_interval_ms, events.SendHeartbeat(broker)))
         return True
 
@@ -375,10 +376,12 @@ class Cluster:
         self.observer.hear_broker(controller, epoch, None, now)
         active.heartbeats = active.heartbeats or [now] * self.settings.brokers
         # This is lazy, so that each decision sees the records of the one before it.
-        fences = (
+        fences: Iterable[tuple[int, Records | None]] = (
             (number, active.fence(number)) for number, last in enumerate(active.heartbeats) if now - last > timeout
         )
-        for number, records in list(fences) if self.settings.switches.expired_sessions_forget_each_other else fences:
+        if self.settings.switches.expired_sessions_forget_each_other:
+            fences = list(fences)
+        for number, records in fences:
             if records is not None:
                 self.observer.expire_session(controller, epoch, number, now)
                 self.controllers.append(controller, records, events.Fence(number))
@@ -417,7 +420,7 @@ class Cluster:
     def restart(self, broker: int, loss: int | None = None, _now: int = 0) -> bool:
         """Restart a fenced broker. One that has stopped by itself was not shut down cleanly."""
         if loss is None and self.brokers[broker].has_stopped:
-            loss = 1
+            loss = 1  # Any number means an unclean shutdown.
         return broker in self.metadata.fenced and self.register(broker, self.brokers[broker].epoch, loss)
 
     def register(self, broker: int, broker_epoch: int, loss: int | None, _now: int = 0) -> bool:
@@ -451,7 +454,7 @@ class Cluster:
         """Restart a broker whose disk had failed, as soon as the controller has fenced it."""
         if not self.brokers[broker].has_stopped:
             return False
-        if not self.restart(broker, 1):
+        if not self.restart(broker, loss=1):
             self.effects.append(Timer(broker, self.settings.repair_ms, events.Repair(broker)))
         return True
 

@@ -76,7 +76,8 @@ class Controller:
         records: list[Record] = [ConfigChange(new)]
         for partition in self.metadata.topics[new.name]:
             before = self.metadata.partitions[partition]
-            if (state := structs.replace(before, topic=new)).min_isr != before.min_isr:
+            state = structs.replace(before, topic=new)
+            if state.min_isr != before.min_isr:
                 records.append(assign(partition, state, Assignment(state.replicas, state.adding, state.removing)))
         return tuple(records)
 
@@ -95,7 +96,9 @@ class Controller:
 
     def are_brokers(self, replicas: Replicas) -> bool:
         """Whether some replicas are on different brokers that exist."""
-        return 0 < len(replicas) == len(set(replicas).intersection(range(len(self.metadata.broker_epochs))))
+        brokers = range(len(self.metadata.broker_epochs))
+        distinct_brokers = set(replicas).intersection(brokers)
+        return 0 < len(replicas) == len(distinct_brokers)
 
     def add_partitions(self, topic: Topic, indexes: range, size: int, given: Sequence[Replicas]) -> Records | Error:
         """Place new partitions of `size` replicas. Those that are not fenced are in sync, and the first one leads."""
@@ -109,6 +112,7 @@ class Controller:
         given = given or [topic.replicas] * len(indexes)
         if any(replicas and (not self.are_brokers(replicas) or set(replicas) <= metadata.fenced) for replicas in given):
             return Error.INVALID_REPLICA_ASSIGNMENT
+        # The placer's random numbers are hashes of the seed and a counter, so that a replay repeats them.
         placer = StripedPlacer.over(
             (UsableBroker(number, fenced=number in metadata.fenced) for number in brokers),
             lambda limit: partition_of(b"%d %d %d" % (self.seed, metadata.next_partition, next(draws)), limit),
@@ -164,7 +168,7 @@ class Controller:
     def fence(self, broker: int, *, is_shutting_down: bool = False) -> Records | None:
         """End a broker's session. It leaves each ISR, and where it was the leader, another one is elected.
 
-        A broker that shuts down stays fenced until it has restarted. None is fenced before the first elections.
+        A broker that shuts down stays fenced until it has restarted. No broker is fenced before the first elections.
         """
         fenced = self.metadata.fenced
         hosted = self.metadata.partitions_at(broker)
@@ -201,7 +205,8 @@ class Controller:
                 isr = self.isr_without(state, broker)
                 if isr != state.isr or broker in state.elr:
                     record = change(partition, state, isr)
-                    changes.append(record._replace(elr=(state.elr if record.elr is None else record.elr) - {broker}))
+                    elr = state.elr if record.elr is None else record.elr
+                    changes.append(record._replace(elr=elr - {broker}))
         return *changes, BrokerChange(broker, is_fenced=True, is_new_session=True)
 
     # -- replicas
@@ -217,8 +222,8 @@ class Controller:
             target = tuple(broker for broker in state.replicas if broker not in state.adding)
         if not self.are_brokers(target):
             return Error.INVALID_REPLICA_ASSIGNMENT
-        others = [broker for broker in state.replicas if broker not in target]
-        moving = Assignment((*target, *others), state.adding | (set(target) - set(state.replicas)), frozenset(others))
+        leaving = [broker for broker in state.replicas if broker not in target]
+        moving = Assignment((*target, *leaving), state.adding | (set(target) - set(state.replicas)), frozenset(leaving))
         return (assign(partition, state, Assignment(target) if is_complete(state, moving) else moving),)
 
     def complete_reassignment(self, partition: PartitionId) -> Records | None:
@@ -267,6 +272,8 @@ class Controller:
 
 def change(partition: PartitionId, state: PartitionState, isr: frozenset[int], *leader: int | None) -> PartitionChange:
     """The record for another ISR, and for another leader or a new epoch of the same one if `leader` is given.
+
+    `leader` takes one value at most. It has no default, since None is a value too: the partition gets no leader.
 
     A replica that leaves an ISR smaller than min.insync.replicas has all acknowledged records, since no more can be
     acknowledged. So it joins the ELR.

@@ -78,7 +78,7 @@ class SoleController:
         self.commit = commit
         self.addresses = [CONTROLLER] * settings.brokers
         effects.append(Timer(CONTROLLER, 0, ElectFirstLeaders(CONTROLLER)))
-        effects.append(Timer(CONTROLLER, settings.broker_session_timeout_ms, CheckSessions(CONTROLLER, 0)))
+        effects.append(Timer(CONTROLLER, settings.broker_session_timeout_ms, CheckSessions(CONTROLLER, epoch=0)))
 
     def perform(self, event: Event, now: int) -> bool:
         """There is no quorum."""
@@ -127,7 +127,7 @@ class Member:
     """The committed state is the one at this offset of the metadata log."""
     is_active: bool = False
     replies: deque[tuple[int, Reply]] = field(default_factory=deque)
-    """Each waits until the log is committed up to an offset."""
+    """The replies that wait, oldest first, each with the offset up to which the log must be committed."""
 
 
 class ControllerQuorum:
@@ -175,6 +175,7 @@ class ControllerQuorum:
         node = member.node
         if not node.leads:
             member.replies.clear()
+        # If the node has gone back, or its log begins after what was replayed, begin again at its snapshot.
         if node.applied < member.offset or node.log.start_offset > member.offset:
             member.offset = node.log.snapshot.offset
             member.committed = self.first.copy()
@@ -184,6 +185,7 @@ class ControllerQuorum:
             self.send_replies(member)
             (entry,) = node.log.read(member.offset, 1)
             member.offset += 1
+            # An entry that the quorum writes for itself has a negative value, and no records.
             records, cause = self.entries[entry.value] if entry.value >= 0 else ((), None)
             member.committed.replay(records)
             if member.offset > len(self.committed):

@@ -98,7 +98,8 @@ class GroupService:
         for request_id, response in coordinator.take_responses():
             self.broker.respond(request_id, response)
         deadline = coordinator.next_deadline()
-        if coordinator.is_active and not now < context.wake_ms <= deadline:
+        wakes_in_time = now < context.wake_ms <= deadline
+        if coordinator.is_active and not wakes_in_time:
             context.wake_ms = max(deadline, now + 1)
             self.broker.effects.append(Timer(number, context.wake_ms - now, CheckGroups(number, index)))
 
@@ -124,6 +125,7 @@ class GroupService:
             self.broker.respond(request_id, response)
         bugs = [group.settings.switches for group in coordinator.groups.values()]
         if any(switches.load_activates_any_coordinator for switches in bugs) and not coordinator.is_loaded:
+            # A load reads `load_batches` in each millisecond. The timer ends when this one would have been done.
             left_ms = (coordinator.end_offset - coordinator.position) // self.settings.load_batches + 1
             self.broker.effects.append(Timer(number, left_ms, LoadGroups(number, index, coordinator.epoch)))
         if any(switches.former_coordinator_stays for switches in bugs) and coordinator.is_active:
@@ -170,8 +172,9 @@ class GroupService:
 
     def load_groups(self, index: int, epoch: int, now: int) -> bool:
         """Let a coordinator read more of its log."""
-        if index not in self.contexts or (coordinator := self.contexts[index].coordinator).is_active:
+        if index not in self.contexts or self.contexts[index].coordinator.is_active:
             return False
+        coordinator = self.contexts[index].coordinator
         if coordinator.epoch == epoch:
             coordinator.load(self.settings.load_batches, now)
             if not coordinator.is_loaded:

@@ -101,8 +101,9 @@ class Log:
 
     def committed_only(self, batches: Sequence[EncodedBatch]) -> list[EncodedBatch]:
         """Some batches below the last stable offset, without markers and aborted ones."""
-        span = (batches[0].header.base_offset, batches[-1].header.next_offset) if batches else (0, 0)
-        transactions = CleanedTransactions(self.producers.aborted_transactions(*span))
+        start_offset = batches[0].header.base_offset if batches else 0
+        end_offset = batches[-1].header.next_offset if batches else 0
+        transactions = CleanedTransactions(self.producers.aborted_transactions(start_offset, end_offset))
         return [batch for batch in batches if not batch.header.is_control and not transactions.is_aborted(batch.header)]
 
     def end_of_epoch(self, epoch: int) -> tuple[int, int]:
@@ -137,22 +138,23 @@ class Log:
 
     def write(self, files: Files, batch: EncodedBatch) -> None:
         """Append a batch to the files. The replica has checked it, so they take it as a follower's would."""
-        files.log.append_as_follower(batch.data, 0)
+        files.log.append_as_follower(batch.data, now=0)
         if self.end_offset - self.flushed_offset >= files.flush_interval_messages:
             files.log.flush()
             self.flushed_offset = self.end_offset
 
     def truncate(self, end_offset: int) -> None:
         """Remove all batches that end after an offset."""
-
-        def truncate(files: Files) -> None:
-            before = files.log.producers
-            files.log.truncate_to(end_offset, 0)
-            files.log.producers = before if keeps_state else files.log.producers
-
         if end_offset >= self.end_offset:
             return
         keeps_state = self.producers.switches.state_kept_on_truncation
+
+        def truncate(files: Files) -> None:
+            before = files.log.producers
+            files.log.truncate_to(end_offset, now=0)
+            if keeps_state:
+                files.log.producers = before
+
         if end_offset <= self.start_offset:
             self.clear(end_offset)
         else:
@@ -168,7 +170,7 @@ class Log:
         """Remove all batches, forget their producers, and continue at an offset."""
         self.clear(offset)
         self.producers = MemoryProducers(self.producers.switches)
-        self.rewrite_files(lambda files: files.log.truncate_fully_and_start_at(offset, 0))
+        self.rewrite_files(lambda files: files.log.truncate_fully_and_start_at(offset, now=0))
 
     def clear(self, offset: int) -> None:
         """Let the log in memory be empty, and end at an offset."""
@@ -249,6 +251,7 @@ class Log:
             return
         first = bisect_right(self.ends, self.cleaned_offset)
         count = bisect_right(self.ends, end)
+        # The cleaner takes batches from files. Those in memory have neither a position nor a path.
         stored = [StoredBatch(0, batch.header, memoryview(batch.data), "") for batch in self.batches[:count]]
         offsets = OffsetMap(max(self.cleaned_offset, self.start_offset), MAP_KEYS_MAX)
         offsets.fill(stored[first:], end, CleanedTransactions(producers.index))
@@ -267,14 +270,14 @@ class Log:
         """Have these batches in memory, and no others."""
         self.batches = batches
         self.ends = [batch.header.next_offset for batch in batches]
-        before = (self.start_offset, *self.ends)
-        gaps = (
+        boundaries = (self.start_offset, *self.ends)
+        gap_ends = (
             batch.header.base_offset
-            for batch, end in zip(batches, before, strict=False)
+            for batch, end in zip(batches, boundaries, strict=False)
             if batch.header.base_offset > end
         )
-        self.intact_offset = max(gaps, default=self.start_offset)
-        self.end_offset = before[-1]
+        self.intact_offset = max(gap_ends, default=self.start_offset)
+        self.end_offset = boundaries[-1]
 
     def all_epochs(self) -> list[tuple[int, int]]:
         """Each leader epoch with its start offset."""

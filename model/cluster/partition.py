@@ -71,7 +71,7 @@ class ClusterContext:
         """How many records were written by `Partition.produce`, which is the value of the next one."""
         self.fetch_batches_max = FETCH_BATCHES_MAX
         self.check_records: RecordCheck | None = None
-        """See `check_producer_batch`."""
+        """If set, this checks the records of each producer's batch; see `check_producer_batch`."""
 
     def partitions_of(self, broker: int) -> list[Partition]:
         """The existing partitions that a broker is or was assigned to."""
@@ -107,7 +107,7 @@ class Partition:
         """The committed states of the partition. The position of each is its partition epoch."""
         self.is_deleted = False
         self.replicas = {
-            index: Replica(number, index, state, self.settings, context.observer) for index in sorted(state.replicas)
+            broker: Replica(number, broker, state, self.settings, context.observer) for broker in sorted(state.replicas)
         }
         """A replica that is moved away stays here. It is empty, and does nothing but learn of later states."""
         self.fetches: dict[int, FetchRequest | ParkedFetch | AnyFetchResponse | None] = dict.fromkeys(self.replicas)
@@ -116,8 +116,10 @@ class Partition:
         """For each leader, its last request to change the ISR, with the controller's response."""
         self.attempts = dict.fromkeys(self.replicas, 0)
         """How often each leader's requests have reached a controller."""
-        self.checks_parked, self.checks_isr = set[int](), set[int]()
-        """The brokers at which the timers of these events run."""
+        self.checks_parked = set[int]()
+        """The brokers at which a timer for `CheckParked` runs."""
+        self.checks_isr = set[int]()
+        """The brokers at which a timer for `CheckIsr` runs."""
         self.committed_offset, self.committed_epoch = 0, NO_EPOCH
         """The highest high watermark so far, and the epoch before it. No broker knows them; they are for observers."""
 
@@ -176,12 +178,12 @@ class Partition:
 
     def clean(self, number: int, now: int) -> bool:
         """Let a replica apply retention and compaction. It knows at once how far the others have cleaned."""
-        others = (
+        assigned = (
             replica
-            for number, replica in self.replicas.items()
-            if number in self.state.replicas or number in replica.state.replicas
+            for broker, replica in self.replicas.items()
+            if broker in self.state.replicas or broker in replica.state.replicas
         )
-        return self.replicas[number].clean(now, min(replica.log.cleaned_offset for replica in others))
+        return self.replicas[number].clean(now, min(replica.log.cleaned_offset for replica in assigned))
 
     # -- fetches
 
@@ -420,9 +422,10 @@ class Partition:
 
     def accept(self, leader: int) -> None:
         """The requested ISR is committed."""
-        request = self.requests[leader]
-        if request is not None:
-            self.requests[leader] = request[0], Error.NONE
+        exchange = self.requests[leader]
+        if exchange is not None:
+            request, _ = exchange
+            self.requests[leader] = request, Error.NONE
         self.observer.alter_partition(leader)
 
     def refuse(self, request: AlterPartitionRequest, error: Error, controller: int) -> None:
@@ -431,6 +434,7 @@ class Partition:
         if error is Error.INELIGIBLE_REPLICA:
             self.observer.alter_partition(request.leader)
             delivery = events.TakeRefusal(self.id, request.leader)
+            # The event for a lost message is the delivery too, so the refusal always arrives.
             self.effects.append(Message(controller, request.leader, delivery, delivery))
 
     def take_refusal(self, leader: int, _now: int = 0) -> bool:

@@ -175,7 +175,7 @@ class MemoryProducers(ProducerStateManager):
         self.snapshots = {0: encode_snapshot(self._states)}
         """The producers at some offsets of the log."""
         self.markers: dict[int, EndTransaction] = {}
-        """What each control batch of the log says, by its offset. Its header does not show."""
+        """What each control batch of the log says, by its offset. The batch's header does not show that."""
         self.index: list[AbortedTransaction] = []
         """The aborted transactions, in the order of their markers."""
 

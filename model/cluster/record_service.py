@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import lru_cache, partial
-from typing import NamedTuple, TypeVar
+from typing import Any, NamedTuple, TypeVar
 
 from logproof.model.cluster.broker_context import BrokerContext
 from logproof.model.cluster.events import ExpireRequests
@@ -108,15 +108,18 @@ class RecordService:
     def respond_when_done(
         self,
         request_id: RequestId,
+        request: ProduceRequest | DeleteRecordsRequest,
         results: list[Result],
         waiting: dict[int, Replica],
-        outcome: Callable[[Replica, Result], Result | None],
-        times_ms: tuple[int, int],
+        now: int,
     ) -> None:
-        """Respond once `outcome` has a final result for each entry of `waiting`, or when the time is up.
+        """Respond once each entry of `waiting` has its final result, or when the request's time is up.
 
-        `waiting` maps indexes of `results` to the replicas that they wait for. `times_ms` are now and the timeout.
+        `waiting` maps indexes of `results` to the replicas that they wait for.
         """
+        is_deletion = isinstance(request, DeleteRecordsRequest)
+        outcome: Callable[[Replica, Any], Any] = self.deleted if is_deletion else replicated
+        response_type: Callable[..., Response] = OffsetsResponse if is_deletion else ProduceResponse
 
         def respond() -> Response:
             final_results = tuple(
@@ -125,9 +128,9 @@ class RecordService:
                     for number, result in enumerate(results)
                 ]
             )
-            return kind(Error.NONE, final_results)
+            return response_type(Error.NONE, final_results)
 
-        def look() -> None:
+        def complete_if_done() -> None:
             for place, replica in tuple(waiting.items()):
                 if (result := outcome(replica, results[place])) is not None:
                     results[place] = result
@@ -135,13 +138,11 @@ class RecordService:
             if not waiting and request_id in self.parked:
                 self.complete(request_id)
 
-        kind: Callable[..., Response] = ProduceResponse if outcome is replicated else OffsetsResponse
-        look()
+        complete_if_done()
         if waiting:
             for replica in waiting.values():
-                replica.watchers[request_id] = look
-            now, timeout_ms = times_ms
-            self.park(request_id, Parked(now + timeout_ms, tuple(waiting.values()), respond), now)
+                replica.watchers[request_id] = complete_if_done
+            self.park(request_id, Parked(now + request.timeout_ms, tuple(waiting.values()), respond), now)
         else:
             self.broker.respond(request_id, respond())
 
@@ -166,7 +167,7 @@ class RecordService:
     # -- producers
 
     def produce(self, request_id: RequestId, request: ProduceRequest, now: int, *, is_verified: bool = False) -> None:
-        """Append batches. That of a transaction must have been verified with its coordinator."""
+        """Append batches. A transactional batch must have been verified with its coordinator."""
         results = [
             self.append(partition, data, request.acks, now, is_verified=is_verified)
             for partition, data in request.batches
@@ -183,7 +184,7 @@ class RecordService:
             if request.acks == ACKS_ALL and results[place].error is Error.NONE
         }
         if request.acks:
-            self.respond_when_done(request_id, results, waiting, replicated, (now, request.timeout_ms))
+            self.respond_when_done(request_id, request, results, waiting, now)
 
     def append(
         self, partition: PartitionId, data: bytes, acks: int, now: int, *, is_verified: bool = False
@@ -234,7 +235,7 @@ class RecordService:
         results = list(map(self.delete_before, request.partitions))
         parts = enumerate(request.partitions)
         waiting = {place: self.broker.replicas[part.partition] for place, part in parts if not results[place].error}
-        self.respond_when_done(request_id, results, waiting, self.deleted, (now, request.timeout_ms))
+        self.respond_when_done(request_id, request, results, waiting, now)
 
     def delete_before(self, part: DeletePartition) -> FoundOffset:
         """Move the start of a leader's log. The result has the offset that was asked for."""
@@ -269,7 +270,7 @@ class RecordService:
         def respond() -> Response:
             return FetchResponse(Error.NONE, tuple([self.read(part, request) for part in request.partitions]))
 
-        def look(part: FetchPartition) -> None:
+        def complete_if_news(part: FetchPartition) -> None:
             if request_id in self.parked and self.has_news(part, request):
                 self.complete(request_id)
 
@@ -278,7 +279,7 @@ class RecordService:
             return
         replicas = [self.broker.replicas[part.partition] for part in request.partitions]
         for replica, part in zip(replicas, request.partitions, strict=True):
-            replica.watchers[request_id] = partial(look, part)
+            replica.watchers[request_id] = partial(complete_if_news, part)
         self.park(request_id, Parked(now + request.max_wait_ms, replicas, respond), now)
 
     def has_news(self, part: FetchPartition, request: FetchRequest) -> bool:
@@ -304,7 +305,7 @@ class RecordService:
         if not log.start_offset <= offset <= log.end_offset:
             return Fetched(Error.OFFSET_OUT_OF_RANGE, b"", high_watermark, log.start_offset)
         if rack is not None and can_serve(replica, rack, offset):
-            return Fetched(Error.NONE, b"", high_watermark, log.start_offset, rack)
+            return Fetched(Error.NONE, b"", high_watermark, log.start_offset, preferred_read_replica=rack)
         parts = list[bytes]()
         size = 0
         end = replica.last_stable_offset if request.is_read_committed else high_watermark
@@ -358,7 +359,10 @@ def replicated(replica: Replica, appended: Produced) -> Produced | None:
 
 
 def can_serve(leader: Replica, rack: int, offset: int) -> bool:
-    """Whether a leader knows a follower in the consumer's rack that is in sync and has an offset."""
+    """Whether a leader knows a follower in the consumer's rack that is in sync and has an offset.
+
+    Each broker is a rack of its own, so `rack` is also the number of that follower.
+    """
     if not leader.leads or rack == leader.number or rack not in leader.state.isr:
         return False
     known = leader.followers[rack]

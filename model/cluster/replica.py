@@ -84,7 +84,7 @@ class Replica:
         """The requested change of the ISR, until the broker reads newer metadata."""
         self.watchers: dict[object, Callable[[], object]] = {}
         """What waits for the high watermark or for a change of the leader, and how it is notified."""
-        self.forget_followers(0)
+        self.forget_followers(now=0)
 
     # -- what it knows
 
@@ -149,10 +149,14 @@ class Replica:
         topic = self.state.topic
         log = self.log
         high_watermark = self.high_watermark
-        first = log.batches[0].header if log.batches and log.ends[0] <= high_watermark else None
-        has_old = first and topic.retention_ms is not None and now - first.max_timestamp > topic.retention_ms
+        first_committed = log.batches[0].header if log.batches and log.ends[0] <= high_watermark else None
+        has_old = (
+            first_committed
+            and topic.retention_ms is not None
+            and now - first_committed.max_timestamp > topic.retention_ms
+        )
         end = log.first_younger(topic.min_compaction_lag_ms, high_watermark, now)
-        is_dirty = first and topic.is_compacted and self.cleaned_offset < log.last_stable_offset(end)
+        is_dirty = first_committed and topic.is_compacted and self.cleaned_offset < log.last_stable_offset(end)
         if not has_old and not is_dirty:
             return False
         before = log.batches
@@ -178,19 +182,19 @@ class Replica:
 
     def read_metadata(self, state: PartitionState, now: int) -> None:
         """Learn of a later state of the partition. Those in between have no effect."""
-        led = self.leads
-        leader = self.state.leader
-        before = self.state.leader_epoch
+        was_leader = self.leads
+        old_leader = self.state.leader
+        old_epoch = self.state.leader_epoch
         self.adopt(state)
         for new in (broker for broker in state.replicas if broker not in self.followers):
             self.followers[new] = FollowerState()
-        if state.leader_epoch != before:
-            self.skips_lookup = self.switches.no_truncation_for_same_leader and leader == state.leader
+        if state.leader_epoch != old_epoch:
+            self.skips_lookup = self.switches.no_truncation_for_same_leader and old_leader == state.leader
             if self.follows and self.switches.truncate_to_own_high_watermark:
                 self.truncate(self.high_watermark)
             self.epoch_start_offset = self.log.end_offset if self.leads else 0
-            on_readd = self.switches.follower_state_kept_on_readd and state.leader_epoch == before + 1
-            if not (led and self.leads and (on_readd or self.switches.follower_state_kept_by_returning_leader)):
+            on_readd = self.switches.follower_state_kept_on_readd and state.leader_epoch == old_epoch + 1
+            if not (was_leader and self.leads and (on_readd or self.switches.follower_state_kept_by_returning_leader)):
                 self.forget_followers(now)
 
     def stop(self) -> None:
@@ -201,8 +205,9 @@ class Replica:
         """Start with what is left of the log, and with the newest metadata."""
         self.high_watermark = min(self.high_watermark, self.log.end_offset)
         self.adopt(state)
-        self.epoch_start_offset = self.cleaned_offset = 0
-        self.forget_followers(0)
+        self.epoch_start_offset = 0
+        self.cleaned_offset = 0
+        self.forget_followers(now=0)
 
     # -- as a leader
 
@@ -238,6 +243,7 @@ class Replica:
             offset = max(offset, known.log_end_offset or 0)
         if offset >= end:
             known.last_caught_up_ms = now
+        # It now has all that the leader had at its previous fetch, so it was caught up as of then.
         elif offset >= known.last_fetch_leader_end:
             known.last_caught_up_ms = max(known.last_caught_up_ms, known.last_fetch_ms)
         known.log_end_offset = offset
@@ -265,7 +271,7 @@ class Replica:
             return None
         if self.followers[follower].log_end_offset == self.log.end_offset:
             return None
-        return self.ask_for(self.state.isr - {follower}, 0)
+        return self.ask_for(self.state.isr - {follower}, new_member_epoch=0)
 
     def expand_isr(self, follower: int) -> AlterPartitionRequest | None:
         """Request an ISR with another follower. None if this is impossible.

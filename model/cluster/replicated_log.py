@@ -34,15 +34,22 @@ def index_of(key: str, partitions: int) -> int:
 
 
 def partition_of_key(metadata: Metadata, topic: str, key: str) -> PartitionId | None:
-    """The partition of an internal topic that has a key, unless the topic is missing. Later partitions have none."""
+    """The partition of an internal topic that has a key, unless the topic is missing.
+
+    Keys are spread over the partitions that the topic was created with, so those added later have none.
+    """
     partitions = metadata.topics.get(topic)
-    return partitions[index_of(key, metadata.partitions[partitions[0]].topic.partitions)] if partitions else None
+    if not partitions:
+        return None
+    original_count = metadata.partitions[partitions[0]].topic.partitions
+    return partitions[index_of(key, original_count)]
 
 
 def locate_coordinator(broker: BrokerContext, topic: Topic, key: str) -> int | None:
-    """Who coordinates a key, as far as a broker has read. If the internal topic is missing, it has it created."""
+    """Who coordinates a key, as far as a broker has read. The broker has a missing internal topic created."""
     partition = partition_of_key(broker.metadata, topic.name, key)
     if partition is None:
+        # No client waits for this request. Its id is fixed for each topic, so only one is on its way at a time.
         broker.forward(RequestId(NOBODY, INTERNAL_TOPICS.index(topic.name)), CreateTopicsRequest((topic,)))
     return None if partition is None else broker.metadata.partitions[partition].leader
 

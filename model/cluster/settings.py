@@ -104,4 +104,12 @@ KAFKA: Final = Settings(
 
 def one_partition(replicas: int, min_insync_replicas: int, *, is_unclean: bool = False) -> tuple[Topic, ...]:
     """The topics of a cluster whose brokers all have its only partition."""
-    return (Topic("t", 1, replicas, min_insync_replicas, is_unclean, replicas=tuple(range(replicas))),)
+    topic = Topic(
+        "t",
+        partitions=1,
+        replication_factor=replicas,
+        min_insync_replicas=min_insync_replicas,
+        unclean_leader_election_enable=is_unclean,
+        replicas=tuple(range(replicas)),
+    )
+    return (topic,)

@@ -154,7 +154,7 @@ class ShareService:
     def load(self, request: ShareRequest, replica: Replica, now: int) -> None:
         """Request a group's state, and name where it starts if it is new. After an error, the next fetch asks again."""
         key = (request.group_id, request.partition)
-        is_named = not self.settings.switches.start_offset_in_memory
+        stores_start_offset = not self.settings.switches.start_offset_in_memory
         share = self.shares[key]
 
         def proceed(error: Error, _now: int) -> None:
@@ -163,7 +163,7 @@ class ShareService:
             elif not error and share.start_offset == NO_OFFSET:
                 share.start_offset = replica.high_watermark
 
-        start_offset = self.end_offset(replica) if is_named else NO_OFFSET
+        start_offset = self.end_offset(replica) if stores_start_offset else NO_OFFSET
         self.persist(ShareGroupStateRequest(*key, share.leader_epoch, start_offset), proceed, now)
 
     def acknowledge(self, request_id: RequestId, request: ShareAcknowledgeRequest, now: int) -> None:
@@ -203,7 +203,7 @@ class ShareService:
         share = self.shares[key]
         coordinator = locate_coordinator(self.broker, self.settings.topic, key_of(request))
 
-        def take(_number: int, response: Response | None, later: int) -> None:
+        def on_response(_number: int, response: Response | None, later: int) -> None:
             if self.shares.get(key) is not share:
                 return proceed(Error.NOT_LEADER_OR_FOLLOWER, later)
             if not isinstance(response, ShareGroupStateResponse):
@@ -215,6 +215,6 @@ class ShareService:
             return proceed(response.error, later)
 
         if coordinator is None:
-            take(0, None, now)
+            on_response(_number=0, response=None, later=now)
         else:
-            self.client.send_request(Exchange(coordinator, request, take), now, self.settings.request_timeout_ms)
+            self.client.send_request(Exchange(coordinator, request, on_response), now, self.settings.request_timeout_ms)

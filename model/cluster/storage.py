@@ -55,12 +55,13 @@ class MemoryStorage:
         """There is nothing to delete."""
 
     def restart(self, logs: Mapping[PartitionId, Log], loss: int | None) -> None:
-        """Let each log lose so many batches, but none that retention or compaction has flushed."""
+        """Let each log lose its last `loss` batches, but none that retention or compaction has flushed."""
         for log in logs.values():
             if loss == WIPED:
                 log.start_at(0)
             elif loss:
-                log.truncate(max(log.ends[-loss - 1] if loss < len(log.ends) else 0, log.flushed_offset))
+                kept_end = log.ends[-loss - 1] if loss < len(log.ends) else 0
+                log.truncate(max(kept_end, log.flushed_offset))
             log.reload_producers(takes_snapshot=loss is None)
 
     def fail(self, fault: int) -> bool:
@@ -78,7 +79,7 @@ class DiskStorage:
         self.settings = settings
         self.states: dict[PartitionId, PartitionState] = {}
         self.creations = Counter[PartitionId]()
-        """A replica that is moved away and back gets another directory."""
+        """How often each log was created. One that is moved away and back gets another "+" in its directory."""
 
     def create(self, partition: PartitionId, state: PartitionState, log: Log) -> None:
         """Create the files of a log."""
@@ -99,7 +100,7 @@ class DiskStorage:
         """Open the files of a log, and recover them unless they were closed properly."""
         state = self.states[partition]
         directory = f"{partition}{'+' * (self.creations[partition] - 1)}/{state.topic.name}-{state.index}"
-        opened = PartitionLog.open(self.disk, directory, self.config_of(state.topic, log), 0, was_clean=was_clean)
+        opened = PartitionLog.open(self.disk, directory, self.config_of(state.topic, log), now=0, was_clean=was_clean)
         log.load(Files(self.disk, opened, self.settings.flush_interval_messages))
 
     def config_of(self, topic: Topic, log: Log) -> LogConfig:

@@ -27,6 +27,7 @@ from logproof.model.events import NEVER
 from logproof.model.log.records import batch
 from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
 from logproof.model.log.records.encoded_batch import EncodedBatch
+from logproof.model.log.records.header import NO_SEQUENCE
 from logproof.model.log.records.record import Record
 from logproof.model.protocol import (
     ACKS_ALL,
@@ -56,7 +57,7 @@ from logproof.model.transactions.coordinator import TransactionCoordinator
 from logproof.model.transactions.metadata import Rules
 from logproof.model.transactions.settings import TransactionSettings
 
-FINAL: Final = frozenset({Error.PRODUCER_FENCED, Error.INVALID_PRODUCER_ID_MAPPING, Error.TRANSACTION_ABORTABLE})
+FATAL_ERRORS: Final = frozenset({Error.PRODUCER_FENCED, Error.INVALID_PRODUCER_ID_MAPPING, Error.TRANSACTION_ABORTABLE})
 """The errors of a verification that a retry would not change."""
 Proceed = Callable[[Error, int], None]
 """Takes the result of a verification, and the time."""
@@ -175,7 +176,7 @@ class TransactionService:
     # -- as the leader of a partition
 
     def verify(self, request: AddPartitionsToTxnRequest, proceed: Proceed, now: int) -> None:
-        """Go on once a partition is known to be a part of a producer's transaction, or can't be said to be."""
+        """Find out whether a partition is a part of a producer's transaction, and call `proceed` with the result."""
         broker = self.broker
         switches = self.settings.switches
         producer_id, epoch = request.producer
@@ -186,24 +187,25 @@ class TransactionService:
         entry = replica.producers.states.entries.get(producer_id)
         if entry is not None and epoch < entry.epoch:
             return proceed(Error.INVALID_PRODUCER_EPOCH, now)
+        # A transaction that is open in this partition has been verified already.
         if (entry and entry.transaction_start is not None and epoch == entry.epoch) or switches.unverified_transaction:
             return proceed(Error.NONE, now)
         coordinator = self.broker_of(request.transactional_id)
         if coordinator is None:
             return proceed(Error.CONCURRENT_TRANSACTIONS, now)
 
-        def take(_number: int, response: Response | None, later: int) -> None:
+        def on_response(_number: int, response: Response | None, later: int) -> None:
             is_same = (
                 replica.producers.states.entries.get(producer_id) is entry or switches.verification_outlives_marker
             )
-            if response is not None and response.error in FINAL:
+            if response is not None and response.error in FATAL_ERRORS:
                 proceed(response.error, later)
             elif response is None or response.error or not is_same or replica.state.leader_epoch != leader_epoch:
                 proceed(Error.CONCURRENT_TRANSACTIONS, later)
             else:
                 proceed(Error.NONE, later)
 
-        self.send_request(Exchange(coordinator, request, take), now)
+        self.send_request(Exchange(coordinator, request, on_response), now)
         return None
 
     def produce(self, request_id: RequestId, request: TransactionalProduceRequest, now: int) -> None:
@@ -219,9 +221,8 @@ class TransactionService:
                 plain = ProduceRequest(ACKS_ALL, request.timeout_ms, ((partition, request.batch),))
                 broker.records.produce(request_id, plain, later, is_verified=True)
 
-        result = broker.records.check(partition, NO_EPOCH) or broker.records.read_batch(
-            request.batch, ACKS_ALL, broker.replicas[partition]
-        )
+        leader_error = broker.records.check(partition, NO_EPOCH)
+        result = leader_error or broker.records.read_batch(request.batch, ACKS_ALL, broker.replicas[partition])
         if isinstance(result, Error):
             proceed(result, now)
         else:
@@ -261,6 +262,7 @@ class TransactionService:
         partition = request.partition
         error = broker.records.check(partition, NO_EPOCH)
         result = Produced(error) if error else self.append_marker(broker.replicas[partition], request, now)
+        # This request only says what to wait for, so it needs no data.
         awaited = ProduceRequest(ACKS_ALL, self.settings.request_timeout_ms, ((partition, b""),))
         broker.records.respond_when_replicated(request_id, awaited, [result], now)
 
@@ -277,7 +279,7 @@ class TransactionService:
             return Produced(Error.NOT_ENOUGH_REPLICAS)
         end = EndTransaction(ControlType.COMMIT if request.committed else ControlType.ABORT, request.coordinator_epoch)
         record = Record(0, max(now, 0), *encode_control(end))
-        producer = batch.Producer(*request.producer, -1)
+        producer = batch.Producer(*request.producer, NO_SEQUENCE)
         marker = EncodedBatch.of(
             batch.encode(batch.Batch(0, [record], producer=producer, is_transactional=True, is_control=True))
         )

@@ -139,11 +139,9 @@ class Metadata:
             elif isinstance(record, ConfigChange):
                 touched += self.change_config(record)
             elif isinstance(record, RemoveTopic):
-                touched += (
-                    partition
-                    for partition in self.topics.pop(record.name, ())
-                    if self.partitions.pop(partition) is not None
-                )
+                for partition in self.topics.pop(record.name, ()):
+                    del self.partitions[partition]
+                    touched.append(partition)
             elif isinstance(record, PartitionRecord):
                 if record.partition == self.next_partition:
                     self.add_partition(record)

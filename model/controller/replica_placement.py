@@ -103,6 +103,7 @@ class StripedPlacer:
         by_rack: dict[str | None, list[UsableBroker]] = {}
         for broker in brokers:
             by_rack.setdefault(broker.rack, []).append(broker)
+        # The brokers without a rack come first.
         names = sorted(by_rack, key=lambda name: (name is not None, name or ""))
         racks = [make_rack(by_rack[name], draw) for name in names]
         return StripedPlacer(racks, draw, list(range(len(racks))), draw(len(racks)) if racks else 0)
@@ -137,7 +138,7 @@ class StripedPlacer:
         skipped_turn = leaders_turn
         while len(followers) < wanted:
             if turn == skipped_turn:
-                skipped_turn = -1
+                skipped_turn = -1  # No rack is skipped from now on.
             else:
                 broker = self.racks[self.order[turn]].next(self.epoch)
                 if broker is not None:
@@ -212,7 +213,7 @@ def place_in_rounds(
 
 
 def place_one_in_rounds(brokers: Sequence[int], replication_factor: int, at: tuple[int, Rounds]) -> list[int]:
-    """The replicas of one partition."""
+    """The replicas of one partition. `at` has its number, and the starting point of the placement."""
     partition, rounds = at
     return [brokers[replica_index(partition, number, len(brokers), rounds)] for number in range(replication_factor)]
 
@@ -251,7 +252,10 @@ def place_over_racks(
 def place_one_over_racks(
     brokers: Sequence[int], racks: dict[int, str], replication_factor: int, at: tuple[int, Rounds]
 ) -> list[int]:
-    """The replicas of one partition. The brokers must alternate between racks."""
+    """The replicas of one partition. The brokers must alternate between racks.
+
+    `at` has the number of the partition, and the starting point of the placement.
+    """
     partition, rounds = at
     count = len(brokers)
     racks_in_all = len(set(racks.values()))

@@ -14,7 +14,7 @@ from operator import itemgetter
 
 from logproof.model.quorum.messages import Entry, Snapshot
 
-EPOCH = itemgetter(0)
+EPOCH_OF_ENTRY = itemgetter(0)
 
 
 @dataclass(slots=True)
@@ -48,12 +48,14 @@ class QuorumLog:
     @property
     def voters(self) -> frozenset[int]:
         """The newest set of voters, whether it is committed or not (KIP-853)."""
-        return self.voter_sets[-1][1]
+        _, voters = self.voter_sets[-1]
+        return voters
 
     @property
     def voters_offset(self) -> int:
         """The offset of the newest Voters record."""
-        return self.voter_sets[-1][0]
+        offset, _ = self.voter_sets[-1]
+        return offset
 
     def epoch_before(self, offset: int) -> int:
         """The epoch of the entry before an offset."""
@@ -61,7 +63,7 @@ class QuorumLog:
 
     def end_of_epoch(self, epoch: int) -> tuple[int, int]:
         """The largest epoch in the log that is not above the given one, and its end offset."""
-        end = self.start_offset + bisect_right(self.entries, epoch, key=EPOCH)
+        end = self.start_offset + bisect_right(self.entries, epoch, key=EPOCH_OF_ENTRY)
         return self.epoch_before(end), end
 
     def voters_at(self, offset: int) -> frozenset[int]:

@@ -127,6 +127,7 @@ class Node:
     def random_ms(self, limit: int) -> int:
         """A pseudorandom number below a limit: a hash of the seed, the node and the number of draws so far."""
         self.draws += 1
+        # The constants only mix the bits.
         word = (self.settings.seed * 1_000_003 + self.number * 7_919 + self.draws) * 0x9E3779B97F4A7C15 % (1 << 64)
         word = (word ^ word >> 32) * 0xD6E8FEB86659FD93 % (1 << 64)
         return (word ^ word >> 32) % limit
@@ -161,7 +162,7 @@ class Node:
         self.epoch = epoch
         if self.role in (Role.LEADER, Role.FOLLOWER) or self.timer <= now:
             self.start_election_timer(now)
-        self.take_role(Role.UNATTACHED, now)
+        self.take_role(Role.UNATTACHED, notice_ms=now)
 
     def become_follower(self, epoch: int, leader: int, now: int) -> None:
         """Follow the leader of an epoch. A vote in the same epoch is not forgotten."""
@@ -179,7 +180,7 @@ class Node:
 
     def become_candidate(self, now: int) -> None:
         """Request votes in the next epoch."""
-        self.epoch = self.epoch + 1
+        self.epoch += 1
         self.leader = None
         self.voted = self.number
         self.stand_for_election(now)
@@ -194,12 +195,12 @@ class Node:
         self.leader = self.number
         self.voted = None
         self.elections = 0
-        self.take_role(Role.LEADER, now)
+        self.take_role(Role.LEADER, notice_ms=now)
         self.epoch_start_offset = self.log.end_offset
         self.restart_check_quorum(now)
 
     def restart_check_quorum(self, now: int) -> None:
-        """A majority has fetched. It has half a fetch timeout more than a follower to do so again.
+        """Give a majority of the voters 1.5 fetch timeouts to fetch again. Otherwise the leader resigns.
 
         A leader that is the only voter needs nobody.
         """

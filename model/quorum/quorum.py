@@ -32,7 +32,8 @@ class Quorum:
         """Create nodes with empty logs, and let them wait for a leader. A cluster shares its `effects`."""
         self.settings = settings
         self.observer = observer
-        first = Snapshot(0, 0, frozenset(range(CONTROLLER, CONTROLLER + settings.voters)), 0, 0)
+        first_voters = frozenset(range(CONTROLLER, CONTROLLER + settings.voters))
+        first = Snapshot(offset=0, epoch=0, voters=first_voters, state=0, size=0)
         numbers = range(CONTROLLER, CONTROLLER + settings.nodes)
         self.nodes = {number: Node(number, settings, QuorumLog(first)) for number in numbers}
         self.ballots: dict[int, Ballot] = {}
@@ -49,8 +50,8 @@ class Quorum:
         """How many values were appended so far, which is the next one."""
         self.effects: list[Effect] = [] if effects is None else effects
         for node in self.nodes.values():
-            elections.start(node, 0)
-            self.follow_up(node, 0)
+            elections.start(node, now=0)
+            self.follow_up(node, now=0)
 
     def perform(self, event: Event, now: int = 0) -> bool:
         """Carry out an event. Returns False, and changes nothing, if it is impossible now."""
@@ -143,9 +144,9 @@ class Quorum:
             elif voter not in node.progress or node.progress[voter].fetched_ms <= now - interval:
                 self.send(node.number, voter, events.LearnLeader(voter, node.epoch))
 
-    def find_leader(self, receiver: int, number: int, _now: int = 0) -> bool:
+    def find_leader(self, receiver: int, asker: int, _now: int = 0) -> bool:
         """Let a node tell another one which leader it knows."""
-        self.inform(receiver, number)
+        self.inform(receiver, asker)
         return True
 
     def end_role(self, node: Node, now: int) -> None:

@@ -53,6 +53,7 @@ def advance_high_watermark(node: Node) -> bool:
     if node.number in voters or switches.removed_leader_counts_itself:
         ends.append(own_end)
     ends.sort(reverse=True)
+    # In descending order, a majority has at least the offset in the middle.
     reached = min(ends[len(ends) // 2], own_end)
     lowest = node.epoch_start_offset - 1 if switches.high_watermark_at_epoch_start else node.epoch_start_offset
     if reached <= max(lowest, node.high_watermark):
@@ -91,6 +92,7 @@ def serve_fetch(node: Node, follower: int, request: FetchRequest, now: int) -> R
             note_contact(node, follower, now)
         return mismatch
     count_fetch(node, follower, request, now)
+    # A leader tells no high watermark before it has committed an entry of its own epoch.
     known = node.high_watermark if node.high_watermark > node.epoch_start_offset else 0
     return FetchResponse(node.log.read(request.offset, node.settings.entries_max), known)
 
@@ -161,7 +163,7 @@ def truncation_offset(node: Node, response: DivergingResponse) -> int:
 def can_take(node: Node, response: Response) -> bool:
     """Whether a follower does what the leader's response asks for. It refuses to truncate committed entries.
 
-    Only a leader without committed entries asks for this, so there never is one unless there is another bug.
+    Only a leader that lacks committed entries asks for that, and only another bug can make such a leader.
     """
     if not isinstance(response, DivergingResponse) or node.settings.switches.truncation_below_high_watermark:
         return True
@@ -184,11 +186,11 @@ def apply_committed(node: Node) -> None:
         for entry in entries:
             node.state = apply(node.state, entry)
         node.applied = node.high_watermark
-        node.size = node.size + len(entries)
+        node.size += len(entries)
 
 
 def apply(state: int, entry: Entry) -> int:
-    """The state after an entry. It tells apart all sequences of values that a state machine may have been given."""
+    """The state after an entry: a rolling hash of the values so far, without the quorum's own, which are negative."""
     return (state * 1_000_003 + entry.value + 1) % ((1 << 61) - 1) if entry.value >= 0 else state
 
 
@@ -215,7 +217,7 @@ def restore_state(node: Node) -> None:
 
 def replace_disk(node: Node) -> None:
     """Start with an empty disk, which has another id."""
-    node.log = QuorumLog(Snapshot(0, 0, node.log.snapshot.voters, 0, 0))
+    node.log = QuorumLog(Snapshot(offset=0, epoch=0, voters=node.log.snapshot.voters, state=0, size=0))
     node.epoch = 0
     node.leader = None
     node.voted = None
