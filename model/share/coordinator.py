@@ -42,7 +42,8 @@ class Snapshot(Struct, frozen=True):
     def after(self, request: ShareGroupStateRequest) -> Snapshot:
         """The state after a request. The first start offset counts, and acknowledgements and retention move it."""
         start = request.start_offset if self.start_offset == NO_OFFSET else self.start_offset
-        start = max(start, request.log_start_offset) if request.log_start_offset else start
+        if request.log_start_offset:
+            start = max(start, request.log_start_offset)
         done = {*self.acknowledged, *request.acknowledged}
         while start in done:
             start += 1
@@ -96,7 +97,8 @@ class ShareCoordinator:
             return Error.FENCED_LEADER_EPOCH
         if not self.log.is_writable:
             return Error.COORDINATOR_NOT_AVAILABLE
-        self.states[key] = written = new = old.after(request)
+        self.states[key] = new = old.after(request)
+        written = new
         if self.switches.leader_epoch_not_persisted and not request.acknowledged:
             written = replace(new, leader_epoch=NO_EPOCH)
         data = batch.encode(batch.Batch(0, [Record(0, max(now, 0), key.encode(), json.encode(written))]))

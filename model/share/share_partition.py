@@ -71,7 +71,7 @@ class SharePartition:
         return acquired
 
     def is_held_by(self, member: int, offsets: Iterable[int]) -> bool:
-        """Whether some records are a member's to accept or release."""
+        """Whether some records are a member's to accept or release. Those that `hold` has set aside are not."""
         return all(
             offset in self.locks and self.locks[offset].member == member and self.locks[offset].end_ms < NEVER
             for offset in offsets

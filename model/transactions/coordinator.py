@@ -67,7 +67,9 @@ class Entry:
     confirmed: PartitionSet = 0
     """The partitions that have the marker of the transaction that is ending."""
     requested: PartitionSet = 0
+    """The partitions to which that marker is on its way."""
     retry_ms: int = -NEVER
+    """When a failed write or marker may be tried again. The default is before any time that a clock shows."""
 
 
 class TransactionCoordinator:
@@ -86,16 +88,15 @@ class TransactionCoordinator:
         for stored in log.read(0, log.end_offset):
             for name, decoded in decode_records(stored.data):
                 is_forgotten = self.settings.switches.previous_id_not_stored
-                self.entries[name] = Entry(
-                    replace(decoded, previous_id=NO_PRODUCER_ID) if is_forgotten else decoded, now
-                )
+                metadata = replace(decoded, previous_id=NO_PRODUCER_ID) if is_forgotten else decoded
+                self.entries[name] = Entry(metadata, now)
         self.responses: list[tuple[RequestId, TransactionResponse]] = []
         """The responses that are ready. The caller removes what it has sent."""
         self.active_offset = self.append(Record(0, max(now, 0), b"", b"%d" % self.epoch), acks=1)
 
     @property
     def is_active(self) -> bool:
-        """Whether all that it has read is committed."""
+        """Whether all that the coordinator has read is committed."""
         return self.log.high_watermark >= self.active_offset
 
     def append(self, record: Record, acks: int = ACKS_ALL) -> int:
@@ -189,7 +190,8 @@ class TransactionCoordinator:
             old = entry.current
             if now < self.due_ms(entry):
                 continue
-            if old.is_ending and (missing := old.partitions & ~entry.confirmed & ~entry.requested):
+            missing = old.partitions & ~entry.confirmed & ~entry.requested
+            if old.is_ending and missing:
                 entry.requested |= missing
                 commits = old.state is State.PREPARE_COMMIT
                 producer = (old.producer_id, old.epoch)

@@ -119,7 +119,7 @@ class Rules:
         return FENCED if is_mapped or not self.settings.checks_id_mapping else UNMAPPED
 
     def decide(self, old: TransactionMetadata, state: State, *, fences: bool) -> TransactionMetadata:
-        """The record with an outcome."""
+        """The record with the outcome `state`. `fences` means that the coordinator aborts, and not the producer."""
         switches = self.settings.switches
         if self.version_of(old) == 1:
             if fences and not switches.timeout_keeps_epoch:
@@ -154,7 +154,8 @@ class Rules:
     def begin(self, request: InitTransactionsRequest) -> Decision:
         """Give an unknown transactional id to a new process. Any other producer may have been fenced (KAFKA-18019)."""
         is_checked = self.settings.checks_id_mapping and not self.settings.switches.expired_producer_recovers
-        if is_checked and request.producer[0] != NO_PRODUCER_ID:
+        producer_id, _ = request.producer
+        if is_checked and producer_id != NO_PRODUCER_ID:
             return UNMAPPED
         timeout_ms = request.transaction_timeout_ms or UNSET
         return Decision(Error.NONE, TransactionMetadata(State.EMPTY, self.new_producer_id(), timeout_ms=timeout_ms))
@@ -164,12 +165,13 @@ class Rules:
         if old.is_ending:
             return BUSY
         if not old.is_of(request.producer):
-            return self.refuse(old, request.producer[0])
-        if old.partitions >> request.partition & 1:
+            producer_id, _ = request.producer
+            return self.refuse(old, producer_id)
+        if (old.partitions >> request.partition) & 1:
             return DONE
         if request.verify_only:
             return Decision(Error.TRANSACTION_ABORTABLE)
-        new = replace(old, state=State.ONGOING, partitions=old.partitions | 1 << request.partition)
+        new = replace(old, state=State.ONGOING, partitions=old.partitions | (1 << request.partition))
         return Decision(Error.NONE, self.with_version(new, request.version))
 
     def end_transaction(self, old: TransactionMetadata, request: EndTxnRequest) -> Decision:
@@ -185,7 +187,8 @@ class Rules:
             is_retry = is_version_2 and old.state >= State.COMPLETE_COMMIT and old.was_of(producer)
             if is_retry and (is_done or switches.late_commit_is_invalid):
                 return DONE if is_done else Decision(Error.INVALID_TXN_STATE)
-            return FENCED if is_retry else self.refuse(old, producer[0])
+            producer_id, _ = producer
+            return FENCED if is_retry else self.refuse(old, producer_id)
         if old.state is State.ONGOING or (is_version_2 and not commits):
             state = State.PREPARE_COMMIT if commits else State.PREPARE_ABORT
             return Decision(Error.NONE, self.decide(self.with_version(old, request.version), state, fences=False))
@@ -196,10 +199,11 @@ class Rules:
 
         With version 2, an abort may be that of a timeout. A commit then waits, and is fenced (KAFKA-20785).
         """
+        _, epoch = request.producer
         is_opposite = request.committed != (old.state is State.PREPARE_COMMIT)
         if self.settings.version_of(request) == 1:
             has_decided = old.is_of(request.producer)
-        elif self.settings.switches.epoch_checked_while_ending and request.producer[1] != old.last_epoch:
+        elif self.settings.switches.epoch_checked_while_ending and epoch != old.last_epoch:
             return FENCED
         else:
             has_decided = old.state is State.PREPARE_COMMIT and old.was_of(request.producer)

@@ -63,7 +63,7 @@ class TransactionSettings:
     """The last producer epoch, which only markers have."""
     switches: TransactionSwitches = NO_BUGS
     checks_id_mapping: bool = True
-    """False only in runs that release 3793b38 has saved: there, neither coordinators nor the spec know the error."""
+    """Whether coordinators and the spec know INVALID_PRODUCER_ID_MAPPING. False only in runs of release 3793b38."""
 
     def version_of(self, request: VersionedRequest | TxnOffsetCommitRequest) -> int:
         """The version by which a broker handles a request."""

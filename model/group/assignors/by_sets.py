@@ -15,7 +15,7 @@ Topics = Mapping[str, Sequence[int]]
 
 
 def assign(assignor: str, members: Iterable[ClaimingMember], topics: Topics) -> dict[int, PartitionSet]:
-    """The partitions of each member, by its id, as the assignor of a name has it."""
+    """The partitions of each member, by its id, according to the assignor with this name."""
     entry = CATALOGUE[assignor]
     keeps_names = entry.is_sticky and entry.protocol is not Protocol.CONSUMER
     return run_assignor(ASSIGNORS[assignor], members, topics, keeps_names=keeps_names)
@@ -39,8 +39,7 @@ def run_assignor(
         tuple(
             Member(
                 name,
-                tuple(topics if member.topics is None else subscribed(topics, member.topics))
-                or ((member.topics or ()) if keeps_names else ()),
+                subscription_of(member, topics, keeps_names=keeps_names),
                 tuple(places[partition] for partition in partitions_of(member.owned) if partition in places),
                 None if member.generation == NO_GENERATION else member.generation,
                 None if member.instance is None else name_of(member.instance),
@@ -53,6 +52,16 @@ def run_assignor(
         names[name].member: set_of(topics[owned.topic][owned.partition] for owned in partitions)
         for name, partitions in assignor(group).owned
     }
+
+
+def subscription_of(member: ClaimingMember, topics: Topics, *, keeps_names: bool) -> tuple[str, ...]:
+    """The topics that an assignor sees a member subscribe to. For `keeps_names`, see `run_assignor`."""
+    if member.topics is None:
+        return tuple(topics)
+    existing = tuple(subscribed(topics, member.topics))
+    if keeps_names and not existing:
+        return member.topics
+    return existing
 
 
 def subscribed(topics: Topics, names: Iterable[str]) -> Topics:

@@ -32,6 +32,7 @@ class Entry(NamedTuple):
     """Whether the assignor takes the former owners of partitions into account."""
 
 
+# Promises that several assignors have in common.
 BY_TOPIC: Final = ("one_owner", "even_by_topic", "any_order")
 EVEN: Final = ("one_owner", "even_where_equal")
 STICKY: Final = ("nothing_moves_where_balanced", "stays_put")
@@ -56,5 +57,5 @@ ASSIGNORS: Final[Mapping[str, Assignor]] = MappingProxyType({name: entry.assign 
 
 
 def assignors_of(protocol: Protocol) -> tuple[str, ...]:
-    """The names of those that groups of a protocol can use."""
+    """The names of the assignors that groups of a protocol can use."""
     return tuple(name for name, entry in CATALOGUE.items() if entry.protocol is protocol)

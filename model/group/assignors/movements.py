@@ -28,7 +28,7 @@ class Movements:
             self._moved[route].remove(partition)
             if not self._moved[route]:
                 del self._moved[route]
-            source = route[1]
+            source = route[1]  # the first owner
         if source != target:
             route = (partition.topic, source, target)
             self._routes[partition] = route
@@ -40,6 +40,6 @@ class Movements:
         Without any such partition, it is the given one.
         """
         if partition in self._routes:
-            source = self._routes[partition][1]
+            source = self._routes[partition][1]  # the first owner
         opposite = (partition.topic, target, source)
         return self._moved[opposite].first() if opposite in self._moved else partition

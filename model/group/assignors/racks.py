@@ -25,8 +25,7 @@ class Racks:
     of_member: Mapping[str, str]
     of_partition: Mapping[TopicPartition, frozenset[str]]
     members_near: Mapping[TopicPartition, int]
-    """The number of members in the racks of each partition. As in Kafka, it is kept even if racks are not considered.
-"""
+    """The number of members in the racks of each partition. As in Kafka, it is kept even if racks don't matter."""
 
     @staticmethod
     def of(group: Group) -> Racks:
@@ -38,7 +37,7 @@ class Racks:
             for topic in group.subscribed_topics()
             for partition in topic.each_partition()
         }
-        living = Counter(members.values())
+        living = Counter(members.values())  # the number of members in each rack
         near = {
             partition: sum(count for rack, count in living.items() if rack in racks)
             for partition, racks in partitions.items()

@@ -109,7 +109,10 @@ class TopicShares:
         return TopicShares(topic, racks, matter, quota, extra_shares, left, {member: [] for member in racks})
 
     def alignment_key(self) -> tuple[tuple[tuple[str, str | None], ...], int]:
-        """The properties that topics must share to be assigned together."""
+        """The properties that topics must share to be assigned together.
+
+        These are the subscribers with their racks, and the number of partitions, or 0 if no subscriber has a rack.
+        """
         return tuple(self.racks.items()), self.topic.partitions if any(self.racks.values()) else 0
 
     def room(self, member: str) -> int:

@@ -35,10 +35,12 @@ class ConstrainedAssignmentBuilder:
         self.quota = len(self.partitions) // members
         self.max_quota = -(-len(self.partitions) // members)  # rounded up
         self.above_expected = len(self.partitions) % members
+        """The number of members that have more than the quota in the end."""
         self.above = 0
         """The number of members with more than the quota."""
         self.assigned: dict[str, list[TopicPartition]] = {member.id: [] for member in group.members}
         self.below: list[str] = []
+        """The members below the quota."""
         self.at_quota: list[str] = []
         """The members at the quota that may still get one more."""
         self.given_up: dict[TopicPartition, str] = {}

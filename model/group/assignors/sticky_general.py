@@ -44,6 +44,7 @@ class GeneralAssignmentBuilder:
         dropped = self.drop_unwanted()
         kept = {partition for owned in self.assigned.values() for partition in owned}
         free = [partition for partition in self.partitions if partition not in kept]
+        # The assignment is fresh if even the most loaded member has kept nothing.
         fresh = not self.assigned[self.members_by_load()[-1]]
         self.place(free)
         fixed = {member: self.assigned.pop(member) for member in self.wanted if not self.can_take_part(member)}
@@ -108,7 +109,8 @@ class GeneralAssignmentBuilder:
     def even_out(self, free: Sequence[TopicPartition], *, dropped: bool, fresh: bool) -> None:
         """Move partitions while this improves the balance.
 
-        Undo all moves if the assignment is not more balanced than before.
+        Unless a member has `dropped` partitions, those that were free move first. Undo all moves if the assignment is
+        not more balanced than before, unless it is `fresh`: no member has kept a partition.
         """
         before = {member: list(owned) for member, owned in self.assigned.items()}
         if not dropped:
@@ -185,4 +187,5 @@ def former_owners(group: Group, newest: int) -> dict[TopicPartition, str]:
 def unevenness(assigned: dict[str, list[TopicPartition]]) -> int:
     """The sum of the differences in load over all pairs of members."""
     loads = sorted(len(owned) for owned in assigned.values())
+    # In ascending order, the load at i is the larger one in i pairs, and the smaller one in len(loads) - 1 - i.
     return sum((2 * i - len(loads) + 1) * load for i, load in enumerate(loads))

@@ -82,7 +82,7 @@ class HeterogeneousAssignmentBuilder:
 
     def even_out(self, topics: Sequence[Topic]) -> None:
         """Balance the topics in turn, until a whole round has changed nothing, or for ROUNDS_MAX rounds."""
-        last: str | None = None
+        last: str | None = None  # the topic that changed last, or else the first one
         for _ in range(ROUNDS_MAX):
             for topic in topics:
                 if topic.name == last:
@@ -139,6 +139,7 @@ class LeastLoaded:
 
         `members` must be ordered by load; `loads` is shared, not copied.
         """
+        # The first `take` raises the level to the lowest load.
         return LeastLoaded(list(members), loads, loads[members[0]] - 1)
 
     def take(self) -> int:
@@ -165,7 +166,9 @@ class MostLoaded:
     """The load of each of them before it gives up another partition."""
     start: int
     end: int
+    """`members[start:end]` take turns. The excluded members are behind them."""
     turn: int
+    """The index of the member that is next."""
 
     @staticmethod
     def of(members: Sequence[int], loads: list[int]) -> MostLoaded:
@@ -174,6 +177,7 @@ class MostLoaded:
         `members` must be ordered by load; `loads` is shared, not copied.
         """
         count = len(members)
+        # Nobody takes turns yet. The first `take` lowers the level to the highest load.
         return MostLoaded(list(members), loads, loads[members[-1]] + 1, count, count, count - 1)
 
     def take(self) -> int | None:

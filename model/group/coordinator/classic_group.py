@@ -91,7 +91,7 @@ class ClassicGroup(Generations):
         if self.state is State.EMPTY or (number in self.expected and switches.member_ids_not_checked):
             return True
         if self.state is State.PREPARING_REBALANCE:
-            joined = [number for number, member in self.members.items() if member.join is not None]
+            joined = [member_id for member_id, member in self.members.items() if member.join is not None]
             return number in joined or len(joined) < limit
         return number in self.members or len(self.members) < limit
 
@@ -104,6 +104,7 @@ class ClassicGroup(Generations):
         if instance is not None:
             current = self.member_of(instance)
             if current is not None and current != member_id:
+                # Member ids only grow, so a lower one is that of an earlier process, which fences no later one.
                 is_ghost = current < member_id and not self.settings.switches.abandoned_join_replaces_member
                 return Error.UNKNOWN_MEMBER_ID if is_ghost else Error.FENCED_INSTANCE_ID
         return None if member_id in self.members or known else Error.UNKNOWN_MEMBER_ID
@@ -229,10 +230,12 @@ class ClassicGroup(Generations):
             self.write()
             self.outbox.continuation = partial(self.take_assignments, self.generation)
             self.observer.assign_partitions(self)
-        waiting = [(number, member.sync) for number, member in self.members.items() if member.sync is not None]
-        newest = waiting if request.member_id == self.leader else [(request.member_id, request_id)]
-        if self.is_written or not was_waiting:
-            self.observer.handle_sync(self, request.member_id, newest if self.is_written else [])
+        if self.is_written:
+            waiting = [(number, other.sync) for number, other in self.members.items() if other.sync is not None]
+            served = waiting if request.member_id == self.leader else [(request.member_id, request_id)]
+            self.observer.handle_sync(self, request.member_id, served)
+        elif not was_waiting:
+            self.observer.handle_sync(self, request.member_id, [])
 
     def heartbeat(self, request_id: RequestId, request: HeartbeatRequest, now: int) -> None:
         """Note that a member lives, and tell it whether it must rejoin."""
@@ -252,8 +255,9 @@ class ClassicGroup(Generations):
 
     def member_error(self, member_id: int, instance: int | None, generation: int) -> Error | None:
         """Why a request of a member is refused."""
-        error = self.identity_error(member_id, instance)
-        return error or (Error.ILLEGAL_GENERATION if generation != self.generation else None)
+        if error := self.identity_error(member_id, instance):
+            return error
+        return Error.ILLEGAL_GENERATION if generation != self.generation else None
 
     def fetch_error(self, request: OffsetFetchRequest) -> Error | None:  # noqa: ARG002 - as in `ConsumerGroup`
         """Everybody may ask for offsets."""

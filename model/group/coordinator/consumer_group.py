@@ -102,8 +102,9 @@ class ConsumerGroup:
             error = self.leave(request, now)
         else:
             error = self.admit(request) if request.member_epoch == JOINS else self.epoch_error(request)
-        if error is not None or request.member_epoch < JOINS:
-            if request.member_epoch >= JOINS:
+        is_leaving = request.member_epoch < JOINS
+        if error is not None or is_leaving:
+            if not is_leaving:
                 self.observer.handle_heartbeat(self, request.member_id, error or Error.NONE)
             response = ConsumerGroupHeartbeatResponse(error or Error.NONE, request.member_epoch)
             self.outbox.responses.append((request_id, response))
@@ -128,6 +129,7 @@ class ConsumerGroup:
 
     def is_outdated(self) -> bool:
         """Whether the topics have other partitions than those that the assignor has assigned."""
+        # The targets are disjoint sets of bits, so their sum is their union.
         return sum(self.target.values()) != all_of(self.subscriptions())
 
     def subscriptions(self) -> Topics:
@@ -204,13 +206,13 @@ class ConsumerGroup:
 
     def advance(self, number: int, member: Member, owned: PartitionSet, now: int) -> None:
         """Move a member towards its target."""
-        others = member.pending_revocation if self.settings.switches.own_revocation_awaited else 0
+        held_by_others = member.pending_revocation if self.settings.switches.own_revocation_awaited else 0
         for other in self.members.values():
             if other is not member:
-                others |= other.assigned
+                held_by_others |= other.assigned
                 if not self.settings.switches.revocation_forgotten:
-                    others |= other.pending_revocation
-        if next_assignment(member, self.target.get(number, 0), self.target_epoch, owned, others):
+                    held_by_others |= other.pending_revocation
+        if next_assignment(member, self.target.get(number, 0), self.target_epoch, owned, held_by_others):
             self.write_assignment(number, member)
             self.await_revocation(member, now)
 
@@ -307,7 +309,7 @@ class ConsumerGroup:
         since = {} if switches.assignment_epoch_ignored else member.since
         is_older = epoch < member.epoch and not switches.commit_needs_current_epoch
         is_allowed = is_older and all(
-            held >> partition & 1 and since.get(partition, 0) <= epoch for partition, _, _ in request.offsets
+            (held >> partition) & 1 and since.get(partition, 0) <= epoch for partition, _, _ in request.offsets
         )
         return None if is_allowed else Error.STALE_MEMBER_EPOCH
 
@@ -343,7 +345,7 @@ class ConsumerGroup:
     def replay_member(self, record: Record) -> None:
         """Apply a record on a member."""
         (kind, number), value = record
-        member = self.members.setdefault(number, Member(None))
+        member = self.members.setdefault(number, Member(instance=None))
         self.owners.release(member)
         if value is None:
             del self.members[number]

@@ -56,7 +56,7 @@ from logproof.model.protocol import (
 )
 
 RETRY_MS: Final = 500
-"""How long a coordinator waits before it retries a write that the log has refused. No request may trigger that."""
+"""How long a coordinator waits before it retries a write that the log has refused."""
 IS_OF_CONSUMER_GROUP: Final[Mapping[type, bool]] = {ConsumerGroupHeartbeatRequest: True, JoinGroupRequest: False}
 """The requests that show the protocol of a group."""
 TOMBSTONES: Final = tuple(Record(Key(kind), None) for kind in OF_WHOLE_GROUPS)
@@ -150,12 +150,11 @@ class HostedGroup:
         subscriptions = (
             self.settings.topics if member.topics is None else member.topics for member in self.group.members.values()
         )
-        is_read = request.partitions & all_of(
-            subscribed(self.topics, (name for names in subscriptions for name in names))
-        )
+        subscribed_topics = subscribed(self.topics, (name for names in subscriptions for name in names))
+        is_read = request.partitions & all_of(subscribed_topics)
         error = Error.GROUP_SUBSCRIBED_TO_TOPIC if is_read else Error.NONE
         if not error:
-            tombstones = self.offsets.tombstones(lambda partition: request.partitions >> partition & 1, staged)
+            tombstones = self.offsets.tombstones(lambda partition: (request.partitions >> partition) & 1, staged)
             self.outbox.records += tombstones
             self.observer.delete_offsets([record.key.item for record in tombstones])
         self.outbox.responses.append((request_id, OffsetDeleteResponse(error)))
@@ -240,8 +239,9 @@ class Coordinator:
         """The offset up to which the coordinator knows the log as committed."""
         self.is_active = False
         self.waiting = deque[tuple[int, RequestId | HostedGroup, Response | Callable[[int], None]]]()
-        """Responses, and what else groups do when the log is committed up to an offset."""
+        """What waits for the commit up to an offset: (offset, request, response) or (offset, group, continuation)."""
         self.pending: dict[RequestId, type[Response]] = {}
+        """The requests that have no response yet, each with the type of its response."""
         self.sent: list[tuple[RequestId, Response]] = []
         """The responses that are ready."""
 
@@ -249,8 +249,9 @@ class Coordinator:
         """A group. Unless it is configured or has members, it takes the protocol of a request or record, if any."""
         old = self.groups.get(group_id)
         if old is not None:
-            is_other = is_consumer_group is not None and is_consumer_group != isinstance(old.group, ConsumerGroup)
-            if not (is_other and old.group.is_empty) or group_id in self.configured:
+            was_consumer_group = isinstance(old.group, ConsumerGroup)
+            is_other_protocol = is_consumer_group is not None and is_consumer_group != was_consumer_group
+            if not (is_other_protocol and old.group.is_empty) or group_id in self.configured:
                 return old
         settings = replace(self.defaults, group_id=group_id)
         if is_consumer_group:
@@ -347,15 +348,15 @@ class Coordinator:
     ) -> None:
         """Write the offsets of a transaction, if the consumer may commit them (KIP-447)."""
         is_anonymous = request.member_id == NO_MEMBER and request.generation < 0  # as before KIP-447
-        error = (
-            None if is_anonymous or self.switches.generation_not_checked else hosted.group.commit_error(request, now)
-        )
+        skips_check = is_anonymous or self.switches.generation_not_checked
+        error = None if skips_check else hosted.group.commit_error(request, now)
         if error is not None or not self.log.is_writable:
             self.sent.append((request_id, OffsetCommitResponse(error or Error.COORDINATOR_NOT_AVAILABLE)))
             return
         records = tuple(commit_records(request, now))
-        self.end_offset = self.log.append(encode_batch(request.group_id, records, now, Producer(*request.producer, 0)))
-        self.staged.stage(request.producer[0], request.group_id, records, self.end_offset)
+        producer = Producer(*request.producer, base_sequence=0)
+        self.end_offset = self.log.append(encode_batch(request.group_id, records, now, producer))
+        self.staged.stage(producer.id, request.group_id, records, self.end_offset)
         hosted.outbox.responses.append((request_id, OffsetCommitResponse(Error.NONE)))
         self.flush(hosted, now)
 
@@ -430,12 +431,14 @@ class Coordinator:
         if self.log.is_writable:
             return None
         shared = (hosted.settings, hosted.outbox, hosted.observer, self.metadata.topics)
+        # What is in deepcopy's memo counts as copied already, so the copy refers to the same objects.
         return deepcopy(hosted.group, {id(part): part for part in shared})
 
     def flush(self, hosted: HostedGroup, now: int, before: Group | None = None) -> bool:
         """Append what a group has written, and send its responses once all before them is committed.
 
-        If the log accepts no writes, the group returns to what it was before. Returns False then.
+        `before` is what `copy_group` has returned, so it is set only if the log accepts no writes. A group that has
+        written something then returns to that state, and the result is False.
         """
         outbox = hosted.outbox
         if outbox.records:

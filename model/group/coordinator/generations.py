@@ -117,12 +117,14 @@ class Generations:
     expected: dict[int, int] = field(default_factory=dict)
     """The member ids that were given out and that nobody has joined with yet, and until when they are valid."""
     empty_ms: int = 0
+    """Since when the group is empty, if it is."""
     rebalance_end: int = NEVER
     """When the coordinator no longer waits for members to join, or to ask for their assignments."""
     initial_end: int = NEVER
     """Until when the first rebalance may wait for more members."""
 
     is_unloadable = False
+    """The coordinator reads this of groups of both protocols, but only a `ConsumerGroup` can fail to load."""
 
     @property
     def is_empty(self) -> bool:

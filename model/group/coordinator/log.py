@@ -55,7 +55,9 @@ def trim(value: object) -> object:
     if isinstance(value, ClassicGroupMetadata):
         return value.generation, value.leader, [trim(member) for member in value.members], value.empty_ms
     if isinstance(value, ClassicMemberMetadata) and value.topics is None:
+        # The last two fields are `timeouts_ms` and `topics`.
         return value[:-1] if value.timeouts_ms else value[:-2]
+    # The last field is `metadata` in the one, and `rebalance_timeout_ms` in the other.
     if isinstance(value, CommittedOffset | MemberMetadata) and not value[-1]:
         return value[:-1]
     return value

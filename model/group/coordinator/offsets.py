@@ -38,7 +38,10 @@ class Offsets:
         return bool(self._pending)
 
     def replay(self, record: Record, end_offset: int, marker_end_offset: int | None = None) -> None:
-        """Apply a record of the log, unless a later one replaces it. That of a transaction counts with its marker."""
+        """Apply a record of the log, unless a later one replaces it.
+
+        A record of a transaction counts as committed only when its marker is, which ends at `marker_end_offset`.
+        """
         partition = record.key.item
         value = record.value
         if end_offset < self._written.get(partition, 0):
@@ -46,11 +49,13 @@ class Offsets:
         self._written[partition] = end_offset
         if value is None:
             self.latest.pop(partition, None)
+            position = PartitionOffset(partition, NO_OFFSET)
+            text = ""
         else:
             self.latest[partition] = value
-        position = (NO_OFFSET,) if value is None else (value.offset, value.leader_epoch)
-        text = "" if value is None else value.metadata
-        self._pending.append((marker_end_offset or end_offset, PartitionOffset(partition, *position), text))
+            position = PartitionOffset(partition, value.offset, value.leader_epoch)
+            text = value.metadata
+        self._pending.append((marker_end_offset or end_offset, position, text))
 
     def commit(self, high_watermark: int) -> None:
         """Learn that the followers have the log up to an offset."""
@@ -72,7 +77,7 @@ class Offsets:
     def expired(self, before_ms: int, staged: PartitionSet = 0) -> tuple[Record, ...]:
         """The tombstones of the offsets that were committed before a time, unless transactions have staged others."""
         return self.tombstones(
-            lambda partition: self.latest[partition].committed_ms < before_ms and not staged >> partition & 1
+            lambda partition: self.latest[partition].committed_ms < before_ms and not (staged >> partition) & 1
         )
 
     def tombstones(self, is_gone: Callable[[int], object], staged: PartitionSet = 0) -> tuple[Record, ...]:

@@ -28,7 +28,7 @@ class OwnersByEpoch:
     def claim(self, member: Member) -> bool:
         """Give a member what it has. Returns False if an owner of the same or a later epoch still has some of it."""
         for partition in partitions_of(member.assigned | member.pending_revocation):
-            if self.epochs.get(partition, member.epoch - 1) >= member.epoch:
+            if partition in self.epochs and self.epochs[partition] >= member.epoch:
                 return False
             self.epochs[partition] = member.epoch
         return True

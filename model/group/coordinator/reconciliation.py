@@ -31,7 +31,7 @@ class Member:
     revocation_end: int = NEVER
     """Until when it must have given up the partitions that go to others."""
     topics: tuple[str, ...] | None = None
-    """None: those of the group's settings."""
+    """The member's subscription. None stands for the topics of the group's settings."""
     rebalance_timeout_ms: int | None = None
 
 
@@ -57,7 +57,7 @@ def next_assignment(
         member.assigned = kept | new
         since = member.since
         member.since = {
-            partition: since[partition] if kept >> partition & 1 else target_epoch
+            partition: since[partition] if (kept >> partition) & 1 else target_epoch
             for partition in partitions_of(member.assigned)
         }
     return before != (member.epoch, member.previous_epoch, member.assigned, member.pending_revocation)

@@ -12,6 +12,7 @@ from enum import IntEnum
 from typing import Any, Final, NamedTuple
 
 from logproof.model.group.partitions import PartitionSet
+from logproof.model.protocol import NO_EPOCH
 
 
 class Kind(IntEnum):
@@ -31,6 +32,7 @@ class Kind(IntEnum):
 
 
 OF_CONSUMER_GROUPS: Final = frozenset({Kind.GROUP_EPOCH, Kind.MEMBER, Kind.TARGET_EPOCH, Kind.TARGET, Kind.CURRENT})
+"""The kinds of records that only groups of KIP-848 have."""
 OF_WHOLE_GROUPS: Final = Kind.CLASSIC_GROUP, Kind.GENERATION, Kind.TARGET_EPOCH, Kind.GROUP_EPOCH
 """The records that are left of a group without members and offsets, whichever protocols it has had."""
 
@@ -54,7 +56,7 @@ class CommittedOffset(NamedTuple):
 
     offset: int
     committed_ms: int
-    leader_epoch: int = -1
+    leader_epoch: int = NO_EPOCH
     metadata: str = ""
 
 

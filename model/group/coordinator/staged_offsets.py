@@ -54,5 +54,5 @@ class StagedOffsets:
         """The partitions whose offsets a transaction may still change."""
         while self.ended and self.ended[0][0] <= high_watermark:
             self.ended.popleft()
-        every = (*self.by_producer.values(), *(staged for _, staged in self.ended))
-        return set_of(record.key.item for staged in every for name, record, _ in staged if name == group_id)
+        unstable = (*self.by_producer.values(), *(staged for _, staged in self.ended))
+        return set_of(record.key.item for staged in unstable for name, record, _ in staged if name == group_id)

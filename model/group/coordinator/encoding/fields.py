@@ -194,6 +194,7 @@ class Field:
     default: Any = REQUIRED
     since: int = 0
     until: int = 99
+    """The last version that has the field. The default is beyond all versions."""
     tag: int | None = None
 
 

@@ -19,12 +19,14 @@ from logproof.model.group.coordinator.records import (
     Record,
 )
 from logproof.model.group.partitions import PartitionSet, set_of
+from logproof.model.protocol import NO_EPOCH, NO_GENERATION
 
 Name = TypeVar("Name")
 
 CONSUMER = "consumer"
 """The protocol type of groups whose members are consumers."""
 OF_MEMBERS = {Kind.MEMBER, Kind.TARGET, Kind.CURRENT}
+"""The kinds of records whose key names a member."""
 
 
 def number_of(names: list[Name], name: Name) -> int:
@@ -57,7 +59,7 @@ class GroupLogReader:
     def value(self, kind: Kind, value: Message) -> Any:
         """What the simulation keeps of a value."""
         if kind is Kind.OFFSET:
-            return CommittedOffset(value["offset"], value["commit_timestamp"], value.get("leader_epoch", -1))
+            return CommittedOffset(value["offset"], value["commit_timestamp"], value.get("leader_epoch", NO_EPOCH))
         if kind is Kind.CLASSIC_GROUP:
             return self.classic_group(value)
         if kind is Kind.MEMBER:
@@ -72,8 +74,13 @@ class GroupLogReader:
                 for topic in (*assigned, *revoked)
                 for number, epoch in zip(topic["partitions"], topic["assignment_epochs"] or (), strict=False)
             ]
-            epochs = value["member_epoch"], value["previous_member_epoch"]
-            return CurrentAssignment(*epochs, self.owned(assigned), self.owned(revoked), tuple(since))
+            return CurrentAssignment(
+                value["member_epoch"],
+                value["previous_member_epoch"],
+                self.owned(assigned),
+                self.owned(revoked),
+                tuple(since),
+            )
         return value["epoch" if kind is Kind.GROUP_EPOCH else "assignment_epoch"]
 
     def instance(self, name: str | None) -> int | None:
@@ -106,7 +113,7 @@ class GroupLogReader:
         for member in value["members"]:
             number = number_of(self.names.members, member["member_id"])
             instance = self.instance(member["group_instance_id"])
-            generation = -1
+            generation = NO_GENERATION
             owned = 0
             assignment = 0
             if value["protocol_type"] == CONSUMER:

@@ -76,7 +76,7 @@ class Definition(NamedTuple):
 
 def define(name: str, *fields: Field) -> Definition:
     """A message of which there is one version."""
-    return Definition(name, Struct(*fields), 0, 0)
+    return Definition(name, Struct(*fields), version=0, version_max=0)
 
 
 # ------------------------------------------------------------------------------------------------------------- the keys
