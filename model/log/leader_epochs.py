@@ -22,7 +22,7 @@ from bisect import bisect_right
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from logproof.model.log.disk.checkpoints import CorruptCheckpoint, read_lines, write_lines
+from logproof.model.log.disk.checkpoints import HEADER_LINES, CorruptCheckpoint, read_lines, write_lines
 from logproof.model.log.disk.disk import Disk
 from logproof.model.log.disk.file_names import join_path
 
@@ -53,7 +53,7 @@ class LeaderEpochs:
         self._disk = disk
         self.path = join_path(directory, LEADER_EPOCH_CHECKPOINT)
         self._entries = list[EpochStart]()
-        for number, words in enumerate(read_lines(disk, self.path, numbers=2), start=3):
+        for number, words in enumerate(read_lines(disk, self.path, numbers=2), start=HEADER_LINES + 1):
             entry = EpochStart(int(words[0]), int(words[1]))
             last = self._entries[-1] if self._entries else EpochStart(-1, 0)
             if len(words) != 2 or entry.epoch <= last.epoch or entry.start_offset < last.start_offset:
@@ -91,7 +91,7 @@ class LeaderEpochs:
         self._write()
 
     def _conflicting(self, new: EpochStart) -> int:
-        """The index of the first of the last entries that are not below the new one in both epoch and offset."""
+        """The index from which on the entries contradict a new one: their epoch or their start offset is not lower."""
         index = len(self._entries)
         while index and (
             self._entries[index - 1].epoch >= new.epoch or self._entries[index - 1].start_offset >= new.start_offset

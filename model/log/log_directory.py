@@ -42,7 +42,7 @@ class LogDirectory:
         for name in self._disk.names(self._root):
             try:
                 partition = parse_topic_partition(name)
-                self._disk.names(join_path(self._root, name))
+                self._disk.names(join_path(self._root, name))  # raises NotADirectoryError for a file
             except (BadFileName, NotADirectoryError):
                 continue
             partitions.append(partition)

@@ -45,7 +45,8 @@ def read_batches(log: LocalLog, offset: int, bytes_max: int, end_offset: int) ->
     bytes_left = bytes_max
     if offset >= end_offset:
         return batches
-    for stored in log.batches_from(offset, min(max(bytes_max, HEADER_BYTES), CHUNK_BYTES)):
+    chunk_bytes = min(max(bytes_max, HEADER_BYTES), CHUNK_BYTES)
+    for stored in log.batches_from(offset, chunk_bytes):
         header = stored.header
         bytes_left -= header.size_bytes
         if header.last_offset >= end_offset or (batches and bytes_left < 0):

@@ -24,10 +24,9 @@ def count_deletable_segments(log: LocalLog, log_start_offset: int, high_watermar
         if end > high_watermark or (segment is log.active and not segment.size_bytes):
             break
         below_start = segment is not log.active and end <= log_start_offset
-        too_many = excess is not None and excess >= segment.size_bytes
-        if not (
-            below_start or (log.config.deletes and (too_many or is_too_old(log.config, segment.max_timestamp, now)))
-        ):
+        is_in_excess = excess is not None and excess >= segment.size_bytes
+        breaches_retention = is_in_excess or is_too_old(log.config, segment.max_timestamp, now)
+        if not (below_start or (log.config.deletes and breaches_retention)):
             break
         if excess is not None:
             excess -= segment.size_bytes

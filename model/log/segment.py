@@ -115,7 +115,7 @@ class Segment:
         assert self.holds(header), (self.log_path, header.base_offset)
         self._disk.write(self.log_path, self.size_bytes, data)
         position = self.size_bytes
-        self.size_bytes = self.size_bytes + len(data)
+        self.size_bytes += len(data)
         self.index_batch(header, position)
 
     def index_batch(self, header: BatchHeader, position: int) -> None:
@@ -143,35 +143,39 @@ class Segment:
         return full or waited_ms > self.config.segment_ms or self.offset_index.is_full or self.time_index.is_full
 
     def batches(self, position: int = 0, chunk_bytes: int = CHUNK_BYTES) -> Iterator[StoredBatch]:
-        """Yield the batches from the one at `position` on, without checking their CRCs. Raises CorruptBatch.
+        """Yield the batches from the one at `position` on, without checking their CRCs.
 
-        This happens at a batch that can't be read or is out of order, which must be checked because the CRC doesn't
-        cover the offset.
+        Raises CorruptBatch at a batch that can't be read or is out of order. The order must be checked because the CRC
+        doesn't cover the offset.
         """
         chunk = memoryview(b"")
-        start = position
+        chunk_start = position
         offset = 0 if position else self.base_offset
         path = self.log_path
         while position < self.size_bytes:
             left = self.size_bytes - position
-            if len(chunk) - (position - start) < min(HEADER_BYTES, left):
+            if len(chunk) - (position - chunk_start) < min(HEADER_BYTES, left):
                 chunk = memoryview(self.read(position, chunk_bytes))
-                start = position
+                chunk_start = position
             try:
-                header = peek_header(chunk, position - start)
+                header = peek_header(chunk, position - chunk_start)
                 if header.base_offset < offset:
-                    raise CorruptBatch("the base offset", header.base_offset, f"at least {offset}", position - start)
+                    raise CorruptBatch(
+                        "the base offset", header.base_offset, f"at least {offset}", position - chunk_start
+                    )
                 if header.size_bytes > left:
                     allowed = f"at most {left - LENGTH_END}, which the file has"
-                    raise CorruptBatch("the batch length", header.batch_length, allowed, position - start + LENGTH_AT)
+                    raise CorruptBatch(
+                        "the batch length", header.batch_length, allowed, position - chunk_start + LENGTH_AT
+                    )
             except CorruptBatch as error:
-                raise error.relocate(start, path) from None
-            if len(chunk) - (position - start) < header.size_bytes:
+                raise error.relocate(chunk_start, path) from None
+            if len(chunk) - (position - chunk_start) < header.size_bytes:
                 chunk = memoryview(self.read(position, max(chunk_bytes, header.size_bytes)))
-                start = position
-            in_chunk = position - start
+                chunk_start = position
+            in_chunk = position - chunk_start
             yield StoredBatch(position, header, chunk[in_chunk : in_chunk + header.size_bytes], path)
-            position = position + header.size_bytes
+            position += header.size_bytes
             offset = header.next_offset
 
     def read(self, position: int, length: int) -> bytes:
@@ -245,9 +249,12 @@ class Segment:
 
     def reopen(self) -> None:
         """Prepare for appending again after the segment was completed or truncated. Raises CorruptBatch."""
-        while (slots := len(self.offset_index)) and not self.has_batch_of(self.offset_index.last):
-            self.offset_index.truncate_to_entries(slots - 1)
+        slots = len(self.offset_index)
+        while slots and not self.has_batch_of(self.offset_index.last):
+            slots -= 1
+            self.offset_index.truncate_to_entries(slots)
         self.time_index.truncate_to(self.offset_index.last.offset + 1 if slots else self.base_offset)
+        # The last entry is not trusted: find the largest timestamp again, from the entry before it on.
         self._largest = self.time_index.last_but_one
         for stored in self.batches_from(self._largest.offset):
             if stored.header.max_timestamp > self._largest.timestamp:

@@ -88,7 +88,9 @@ class LogCleaner:
         """
         start = self._log.segments[0].base_offset
         checkpointed = self._checkpoint.get(self._partition)
-        return start if checkpointed is None or not start <= checkpointed <= self._log.log_end_offset else checkpointed
+        if checkpointed is None or not start <= checkpointed <= self._log.log_end_offset:
+            return start
+        return checkpointed
 
     def cleanable(self, now: int) -> Cleanable:
         """The range that a cleaning would process now."""
@@ -101,8 +103,8 @@ class LogCleaner:
                 clean += segment.size_bytes
             elif segment.base_offset < first_dirty:
                 rest = sum(stored.header.size_bytes for stored in segment.batches_from(first_dirty))
-                clean = clean + segment.size_bytes - rest
-                dirty = dirty + rest
+                clean += segment.size_bytes - rest
+                dirty += rest
             elif segment.base_offset < end:
                 dirty += segment.size_bytes
         return Cleanable(first_dirty, max(end, first_dirty), clean, dirty)
@@ -137,14 +139,16 @@ class LogCleaner:
         aborted = [entry for segment in self._log.segments for entry in segment.transaction_index.entries]
         offsets = OffsetMap(cleanable.first_dirty, self._map_keys_max)
         offsets.fill(self._batches_from(cleanable.first_dirty), cleanable.end, CleanedTransactions(aborted))
-        here = cleanable.first_dirty
+        removable_before = cleanable.first_dirty
+        if cleaned_to_elsewhere is not None:
+            removable_before = min(removable_before, cleaned_to_elsewhere)
         config = self._log.config
         cleaning = CleaningRound(
             offsets=offsets,
             producers=self._log.producers.entries,
             now=now,
             delete_retention_ms=0 if config.switches.tombstones_removed_at_once else config.delete_retention_ms,
-            removable_before=here if cleaned_to_elsewhere is None else min(here, cleaned_to_elsewhere),
+            removable_before=removable_before,
         )
         result = self._replace(Compaction(cleaning, CleanedTransactions(aborted)), now)
         self._checkpoint.put(self._partition, offsets.end)
@@ -160,15 +164,15 @@ class LogCleaner:
         """Replace each group of segments by its cleaned version."""
         end = compaction.round.end
         old = [segment for segment in self._log.segments[:-1] if segment.base_offset < end]
-        before = sum(segment.size_bytes for segment in old)
-        after = list[int]()
+        bytes_before = sum(segment.size_bytes for segment in old)
+        sizes_after = list[int]()
         for group in group_segments(old, self._log.segments[len(old)].base_offset, self._log.config):
             while group:
                 new, count = self._clean_first(group, compaction, now)
                 self._log.replace(group[:count], new)
-                after.append(new.size_bytes)
+                sizes_after.append(new.size_bytes)
                 del group[:count]
-        return CleaningResult(end, len(old), len(after), before, sum(after))
+        return CleaningResult(end, len(old), len(sizes_after), bytes_before, sum(sizes_after))
 
     def _clean_first(self, segments: Sequence[Segment], compaction: Compaction, now: int) -> tuple[Segment, int]:
         """Clean as many of the first segments as fit into one. Returns the new segment and their number."""
@@ -213,6 +217,7 @@ def group_segments(segments: Sequence[Segment], end: int, config: LogConfig) -> 
     `end` is the end offset of the last segment.
     """
     groups = list[list[Segment]]()
+    # Each segment ends where the next one begins.
     ends = [*(segment.base_offset for segment in segments), end][1:]
     for segment, next_base in zip(segments, ends, strict=True):
         if groups and fit_one_segment([*groups[-1], segment], next_base, config):

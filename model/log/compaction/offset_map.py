@@ -56,6 +56,6 @@ class OffsetMap:
             header = stored.header
             if header.next_offset > end:
                 return
-            counts = not header.is_control and not transactions.is_aborted(header)
-            if not self.add_batch(records(stored.data) if counts else (), header.next_offset):
+            may_supersede = not header.is_control and not transactions.is_aborted(header)
+            if not self.add_batch(records(stored.data) if may_supersede else (), header.next_offset):
                 return

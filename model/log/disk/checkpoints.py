@@ -16,6 +16,8 @@ RECOVERY_POINT = "recovery-point-offset-checkpoint"
 LOG_START = "log-start-offset-checkpoint"
 CLEANER = "cleaner-offset-checkpoint"
 VERSION = 0
+HEADER_LINES = 2
+"""The version, and the number of entries."""
 TEMPORARY = ".tmp"
 
 
@@ -65,10 +67,10 @@ def parse_lines(data: bytes, path: str, numbers: int) -> list[list[str]]:
         if len(lines) <= index or not is_number(lines[index]) or (index == 0 and int(lines[0]) != VERSION):
             shown = repr(lines[index]) if len(lines) > index else "missing"
             raise CorruptCheckpoint(f"{path}: line {index + 1} is {shown}; it should be {expected}")
-    entries = [line.split() for line in lines[2:]]
+    entries = [line.split() for line in lines[HEADER_LINES:]]
     if len(entries) != int(lines[1]):
         raise CorruptCheckpoint(f"{path}: it has {len(entries)} entries, and line 2 says {lines[1]}")
-    for number, words in enumerate(entries, start=3):
+    for number, words in enumerate(entries, start=HEADER_LINES + 1):
         if len(words) < numbers or not all(is_number(word) for word in words[-numbers:]):
             shown = repr(lines[number - 1])
             raise CorruptCheckpoint(f"{path}: line {number} is {shown}; it should end in {numbers} numbers from 0 on")
@@ -83,7 +85,7 @@ def is_number(word: str) -> bool:
 def parse_offsets(data: bytes, path: str) -> dict[TopicPartition, int]:
     """The offsets in the bytes of a checkpoint. Raises CorruptCheckpoint."""
     offsets = dict[TopicPartition, int]()
-    for number, words in enumerate(parse_lines(data, path, numbers=2), start=3):
+    for number, words in enumerate(parse_lines(data, path, numbers=2), start=HEADER_LINES + 1):
         if len(words) != 3:
             raise CorruptCheckpoint(
                 f"{path}: line {number} has {len(words)} words; it should be a topic, a partition, an offset"

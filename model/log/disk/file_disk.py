@@ -26,8 +26,7 @@ from typing import Protocol
 
 from logproof.model.log.disk.disk import DiskError, DiskFull, FlushFailed, ReadFailed, split_entry, split_path
 
-FULL = {errno.ENOSPC, errno.EDQUOT}
-LINK = "is a symbolic link"
+DISK_FULL_ERRNOS = {errno.ENOSPC, errno.EDQUOT}
 
 
 class SystemCalls(Protocol):
@@ -48,11 +47,13 @@ class FileDisk:
         self._open: OrderedDict[str, int] = OrderedDict()
         self._open_files_max = open_files_max
         self._flush_failed = ""
+        """Which flush has failed, and why. Empty as long as none has."""
 
     def close(self) -> None:
         """Close all open files. The disk can still be used."""
         while self._open:
-            os.close(self._open.popitem()[1])
+            _, descriptor = self._open.popitem()
+            os.close(descriptor)
 
     def names(self, directory: str) -> list[str]:
         """The names of the files and directories directly in `directory`, sorted."""
@@ -76,9 +77,10 @@ class FileDisk:
         descriptor = self._descriptor(path)
         try:
             data = self._system.pread(descriptor, length, position)
-            while len(data) < length and (
-                more := self._system.pread(descriptor, length - len(data), position + len(data))
-            ):
+            while len(data) < length:
+                more = self._system.pread(descriptor, length - len(data), position + len(data))
+                if not more:
+                    break
                 data += more
         except OSError as error:
             raise ReadFailed(error.errno, error.strerror, path) from error
@@ -110,7 +112,7 @@ class FileDisk:
             while unwritten:
                 written_bytes = self._system.pwrite(descriptor, unwritten, position)
                 unwritten = unwritten[written_bytes:]
-                position = position + written_bytes
+                position += written_bytes
 
     def truncate(self, path: str, size: int) -> None:
         """Shorten a file to `size` bytes, which must not be more than it has."""
@@ -175,25 +177,25 @@ class FileDisk:
         except FlushFailed:
             raise
         except OSError as error:
-            if error.errno in FULL:
+            if error.errno in DISK_FULL_ERRNOS:
                 raise DiskFull(error.errno, error.strerror, path) from error
             if error.errno == errno.EIO:
                 raise DiskError(error.errno, error.strerror, path) from error
             raise
 
     def _resolve(self, path: str) -> Path:
-        """The real path. Symbolic links raise an error, except for the last part, which is not followed."""
+        """The real path. Raises OSError if any part of it is a symbolic link."""
         parts = split_path(path)
         place = self._root
         for part in parts:
             place = place / part
             if place.is_symlink():
-                raise OSError(errno.ELOOP, LINK, path)
+                raise OSError(errno.ELOOP, "is a symbolic link", path)
         return place
 
     def _resolve_entry(self, path: str) -> Path:
         """The real path of anything but the root."""
-        split_entry(path)
+        split_entry(path)  # raises ValueError for the root
         return self._resolve(path)
 
     def _descriptor(self, path: str) -> int:
@@ -207,7 +209,8 @@ class FileDisk:
 
     def _remember_descriptor(self, path: str, descriptor: int) -> None:
         if len(self._open) >= self._open_files_max:
-            os.close(self._open.popitem(last=False)[1])
+            _, least_recent = self._open.popitem(last=False)
+            os.close(least_recent)
         self._open[path] = descriptor
 
     def _close_descriptors(self, path: str) -> None:

@@ -87,7 +87,7 @@ def log_files(disk: Disk, directory: str) -> list[LogFile]:
 
 def parse_topic_partition(directory: str) -> TopicPartition:
     """The partition to which the directory of a log belongs. Raises BadFileName."""
-    name = directory.rpartition("/")[2]
+    _, _, name = directory.rpartition("/")
     topic, dash, partition = name.rpartition("-")
     if not (topic and dash and partition.isascii() and partition.isdigit()):
         raise BadFileName(f"directory {name!r} is not named after a topic and a partition, as in 'orders-0'")

@@ -64,7 +64,10 @@ class StagedDisk:
         for path, draft in self._drafts.items():
             if parent(path) == directory:
                 name = path.rpartition("/")[2]
-                (names.discard if draft is None else names.add)(name)
+                if draft is None:
+                    names.discard(name)
+                else:
+                    names.add(name)
         return sorted(names)
 
     def exists(self, path: str) -> bool:
@@ -120,6 +123,7 @@ class StagedDisk:
         if self._is_committed:
             return self._disk.write(path, position, data)
         draft = self._draft(path)
+        # Only `added` can change, so the bytes from the position on move there first.
         if position < draft.kept_bytes:
             draft.added[:0] = self._disk.read(draft.source, position, draft.kept_bytes - position)
             draft.kept_bytes = position
@@ -147,7 +151,7 @@ class StagedDisk:
     def remove(self, path: str) -> None:
         """Remove a file."""
         if not self._is_committed:
-            self._draft(path)
+            self._draft(path)  # raises FileNotFoundError if there is no such file
             self._drafts[path] = None
         self._apply_or_defer(partial(self._disk.remove, path))
 

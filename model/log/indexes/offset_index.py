@@ -45,7 +45,7 @@ class OffsetIndex(IndexFile):
     @property
     def last_position(self) -> int:
         """The position of the last entry, or 0 if there are none."""
-        return int.from_bytes(self._data[-4:], "big")
+        return int.from_bytes(self._data[-4:], "big")  # An entry ends with its position, an int32.
 
     def __getitem__(self, slot: int) -> OffsetPosition:
         relative, position = ENTRY.unpack_from(self._data, slot * ENTRY.size)
@@ -78,7 +78,7 @@ class OffsetIndex(IndexFile):
 
     def check(self) -> None:
         """Raise CorruptIndex if offsets or positions don't strictly increase."""
-        last = (-1, 0)
+        last = (-1, 0)  # a relative offset and a position that are below those of any valid entry
         for slot, entry in enumerate(ENTRY.iter_unpack(self._data)):
             if entry[0] <= last[0] or entry[1] <= last[1]:
                 raise CorruptIndex(f"{self.path}: entry {slot} is {entry}, after {last}; both numbers must rise")

@@ -65,8 +65,8 @@ class TimeIndex(IndexFile):
     def start_for(self, timestamp: int) -> int:
         """An offset before which every record is earlier than `timestamp`, even if one entry is damaged.
 
-        It is that of the entry before the one that `lookup` returns. If the latter is damaged, the former is correct.
-        If the former is damaged, its offset is still less than that of the latter, which `check` has ensured.
+        The offset comes from the entry before the one that `lookup` finds. If the found entry is damaged, the one
+        before it is correct. If that one is damaged, `check` has ensured that its offset is still the lower of the two.
         """
         return self.lookup(self.lookup(timestamp).timestamp - 1).offset
 
@@ -83,11 +83,12 @@ class TimeIndex(IndexFile):
 
     def check(self) -> None:
         """Raise CorruptIndex if timestamps or offsets don't strictly increase."""
-        last = (NO_TIMESTAMP, -1)
+        last = (NO_TIMESTAMP, -1)  # a timestamp and a relative offset that are below those of any valid entry
         for slot, entry in enumerate(ENTRY.iter_unpack(self._data)):
             if entry[0] <= last[0] or entry[1] <= last[1]:
                 raise CorruptIndex(f"{self.path}: entry {slot} is {entry}, after {last}; both numbers must rise")
             last = entry
 
     def _timestamp(self, slot: int) -> int:
+        # An entry begins with its timestamp, an int64.
         return int.from_bytes(self._data[slot * ENTRY.size : slot * ENTRY.size + 8], "big", signed=True)

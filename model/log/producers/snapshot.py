@@ -59,9 +59,21 @@ def encode_snapshot(states: ProducerStates, batches_max: int = 1) -> bytes:
     parts = list[bytes]()
     for _, entry in sorted(states.entries.items()):
         start = NONE if entry.transaction_start is None else entry.transaction_start
-        for sent in entry.batches[-batches_max:] or (SentBatch(NONE, NONE, 0, entry.timestamp),):
-            numbers = sent.last_sequence, sent.last_offset, sent.offset_delta, entry.timestamp, entry.coordinator_epoch
-            parts.append(ENTRY.pack(entry.producer_id, entry.epoch, *numbers, start))
+        # A producer without a batch still needs an entry.
+        batches = entry.batches[-batches_max:] or (SentBatch(NONE, NONE, 0, entry.timestamp),)
+        for sent in batches:
+            parts.append(
+                ENTRY.pack(
+                    entry.producer_id,
+                    entry.epoch,
+                    sent.last_sequence,
+                    sent.last_offset,
+                    sent.offset_delta,
+                    entry.timestamp,
+                    entry.coordinator_epoch,
+                    start,
+                )
+            )
     body = COUNT.pack(len(parts)) + b"".join(parts)
     return PREFIX.pack(VERSION, google_crc32c.value(body)) + body
 
@@ -84,6 +96,7 @@ def decode_snapshot(data: bytes, path: str) -> ProducerStates:
         )
     entries = dict[int, ProducerEntry]()
     for id_, epoch, sequence, offset, delta, timestamp, coordinator, start in ENTRY.iter_unpack(body):
+        # Keep the last BATCHES_KEPT - 1 of the producer's batches so far, which leaves room for this one.
         earlier = entries[id_].in_epoch(epoch).batches[1 - BATCHES_KEPT :] if id_ in entries else ()
         sent = () if offset == NONE else (*earlier, SentBatch(sequence, offset, delta, timestamp))
         entries[id_] = ProducerEntry(id_, epoch, sent, coordinator, timestamp, None if start == NONE else start)

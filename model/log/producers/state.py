@@ -27,7 +27,7 @@ from dataclasses import dataclass, field, replace
 from logproof.model.log.indexes.transaction_index import AbortedTransaction
 from logproof.model.log.records.batch import BatchHeader, records
 from logproof.model.log.records.control import ControlType, EndTransaction, decode_control
-from logproof.model.log.records.header import NO_PRODUCER_ID, NO_SEQUENCE
+from logproof.model.log.records.header import NO_PRODUCER_ID, NO_SEQUENCE, NO_TIMESTAMP
 from logproof.model.log.records.varint import INT32_MAX, Bytes
 
 BATCHES_KEPT = 5
@@ -83,8 +83,8 @@ class ProducerEntry:
     producer_id: int
     epoch: int = NO_EPOCH
     batches: tuple[SentBatch, ...] = ()
-    coordinator_epoch: int = -1
-    timestamp: int = -1
+    coordinator_epoch: int = NO_EPOCH
+    timestamp: int = NO_TIMESTAMP
     transaction_start: int | None = None
     is_begun_by_marker: bool = False
     """Whether the current epoch began with a marker that ended a transaction of an earlier epoch."""
@@ -172,9 +172,8 @@ class ProducerStates:
             if not header.record_count:
                 self._fence(header)
             return None
-        entry = (self.entries.get(header.producer_id) or ProducerEntry(header.producer_id)).in_epoch(
-            header.producer_epoch
-        )
+        known = self.entries.get(header.producer_id) or ProducerEntry(header.producer_id)
+        entry = known.in_epoch(header.producer_epoch)
         if end is not None:
             return self._end(entry, header, end)
         sent = SentBatch(header.last_sequence, header.last_offset, header.last_offset_delta, header.max_timestamp)
@@ -185,7 +184,7 @@ class ProducerStates:
         self.entries[header.producer_id] = ProducerEntry(
             producer_id=header.producer_id,
             epoch=header.producer_epoch,
-            batches=(*entry.batches[1 - BATCHES_KEPT :], sent),
+            batches=(*entry.batches[1 - BATCHES_KEPT :], sent),  # the last BATCHES_KEPT, with the new one
             coordinator_epoch=entry.coordinator_epoch,
             timestamp=header.max_timestamp,
             transaction_start=start,

@@ -95,6 +95,10 @@ class Producer:
     base_sequence: int
 
 
+_ABSENT_PRODUCER = Producer(*NO_PRODUCER)
+"""What the header of a batch without a producer says."""
+
+
 @dataclass(frozen=True, slots=True)
 class Batch:
     """The contents of a batch. The offsets of its records increase from `base_offset` on, with gaps after a compaction.
@@ -192,7 +196,7 @@ def set_producer(data: bytes, producer: Producer) -> bytes:
 def encode(batch: Batch) -> bytes:
     """Encode a batch so that `decode` can read it. Raises InvalidBatch if the format can't represent it."""
     last_offset = _last_offset(batch)
-    producer = batch.producer
+    producer = _ABSENT_PRODUCER if batch.producer is None else batch.producer
     base = RecordBase(batch.base_offset, _base_timestamp(batch), last_offset)
     try:
         body = compress(batch.compression, encode_records(batch.records, base))
@@ -201,12 +205,14 @@ def encode(batch: Batch) -> bytes:
             HEADER_BYTES - LENGTH_END + len(body),
             batch.leader_epoch,
             MAGIC,
-            0,
+            0,  # the CRC, which `_with_crc` computes
             _attributes(batch),
             last_offset - batch.base_offset,
             base.timestamp,
             _max_timestamp(batch),
-            *(NO_PRODUCER if producer is None else (producer.id, producer.epoch, producer.base_sequence)),
+            producer.id,
+            producer.epoch,
+            producer.base_sequence,
             len(batch.records),
         )
         check_fields(header)

@@ -59,6 +59,7 @@ def decompress(codec: Compression, data: bytes, bytes_max: int) -> bytes:
     try:
         length = _DECOMPRESS[codec](data, memory)
     except cramjam.DecompressionError as error:
+        # Only its text shows that the error is a full buffer.
         if "write whole buffer" in str(error):
             raise CompressionError(f"{codec.name.lower()} of more than {bytes_max} bytes") from None
         raise CompressionError(f"no {codec.name.lower()}: {error}") from None
@@ -90,7 +91,7 @@ def _compress_lz4(data: bytes) -> bytes:
             parts += (len(block).to_bytes(4, "little"), block)
         else:
             parts += ((len(plain) | LZ4_STORED).to_bytes(4, "little"), plain)
-    return b"".join([*parts, bytes(4)])
+    return b"".join([*parts, bytes(4)])  # A block length of 0 ends the frame.
 
 
 def _decompress_snappy(data: bytes, memory: memoryview) -> int:

@@ -33,6 +33,7 @@ LEADER = struct.Struct(">hi")
 VOTER_ID = struct.Struct(">i")
 DIRECTORY_ID_BYTES = 16
 LEADER_CHANGE_VERSION_MAX = 1
+NO_TAGGED_FIELDS = b"\0"
 
 
 class ControlType(IntEnum):
@@ -83,8 +84,9 @@ def encode_control(control: EndTransaction | LeaderChange) -> tuple[bytes, bytes
     """The key and the value of a control record."""
     if isinstance(control, EndTransaction):
         return KEY.pack(VERSION, control.type), END_TRANSACTION.pack(VERSION, control.coordinator_epoch)
-    voters = _encode_voters(control.voters, control.version), _encode_voters(control.granting_voters, control.version)
-    value = b"".join((LEADER.pack(control.version, control.leader_id), *voters, b"\0"))
+    voters = _encode_voters(control.voters, control.version)
+    granting_voters = _encode_voters(control.granting_voters, control.version)
+    value = b"".join((LEADER.pack(control.version, control.leader_id), voters, granting_voters, NO_TAGGED_FIELDS))
     return KEY.pack(VERSION, ControlType.LEADER_CHANGE), value
 
 
@@ -113,7 +115,7 @@ def _encode_voters(voters: tuple[Voter, ...], version: int) -> bytes:
     parts = [encode_unsigned(len(voters) + 1)]
     for voter in voters:
         directory_id = voter.directory_id or bytes(DIRECTORY_ID_BYTES)
-        parts += (VOTER_ID.pack(voter.id), directory_id if version else b"", b"\0")
+        parts += (VOTER_ID.pack(voter.id), directory_id if version else b"", NO_TAGGED_FIELDS)
     return b"".join(parts)
 
 

@@ -19,7 +19,8 @@ class CorruptBatch(ValueError):
         self.within = within
 
     def __str__(self) -> str:
-        return f"byte {self.position}{f' of {self.within}' if self.within else ''}: {self.fault}"
+        within = f" of {self.within}" if self.within else ""
+        return f"byte {self.position}{within}: {self.fault}"
 
     @property
     def fault(self) -> str:

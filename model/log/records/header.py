@@ -70,7 +70,9 @@ DELETE_HORIZON_BIT = 1 << 6
 
 HEADER = struct.Struct(">qiibIhiqqqhii")
 UNCHECKED = struct.Struct(">qiibI")
+"""The first fields of the header, which the CRC does not cover. The last one is the CRC itself."""
 CHECKED = struct.Struct(">hiqqqhii")
+"""The rest of the header, which the CRC covers."""
 
 
 class TimestampType(IntEnum):

@@ -101,6 +101,7 @@ class _Varints(dict[int, bytes]):
 
 
 _VARINTS = _Varints({number: encode_varint(number) for number in range(-64, 8192)})
+"""Precomputed from -64, the lowest number with one byte, up to PLAIN_MAX."""
 
 
 def encode_records(records: Sequence[Record], base: RecordBase) -> bytes:
@@ -126,7 +127,7 @@ def encode_records(records: Sequence[Record], base: RecordBase) -> bytes:
         headers = record.headers
         fields = b"".join(
             (
-                b"\0",
+                b"\0",  # the attributes
                 varints[timestamp_delta] if -64 <= timestamp_delta < 8192 else encode_varlong(timestamp_delta),
                 varints[offset - base_offset],
                 NULL if key is None else varints[len(key)] + key,
@@ -154,6 +155,7 @@ def decode_records(data: bytes, position: int, count: int, base: RecordBase) -> 
     decoded = list[Record]()
     headers_left = base.items_max - count
     while len(decoded) < count:
+        # The fast path does not check timestamps, so it runs only where no plain delta can overflow.
         if base.timestamp <= INT64_MAX - PLAIN_MAX:
             position = _decode_plain_records(data, position, base, decoded, count)
         if len(decoded) < count:
@@ -165,6 +167,8 @@ def decode_records(data: bytes, position: int, count: int, base: RecordBase) -> 
     return decoded
 
 
+# In the inline varints below, a first byte above 127 means that a second one follows, and subtracting 128 clears that
+# mark. The numbers stay in zigzag form until they are used: `>> 1` gives the value, and 1 stands for the length -1.
 def _decode_plain_records(data: bytes, position: int, base: RecordBase, decoded: list[Record], count: int) -> int:
     """Append the records from byte `position` on to `decoded`, up to the first one that is not plain or not valid.
 
@@ -182,7 +186,7 @@ def _decode_plain_records(data: bytes, position: int, base: RecordBase, decoded:
             if length > 127:
                 length, cursor = length + (data[cursor] << 7) - 128, cursor + 1
             end = cursor + (length >> 1)
-            timestamp, cursor = data[cursor + 1], cursor + 2
+            timestamp, cursor = data[cursor + 1], cursor + 2  # skips the attributes
             if timestamp > 127:
                 timestamp, cursor = timestamp + (data[cursor] << 7) - 128, cursor + 1
             offset, cursor = data[cursor], cursor + 1
@@ -208,7 +212,7 @@ def _decode_plain_records(data: bytes, position: int, base: RecordBase, decoded:
             decoded.append(Record(offset, base_timestamp + (timestamp >> 1), key, value))
             previous, position = offset, end
     except IndexError:
-        pass
+        pass  # The data ends within a record, which `_decode_record` reports.
     return position
 
 
@@ -224,7 +228,7 @@ def _decode_record(
     end = position + length
     if not RECORD_BYTES_MIN - 1 <= length <= len(data) - position:
         raise CorruptBatch("the length of a record", length, f"{RECORD_BYTES_MIN - 1}..{len(data) - position}", start)
-    timestamp, position = _decode_timestamp(data, position + 1, base)
+    timestamp, position = _decode_timestamp(data, position + 1, base)  # after the attributes
     offset, position = _decode_offset(data, position, base, _previous_offset(decoded, base))
     key, position = _decode_bytes(data, position, end)
     value, position = _decode_bytes(data, position, end)
@@ -268,7 +272,7 @@ def _decode_bytes(data: bytes, position: int, end: int) -> tuple[bytes | None, i
 def _decode_headers(data: bytes, position: int, end: int, headers_max: int) -> tuple[tuple[Header, ...], int]:
     start = position
     count, position = decode_varint(data, position)
-    most = min((end - position) // 2, headers_max)
+    most = min((end - position) // 2, headers_max)  # A header has at least a byte for each of its two lengths.
     if not 0 <= count <= most:
         raise CorruptBatch("the number of headers", count, f"0..{max(0, most)}", start)
     headers = list[Header]()

@@ -39,19 +39,20 @@ def encode_varint(number: int) -> bytes:
     """Encode a signed 32-bit integer. Raises OverflowError for any other."""
     if not INT32_MIN <= number <= INT32_MAX:
         raise OverflowError(f"{number} is not in -2^31..2^31-1")
-    return encode_unsigned(number << 1 ^ number >> 31, 32)
+    return encode_unsigned((number << 1) ^ (number >> 31), 32)
 
 
 def encode_varlong(number: int) -> bytes:
     """Encode a signed 64-bit integer. Raises OverflowError for any other."""
     if not INT64_MIN <= number <= INT64_MAX:
         raise OverflowError(f"{number} is not in -2^63..2^63-1")
-    return encode_unsigned(number << 1 ^ number >> 63, 64)
+    return encode_unsigned((number << 1) ^ (number >> 63), 64)
 
 
 def decode_unsigned(data: Bytes, at: int, bits: int = 32) -> tuple[int, int]:
     """Decode the number at byte `at`. Returns it and its end. Raises CorruptBatch if it is incomplete or too large."""
-    number = shift = 0
+    number = 0
+    shift = 0
     bytes_max = (bits + 6) // 7
     for position in range(at, min(at + bytes_max, len(data))):
         byte = data[position]
@@ -68,13 +69,13 @@ def decode_unsigned(data: Bytes, at: int, bits: int = 32) -> tuple[int, int]:
 def decode_varint(data: Bytes, position: int) -> tuple[int, int]:
     """Decode the signed 32-bit integer at byte `position`. Returns it and its end. Raises CorruptBatch."""
     number, end = decode_unsigned(data, position, 32)
-    return number >> 1 ^ -(number & 1), end
+    return (number >> 1) ^ -(number & 1), end
 
 
 def decode_varlong(data: Bytes, position: int) -> tuple[int, int]:
     """Decode the signed 64-bit integer at byte `position`. Returns it and its end. Raises CorruptBatch."""
     number, end = decode_unsigned(data, position, 64)
-    return number >> 1 ^ -(number & 1), end
+    return (number >> 1) ^ -(number & 1), end
 
 
 def _name(bits: int) -> str:

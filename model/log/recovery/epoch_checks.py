@@ -39,6 +39,7 @@ def restore_epochs(epochs: LeaderEpochs, log: LocalLog, start_offset: int) -> bo
         return True
     check_epoch(epochs, first)
     for offset in (*(entry.start_offset for entry in known[1:]), log.log_end_offset):
+        # The batch before the boundary, and the one after it.
         for stored in islice(log.batches_from(max(offset - 1, 0)), 2):
             check_epoch(epochs, stored)
     return False
@@ -53,7 +54,7 @@ def check_epoch(epochs: LeaderEpochs, stored: StoredBatch) -> None:
     known = epochs.epoch_of(header.base_offset)
     if known is None and epochs.epoch_of(header.last_offset) is not None:
         known = epochs.entries[0].epoch
-    if known is not None and 0 <= header.leader_epoch != known:
+    if known is not None and header.leader_epoch >= 0 and header.leader_epoch != known:
         raise CorruptCheckpoint(
             f"{epochs.path}: offset {header.base_offset} should be of leader epoch {known}, but the batch at byte "
             f"{stored.position} of {stored.path} is of epoch {header.leader_epoch}. If the batches are right, "

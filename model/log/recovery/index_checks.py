@@ -112,10 +112,12 @@ def check_last_entries(segment: Segment, named: LastEntries, end_offset: int) ->
 
     The first batch, at position 0, never has an entry, so an index without entries passes.
     """
-    place, time = named
-    is_missing = place.position > 0 and place.offset >= end_offset and place.position >= segment.size_bytes
-    if is_missing or (time.offset >= end_offset and time.timestamp > segment.max_timestamp):
-        offset = place.offset if is_missing else time.offset
+    offset_entry, time_entry = named
+    is_missing = (
+        offset_entry.position > 0 and offset_entry.offset >= end_offset and offset_entry.position >= segment.size_bytes
+    )
+    if is_missing or (time_entry.offset >= end_offset and time_entry.timestamp > segment.max_timestamp):
+        offset = offset_entry.offset if is_missing else time_entry.offset
         expected = f"at least {offset + 1}"
         error = CorruptBatch("the end offset", end_offset, expected, segment.size_bytes, segment.log_path)
         raise DamagedLog(error, f"an index of this segment names the batch that ends with offset {offset}")

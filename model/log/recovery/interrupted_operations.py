@@ -77,8 +77,8 @@ def _finish(disk: Disk, directory: str, config: LogConfig, complete: list[LogFil
     ends = dict[int, int]()
     for new in (file for file in complete if file.kind == LOG):
         segment = Segment(disk, directory, new.offset, config, stage=SWAP)
-        segment.load_size(0)
-        scan = SegmentScan(segment, OFFSET_MAX, 0)
+        segment.load_size(now=0)
+        scan = SegmentScan(segment, limit=OFFSET_MAX, flushed_to=0)
         try:
             deque(scan.batches(), maxlen=0)  # reads and checks all batches
         except CorruptBatch as error:
@@ -111,11 +111,12 @@ def _check_covered(disk: Disk, directory: str, config: LogConfig, start_offset: 
     """
     offsets = sorted(file.offset for file in log_files(disk, directory) if file.kind == LOG and file.stage == "")
     before = [offset for offset in offsets if offset < index.offset]
-    if len(before) == len(offsets) or offsets[len(before)] <= start_offset:
+    after = offsets[len(before) :]
+    if not after or after[0] <= start_offset:
         return
     if before:
         segment = Segment(disk, directory, before[-1], config)
-        segment.load_size(0)
+        segment.load_size(now=0)
         if segment.end_offset() > index.offset:
             return
     path = join_path(directory, LogFile(index.offset, LOG).name)

@@ -107,8 +107,8 @@ class LogLoader:
             finish_interrupted_operations(self._disk, self._directory, self._config, start)
         )
         segments = self._find_segments()
-        start = max(start, segments[0].base_offset) if segments else start
         if segments:
+            start = max(start, segments[0].base_offset)
             self._restore(segments, was_clean=was_clean)
             self._complete_segments(segments)
         if not self._config.switches.recovery_cuts_any_damage:
@@ -133,41 +133,43 @@ class LogLoader:
 
     def _restore(self, segments: list[Segment], *, was_clean: bool) -> None:
         """Load or rebuild the indexes, and restore the state of the producers."""
-        unflushed = len(segments) if was_clean else floor(segments, self._recovery_point or 0)
-        stale = [index for index in range(unflushed) if not indexes_are_right(segments[index])]
+        first_unflushed = len(segments) if was_clean else floor(segments, self._recovery_point or 0)
+        stale = [index for index in range(first_unflushed) if not indexes_are_right(segments[index])]
         self._last_entries = {
-            index: last_index_entries(segments[index]) for index in (*stale, *range(unflushed, len(segments) - 1))
+            index: last_index_entries(segments[index]) for index in (*stale, *range(first_unflushed, len(segments) - 1))
         }
         for index in stale:
             segments[index].clear_indexes()
             self._remove_index(segments[index])
         if was_clean and not is_end_of_segment(segments[-1], self._recovery_point):
-            unflushed -= 1
-        first = min([*stale, unflushed])
+            first_unflushed -= 1  # The last segment does not end where the shutdown left it, so it is read too.
+        first_rebuilt = min([*stale, first_unflushed])
+        # The snapshot must not be after a rebuilt segment starts: its transaction index comes from the replay.
         least = segments[0].base_offset
-        last = segments[first].base_offset if first < len(segments) else segments[-1].end_offset()
-        self._producers, after = load_latest_snapshot(self._disk, self._directory, least, last)
-        for index in range(floor(segments, after), len(segments)):
-            if index in stale or index >= unflushed:
-                self._rebuild(segments, index, after)
+        last = segments[first_rebuilt].base_offset if first_rebuilt < len(segments) else segments[-1].end_offset()
+        self._producers, snapshot_offset = load_latest_snapshot(self._disk, self._directory, least, last)
+        for index in range(floor(segments, snapshot_offset), len(segments)):
+            if index in stale or index >= first_unflushed:
+                self._rebuild(segments, index, snapshot_offset)
             else:
-                replay_batches(self._producers, segments[index].batches_from(after), after)
+                replay_batches(self._producers, segments[index].batches_from(snapshot_offset), snapshot_offset)
 
-    def _rebuild(self, segments: list[Segment], index: int, after: int) -> None:
+    def _rebuild(self, segments: list[Segment], index: int, snapshot_offset: int) -> None:
         """Read a segment completely, and rebuild its indexes."""
         segment = segments[index]
         is_last = index + 1 == len(segments)
         segment.clear_indexes()
         self._repairs.rebuilt_indexes.append(segment.base_offset)
         limit = segment.base_offset + RELATIVE_OFFSET_MAX + 1 if is_last else segments[index + 1].base_offset
-        scan = SegmentScan(segment, limit, (self._recovery_point or 0) if is_last else 0)
+        recovery_point = self._recovery_point or 0
+        scan = SegmentScan(segment, limit, flushed_to=recovery_point if is_last else 0)
         try:
             for stored in scan.batches():
                 torn = self._torn_header(stored, scan.offset) if is_last else None
                 if torn is not None:
                     self._truncate(segment, scan.position, torn)
                     break
-                self._index_batch(segment, stored, after)
+                self._index_batch(segment, stored, snapshot_offset)
         except CorruptBatch as error:
             reason = why_not_torn(segment, scan.position, scan.offset, self._recovery_point, is_last=is_last)
             if reason and not self._config.switches.recovery_cuts_any_damage:
@@ -189,7 +191,7 @@ class LogLoader:
             self._disk.remove(segment.offset_index.path)
             self._disk.flush_directory(self._directory)
 
-    def _index_batch(self, segment: Segment, stored: StoredBatch, after: int) -> None:
+    def _index_batch(self, segment: Segment, stored: StoredBatch, snapshot_offset: int) -> None:
         """Add a batch to the indexes and to the state of the producers.
 
         Raises CorruptBatch, or CorruptCheckpoint if its epoch contradicts the stored one.
@@ -197,7 +199,7 @@ class LogLoader:
         header = stored.header
         segment.index_batch(header, stored.position)
         check_epoch(self._epochs, stored)
-        if header.base_offset >= after and header.producer_id >= 0:
+        if header.base_offset >= snapshot_offset and header.producer_id >= 0:
             aborted = self._producers.update(header, decode_marker(stored))
             if aborted is not None:
                 segment.transaction_index.append(aborted)

@@ -22,7 +22,7 @@ class SegmentScan:
     def __init__(self, segment: Segment, limit: int, flushed_to: int) -> None:
         """All offsets must be below `limit`.
 
-        The segment once ended at `flushed_to`, unless it doesn't reach this offset.
+        `flushed_to` is an offset at which the log once ended, so no batch may reach across it. 0 checks nothing.
         """
         self.segment = segment
         self.position = 0

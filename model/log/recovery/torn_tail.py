@@ -68,7 +68,7 @@ def torn_header(stored: StoredBatch, offset: int, epoch: int | None, config: Log
     header = stored.header
     if header.base_offset != offset and not config.compacts:
         return CorruptBatch("the base offset", header.base_offset, f"{offset}", stored.position, stored.path)
-    if header.base_offset == offset and epoch is not None and 0 <= header.leader_epoch != epoch:
+    if header.base_offset == offset and epoch is not None and header.leader_epoch >= 0 and header.leader_epoch != epoch:
         place = stored.position + LEADER_EPOCH_AT
         return CorruptBatch("the leader epoch", header.leader_epoch, f"{epoch}", place, stored.path)
     return None
@@ -78,9 +78,10 @@ def describe_other_format(segment: Segment, position: int) -> str:
     """A description of messages in another format, or an empty string if there are none."""
     beginning = segment.read(position, HEADER_BYTES)
     magic = beginning[MAGIC_AT] if len(beginning) > MAGIC_AT else MAGIC
-    if magic == 1 or (
-        magic == 0 and any(is_old_message(segment, start) for start in (position, next_position(beginning, position)))
-    ):
+    # A crash may leave zeros, so magic 0 counts only if this message or the next one has a correct CRC.
+    starts = (position, next_position(beginning, position))
+    is_format_0 = magic == 0 and any(is_old_message(segment, start) for start in starts)
+    if magic == 1 or is_format_0:
         return f"these are messages of format {magic}, from before Apache Kafka 0.11, which are not read here"
     if MAGIC < magic <= MAGIC_MAX:
         return f"format {magic} is not known here"
