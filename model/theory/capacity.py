@@ -72,8 +72,8 @@ def throughput(topic: Topic) -> float:
 
 
 def doublings(topic: Topic) -> Mapping[str, float]:
-    """For each setting, the throughput with twice as much of it, divided by that of today."""
-    now = throughput(topic)
+    """For each setting, the throughput with twice as much of it, divided by that of the topic as it is."""
+    baseline = throughput(topic)
     factors = dict[str, float]()
     for field in fields(topic):
         value = 2 * getattr(topic, field.name)
@@ -81,5 +81,5 @@ def doublings(topic: Topic) -> Mapping[str, float]:
             value = min(value, IN_FLIGHT_MAX)
         if field.name == "replicas":
             value = min(value, topic.brokers)
-        factors[field.name] = throughput(replace(topic, **{field.name: value})) / now
+        factors[field.name] = throughput(replace(topic, **{field.name: value})) / baseline
     return factors

@@ -46,7 +46,7 @@ class Entry(Protocol):
 
 
 def lamport_time(previous: int, received: int) -> int:
-    """The time of an event after the previous one of its process and the message it receives. Without one, it is 0."""
+    """The time of an event, from those of the previous event of its process and of its message (0 if there is none)."""
     return max(previous, received) + 1
 
 

@@ -133,13 +133,13 @@ def changes(scheme: Scheme, failures: Failures, state: State) -> Iterator[tuple[
     """The rates at which a state changes into others."""
     if state == LOST:
         yield 1 / failures.hours_to_repair, (Replica.RUNNING,) * scheme.replicas
-    alone = 1 / failures.hours_between_failures
-    lost = failures.lost_share
+    broker_rate = 1 / failures.hours_between_failures
+    lost_share = failures.lost_share
     for number, replica in enumerate(state):
         if replica is not Replica.BEHIND:
-            yield alone * lost, settle(scheme, with_replicas(state, [number], Replica.BEHIND))
+            yield broker_rate * lost_share, settle(scheme, with_replicas(state, [number], Replica.BEHIND))
         if replica is Replica.RUNNING:
-            yield alone * (1 - lost), settle(scheme, with_replicas(state, [number], Replica.DOWN))
+            yield broker_rate * (1 - lost_share), settle(scheme, with_replicas(state, [number], Replica.DOWN))
         elif replica is Replica.DOWN or can_catch_up(scheme, state):
             yield 1 / failures.hours_to_repair, settle(scheme, with_replicas(state, [number], Replica.RUNNING))
         elif scheme.unclean_elections:
@@ -148,9 +148,9 @@ def changes(scheme: Scheme, failures: Failures, state: State) -> Iterator[tuple[
         together = range(rack, len(state), failures.racks)
         running = [number for number in together if state[number] is Replica.RUNNING]
         complete = [number for number in together if state[number] is not Replica.BEHIND]
-        rate = 1 / failures.hours_between_rack_failures
-        yield rate * (1 - lost), settle(scheme, with_replicas(state, running, Replica.DOWN))
-        yield rate * lost, settle(scheme, with_replicas(state, complete, Replica.BEHIND))
+        rack_rate = 1 / failures.hours_between_rack_failures
+        yield rack_rate * (1 - lost_share), settle(scheme, with_replicas(state, running, Replica.DOWN))
+        yield rack_rate * lost_share, settle(scheme, with_replicas(state, complete, Replica.BEHIND))
 
 
 def can_catch_up(scheme: Scheme, state: State) -> bool:
@@ -167,7 +167,8 @@ def with_replicas(state: State, numbers: Sequence[int], replica: Replica) -> Sta
 def forecast(scheme: Scheme, failures: Failures) -> Forecast:
     """Solve the chain."""
     numbers: dict[State, int] = {(Replica.RUNNING,) * scheme.replicas: 0, LOST: 1}
-    rates = np.zeros((len(Replica) ** scheme.replicas + 1,) * 2)
+    states_max = len(Replica) ** scheme.replicas + 1  # with LOST
+    rates = np.zeros((states_max, states_max))
     waiting = list(numbers)
     while waiting:
         state = waiting.pop()
@@ -191,9 +192,11 @@ def long_run_shares(rates: NDArray[np.float64]) -> NDArray[np.float64]:
     """
     rates = rates.copy()
     last = len(rates) - 1
+    # Remove the states from the last one on. What went through a state now goes directly between the earlier ones.
     for state in range(last, 0, -1):
         rates[:state, state] /= rates[state, :state].sum()
         rates[:state, :state] += np.outer(rates[:state, state], rates[state, :state])
+    # Put them back. Relative to that of state 0, the share of each follows from what flows in from the earlier ones.
     shares = np.ones(len(rates))
     for state in range(1, last + 1):
         shares[state] = shares[:state] @ rates[:state, state]

@@ -77,7 +77,7 @@ class Refutation:
 
 def entropy(probabilities: Sequence[float]) -> float:
     """The entropy of a distribution, in bits per symbol."""
-    return 0.0 - sum(p * log2(p) for p in probabilities if p > 0)
+    return 0.0 - sum(p * log2(p) for p in probabilities if p > 0)  # A plain minus could give -0.0.
 
 
 def empirical_entropy(data: bytes, block: int = 1) -> float:
@@ -92,10 +92,11 @@ def empirical_entropy(data: bytes, block: int = 1) -> float:
     if count < 1:
         return 0.0
     symbols = np.frombuffer(data, np.uint8).astype(np.uint64)
+    # Pack the bytes of each block into one integer.
     blocks = np.zeros(count, np.uint64)
     for start in range(block):
         blocks = blocks << np.uint64(8) | symbols[start : start + count]
-    counts = np.unique(blocks, return_counts=True)[1]
+    _, counts = np.unique(blocks, return_counts=True)
     return entropy((counts / count).tolist()) / block
 
 
@@ -113,13 +114,14 @@ def text_payload(chance: np.random.Generator, length: int) -> bytes:
     drawn = vocabulary_chance.choice(letters, int(lengths.sum()), p=weights / weights.sum()).tobytes().decode()
     ends = np.cumsum(lengths).tolist()
     vocabulary = [drawn[end - size : end] for end, size in zip(ends, lengths.tolist(), strict=True)]
-    ranks = 1 / np.arange(1, len(vocabulary) + 1)
-    words = chance.choice(len(vocabulary), length // 3 + 1, p=ranks / ranks.sum())
+    word_weights = 1 / np.arange(1, len(vocabulary) + 1)
+    # A word takes at least 3 bytes with its space, so these are enough.
+    words = chance.choice(len(vocabulary), length // 3 + 1, p=word_weights / word_weights.sum())
     return " ".join(vocabulary[word] for word in words.tolist()).encode()[:length]
 
 
 def json_payload(chance: np.random.Generator, length: int) -> bytes:
-    """Orders as JSON objects, all with the same five fields."""
+    """Orders as JSON objects, all with the same four fields."""
     parts = list[bytes]()
     size = 0
     while size < length:
@@ -141,13 +143,16 @@ def compression_table(
     for name, payload in PAYLOADS.items():
         data = payload(chance, max(batch_sizes) * value_bytes)
         values = [data[start : start + value_bytes] for start in range(0, len(data), value_bytes)]
-        entropies = empirical_entropy(data), empirical_entropy(data, 2)
+        byte_entropy = empirical_entropy(data)
+        pair_entropy = empirical_entropy(data, block=2)
         for size in batch_sizes:
             records = [Record(offset, offset, None, value) for offset, value in enumerate(values[:size])]
             for codec in Compression:
                 length = len(encode(Batch(0, records, compression=codec)))
                 total = size * value_bytes
-                rows.append(CompressionRow(name, codec, size, total, length, total / length, *entropies))
+                rows.append(
+                    CompressionRow(name, codec, size, total, length, total / length, byte_entropy, pair_entropy)
+                )
     return rows
 
 

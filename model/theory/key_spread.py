@@ -19,14 +19,15 @@ from logproof.model.theory.hash_balance import SCHEMES, hash_of
 
 PARTITIONERS: Final = {"murmur2": lambda key: to_positive(murmur2(key)), "crc32": crc32}
 """The number that is taken modulo the partitions."""
-STEPS_FOR_EACH_NODE: Final = frozenset({"rendezvous", "ring, 4 points, bounded loads"})
+SLOW_SCHEMES: Final = frozenset({"rendezvous", "ring, 4 points, bounded loads"})
+"""The schemes that take a step for each node to place one key."""
 STEPS_MAX: Final = 1_000_000
 """The limit on keys times nodes for each slow scheme. Beyond it, the scheme is left out."""
 
 
 @dataclass(frozen=True, slots=True)
 class Spread:
-    """The node of each key by a scheme, with two numbers of nodes."""
+    """The node of each key by a scheme: `before` with `nodes` nodes, and `after` more were added."""
 
     scheme: str
     nodes: int
@@ -59,5 +60,5 @@ def by_consistent_hashing(keys: Sequence[bytes], nodes: int, added: int) -> Iter
     hashes = [hash_of(murmur2(key)) for key in keys]
     is_small = len(keys) * (nodes + added) <= STEPS_MAX
     for scheme, owners in SCHEMES.items():
-        if is_small or scheme not in STEPS_FOR_EACH_NODE:
+        if is_small or scheme not in SLOW_SCHEMES:
             yield Spread(scheme, nodes, np.array(owners(hashes, nodes)), np.array(owners(hashes, nodes + added)))

@@ -25,7 +25,7 @@ from scipy.special import gammainc
 
 from logproof.model.client.producer_batch import size_of
 from logproof.model.log.records.header import HEADER_BYTES
-from logproof.model.theory.performance import IN_FLIGHT_MAX, Hardware, records_per_batch, slowest_jitter
+from logproof.model.theory.performance import IN_FLIGHT_MAX, ITERATIONS, Hardware, records_per_batch, slowest_jitter
 
 RECORD_OVERHEAD: Final = 10
 """The bytes that a record has in a batch beside its value, roughly."""
@@ -98,6 +98,7 @@ def batching_time(load: Load) -> float:
     if load.record_bytes + size_of(None, None) + HEADER_BYTES >= load.batch_bytes:
         return 0.0
     counts = np.arange(1, load.room + 1)
+    # gammainc(k, x) is the probability of at least k arrivals where x are expected.
     waited = float(counts @ gammainc(counts, load.rate * load.linger)) / load.rate
     return waited / records_per_batch(load.rate, load.linger, load.room)
 
@@ -122,7 +123,7 @@ def share_without_place(response_time: float, gap: float, load: Load) -> float:
     places = load.in_flight
     if places == 1:
         return share_away(response_time, gap, load.rate)
-    offered = min(load.rate * max(response_time - places * gap, 0.0), 1e18)
+    offered = min(load.rate * max(response_time - places * gap, 0.0), 1e18)  # capped, so that its powers stay finite
     weights = [offered**taken / factorial(taken) for taken in range(places + 1)]
     return weights[-1] / sum(weights)
 
@@ -133,27 +134,28 @@ def latency_of(load: Load, hardware: Hardware) -> Latency:
     rate = load.rate
     round_trip = hardware.round_trip
     due = records = records_per_batch(rate, load.linger, load.room)
-    gap = (due - 1) / rate
+    gap = (due - 1) / rate  # how long a batch fills until it is due
     batching = batching_time(load)
     response_time = 0.0
-    for _ in range(30):
+    for _ in range(ITERATIONS):
         size = load.bytes_of(records)
         transfer = size / hardware.network_rate
         write = size / hardware.disk_rate
         spacing = gap
         if load.in_flight == 1:
             spacing = max(gap, response_time if load.acks_all and followers else response_time / 2)
-        fetched = max(1.0, rate / records * round_trip)
-        cycle = 2 * hardware.latency + hardware.jitter * slowest_jitter(followers, 2)
+        fetched = max(1.0, rate / records * round_trip)  # batches in each fetch
+        cycle = 2 * hardware.latency + hardware.jitter * slowest_jitter(followers, messages=2)
         cycle += fetched * (followers * transfer + write)
         replication = cycle + wait_for_fetch(cycle, spacing, rate) if followers else 0.0
         response_time = round_trip + transfer + write + (replication if load.acks_all else 0.0)
         blocked = share_without_place(response_time, gap, load)
         waiting = blocked * max(response_time / (load.in_flight + 1) - batching, 0.0)
         records = min(max(due + rate * waiting, rate * response_time / load.in_flight), load.room)
-    exposure = share_away(cycle, spacing, rate) ** IN_STEP if followers else 1.0
-    reading = exposure * wait_for_fetch(round_trip + transfer, spacing, rate)
-    parts = Parts(batching, waiting, 0.0, round_trip + (1 + fetched) * transfer + write + reading, replication)
+    out_of_step_share = share_away(cycle, spacing, rate) ** IN_STEP if followers else 1.0
+    reading = out_of_step_share * wait_for_fetch(round_trip + transfer, spacing, rate)
+    network = round_trip + (1 + fetched) * transfer + write + reading
+    parts = Parts(batching, waiting, retries=0.0, network=network, replication=replication)
     byte_rate = load.bytes_of(load.room) / load.room * rate
     busy = max(
         rate * response_time / load.in_flight / load.room,
@@ -172,16 +174,18 @@ def with_retries(latency: Latency, load: Load, response_time: float, round_trip:
     """
     parts, records, busy = latency
     behind = min(load.in_flight - 1, load.rate / records * round_trip) if load.acks_all else 0.0
-    failures = np.arange(1, 40)
+    failures = np.arange(1, 40)  # refusals in a row; more are too rare to count
     lengths = np.cumsum(round_trip + load.backoff * np.minimum(2.0 ** (failures - 1), BACKOFF_GROWTH_MAX))
     lengths += behind * response_time
     shares = (1 - load.refused) * load.refused ** (failures - 1)
     stall = float(shares @ lengths)
-    square = float(shares @ lengths**2)
-    stalls = load.refused / (1 - load.refused)
+    mean_square = float(shares @ lengths**2)
+    stalls = load.refused / (1 - load.refused)  # for each batch
     held = stalls * load.rate * stall / (1 - busy)  # for each batch, the records that arrive in a stall or its backlog
-    mean = max(records * (1 - held / load.room), 0.0) + held
-    retries = stalls * (records * (1 + behind) * stall + load.rate * square / 2 / (1 - busy)) / mean
-    free = 1 - held / mean
-    slowed = parts._replace(batching=parts.batching * free, waiting=parts.waiting * free, retries=retries)
-    return Latency(slowed, mean, min(busy + stalls * load.rate * stall / load.room, 1.0))
+    mean_records = max(records * (1 - held / load.room), 0.0) + held
+    retries = stalls * (records * (1 + behind) * stall + load.rate * mean_square / 2 / (1 - busy)) / mean_records
+    unstalled_share = 1 - held / mean_records
+    slowed = parts._replace(
+        batching=parts.batching * unstalled_share, waiting=parts.waiting * unstalled_share, retries=retries
+    )
+    return Latency(slowed, mean_records, min(busy + stalls * load.rate * stall / load.room, 1.0))

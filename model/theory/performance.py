@@ -28,6 +28,10 @@ from scipy.special import gammainc
 
 IN_FLIGHT_MAX = 5
 """Kafka's default for max.in.flight.requests.per.connection, and the most with idempotence."""
+ITERATIONS = 30
+"""How often values that depend on each other are computed in turn."""
+JITTER_MAX = 40
+"""Where distributions of jitter are cut off, in means of one message."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,13 +81,15 @@ def records_per_batch(rate: float, linger: float, room: int) -> float:
 
     The first record opens a batch. It is sent when `linger` has passed, or as soon as it has `room` records.
     """
+    # gammainc(k, x) is the probability of at least k arrivals where x are expected.
     return 1 + float(gammainc(np.arange(1, room), rate * linger).sum())
 
 
 @cache
 def slowest_jitter(followers: int, messages: int) -> float:
     """The mean jitter of the slowest of some followers, in means of one message, where each needs so many messages."""
-    times = np.linspace(0, 40, 4001)
+    times = np.linspace(0, JITTER_MAX, 4001)
+    # A mean is the integral of the probability of a longer time. gammainc is the probability that a follower is done.
     return float(np.trapezoid(1 - gammainc(messages, times) ** followers, times)) if followers else 0.0
 
 
@@ -97,12 +103,12 @@ def acknowledgement_time(pipeline: Pipeline, hardware: Hardware, batch_rate: flo
         return time
     cycle = hardware.round_trip
     batches = 1.0
-    for _ in range(30):  # a longer cycle brings more batches, which make it longer
+    for _ in range(ITERATIONS):  # a longer cycle brings more batches, which make it longer
         batches = min(pipeline.in_flight, max(1.0, batch_rate * cycle))
         cycle = hardware.round_trip + batches * (transfer + write)
     away = (pipeline.in_flight - 1) / (IN_FLIGHT_MAX - 1)
     wait = away * cycle * followers / (followers + 1)
-    replication = 2 * hardware.latency + hardware.jitter * slowest_jitter(followers, 2)
+    replication = 2 * hardware.latency + hardware.jitter * slowest_jitter(followers, messages=2)
     return time + wait + replication + batches * (followers * transfer + write)
 
 
@@ -110,14 +116,14 @@ def batch_rate(pipeline: Pipeline, hardware: Hardware) -> float:
     """The batches per unit of time that a producer gets acknowledged."""
     busiest = max(1, pipeline.followers) * pipeline.batch_bytes / hardware.network_rate
     low = 0.0
-    high = 1 / max(busiest, pipeline.batch_bytes / hardware.disk_rate, 1e-300)
+    high = 1 / max(busiest, pipeline.batch_bytes / hardware.disk_rate, 1e-300)  # both are 0 at infinite rates
     high = min(high, pipeline.in_flight / hardware.round_trip)
     return solve(lambda rate: rate * acknowledgement_time(pipeline, hardware, rate) - pipeline.in_flight, low, high)
 
 
 def solve(excess: Callable[[float], float], low: float, high: float) -> float:
     """Where an increasing function reaches 0, or `high` if it stays below."""
-    for _ in range(60):
+    for _ in range(60):  # bisection, with more steps than a float has bits of precision
         middle = (low + high) / 2
         low, high = (middle, high) if excess(middle) < 0 else (low, middle)
     return high
@@ -135,9 +141,12 @@ def latency_percentile(share: float, hardware: Hardware, followers: int, linger:
     jitter of the batch and of the response are added to that of the slowest follower, which needs two messages.
     """
     step = 0.01
-    times = np.arange(0, 40, step)
+    times = np.arange(0, JITTER_MAX, step)
+    # The probability of each step of time, for the jitter of two messages. A convolution adds two such jitters.
     to_leader_and_back = np.diff(gammainc(2, times), prepend=0.0)
-    replicated = np.diff(gammainc(2, times) ** followers, prepend=0.0) if followers else np.eye(1, len(times))[0]
+    no_jitter = np.eye(1, len(times))[0]  # all probability at the time 0
+    replicated = np.diff(gammainc(2, times) ** followers, prepend=0.0) if followers else no_jitter
     below = np.cumsum(np.convolve(to_leader_and_back, replicated))
     jitter = float(np.searchsorted(below, share)) * step * hardware.jitter
-    return linger + (4 if followers else 2) * hardware.latency + jitter
+    messages = 4 if followers else 2
+    return linger + messages * hardware.latency + jitter

@@ -97,6 +97,7 @@ def erlang_c(offered: float, servers: int) -> float:
     if offered > OFFERED_MAX:
         raise ValueError(f"rate times service time is {offered:g} busy servers; it must be at most {OFFERED_MAX:,}")
     blocked = 1.0
+    # The recursion begins 12 standard deviations early, by which it has forgotten its start.
     for busy in range(max(int(min(offered, servers) - 12 * sqrt(offered)), 1), servers + 1):
         blocked = offered * blocked / (busy + offered * blocked)
         if blocked < NEGLIGIBLE:
@@ -124,6 +125,7 @@ def mm1k(arrival_rate: float, service_rate: float, room: int) -> Queue:
     total = sum(weights)
     shares = [weight / total for weight in weights]
     admitted = arrival_rate * sum(shares[:room])
+    # One customer is in service, so `number` wait when there are `number + 1`.
     waiting = sum(number * share for number, share in enumerate(shares[1:]))
     return Queue(admitted, sum(shares[1:]), waiting / admitted, 1 / service_rate, shares[room])
 
@@ -169,8 +171,8 @@ def serve(
     arrivals: Sequence[float], services: Sequence[float], servers: int = 1, room: int | None = None
 ) -> list[Visit]:
     """Serve customers in the order of their arrival. Those that find no room are left out."""
-    free = [0.0] * servers
-    present = list[float]()
+    free = [0.0] * servers  # a heap of the times at which the servers are free
+    present = list[float]()  # a heap of the departures of the customers who are there
     visits = list[Visit]()
     for arrival, service in zip(arrivals, services, strict=True):
         while present and present[0] <= arrival:
