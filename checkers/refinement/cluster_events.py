@@ -15,44 +15,45 @@ from logproof.model.cluster.partition import ALL
 from logproof.model.controller.metadata import PartitionChange
 from logproof.model.events import Event
 
+PARTITION: Final = 0
 EVENTS: Mapping[str, Callable[..., Event]] = {
-    "leader_append": lambda _, leader: e.Produce(0, leader),
-    "leader_append_with_acks_1": lambda _, leader: e.Produce(0, leader, 1),
-    "leader_advance_high_watermark": lambda _, leader: e.AdvanceHighWatermark(0, leader, 1),
-    "leader_request_isr_shrink": lambda _, leader, follower: e.ShrinkIsr(0, leader, follower),
-    "leader_request_isr_expand": lambda _, leader, follower: e.ExpandIsr(0, leader, follower),
-    "leader_give_up_isr_change": lambda _, leader: e.TakeRefusal(0, leader),
-    "leader_answer_parked_fetch": lambda _, _leader, follower: e.CompleteParkedFetch(0, follower),
-    "leader_handle_fetch": lambda _, _leader, follower: e.ServeFetch(0, follower),
-    "follower_fetch": lambda _, follower: e.Fetch(0, follower),
-    "follower_take_response": lambda _, follower: e.TakeResponse(0, follower),
-    "fetch_is_lost": lambda _, follower: e.LoseFetch(0, follower),
+    "leader_append": lambda _, leader: e.Produce(PARTITION, leader),
+    "leader_append_with_acks_1": lambda _, leader: e.Produce(PARTITION, leader, acks=1),
+    "leader_advance_high_watermark": lambda _, leader: e.AdvanceHighWatermark(PARTITION, leader, count=1),
+    "leader_request_isr_shrink": lambda _, leader, follower: e.ShrinkIsr(PARTITION, leader, follower),
+    "leader_request_isr_expand": lambda _, leader, follower: e.ExpandIsr(PARTITION, leader, follower),
+    "leader_give_up_isr_change": lambda _, leader: e.TakeRefusal(PARTITION, leader),
+    "leader_answer_parked_fetch": lambda _, _leader, follower: e.CompleteParkedFetch(PARTITION, follower),
+    "leader_handle_fetch": lambda _, _leader, follower: e.ServeFetch(PARTITION, follower),
+    "follower_fetch": lambda _, follower: e.Fetch(PARTITION, follower),
+    "follower_take_response": lambda _, follower: e.TakeResponse(PARTITION, follower),
+    "fetch_is_lost": lambda _, follower: e.LoseFetch(PARTITION, follower),
     "broker_read_metadata": lambda cluster, node, epoch: e.ReadMetadata(node, batches_until(cluster, node, epoch)),
     "broker_restart": lambda _, number: e.Restart(number),
     "broker_restart_uncleanly": lambda cluster, number, kept: e.Restart(
-        number, cluster.partitions[0].replicas[number].log.end_offset - kept
+        number, cluster.partitions[PARTITION].replicas[number].log.end_offset - kept
     ),
-    "controller_elect_leader": lambda _, leader: e.Elect(0, leader),
-    "controller_elect_uncleanly": lambda _, leader: e.ElectUncleanly(0, leader),
+    "controller_elect_leader": lambda _, leader: e.Elect(PARTITION, leader),
+    "controller_elect_uncleanly": lambda _, leader: e.ElectUncleanly(PARTITION, leader),
     "controller_fence": lambda _, number, _successor: e.Fence(number),
     "controller_unfence": lambda _, number: e.Unfence(number),
-    "controller_readd_replica": lambda _, number: e.Readd(0, number),
-    "controller_alter_partition": lambda _, leader: e.AlterPartition(0, leader),
+    "controller_readd_replica": lambda _, number: e.Readd(PARTITION, number),
+    "controller_alter_partition": lambda _, leader: e.AlterPartition(PARTITION, leader),
 }  # fmt: skip
 """For each action, a function of the cluster and the action's arguments."""
 DELIVERIES: Final = e.ServeFetch, e.CompleteParkedFetch, e.TakeResponse
 """The events that may deliver a message of a fetch. If it is outdated, the receiver refuses it, and it is lost."""
 OFFERS: Mapping[str, Callable[..., tuple[Event, ...]]] = {
     "broker_read_metadata": lambda number, _partition_epoch: (e.ReadMetadata(number, ALL),),
-    "broker_restart_uncleanly": lambda number, _kept: (e.Restart(number, 0),),
-    "fetch_is_lost": lambda follower: tuple(kind(0, follower) for kind in (*DELIVERIES, e.LoseFetch)),
+    "broker_restart_uncleanly": lambda number, _kept: (e.Restart(number, loss=0),),
+    "fetch_is_lost": lambda follower: tuple(kind(PARTITION, follower) for kind in (*DELIVERIES, e.LoseFetch)),
 }
 """The actions for which other events, too, can lead to a step, or events with other numbers."""
 
 
 def batches_until(cluster: Cluster, broker: int, partition_epoch: int) -> int:
     """How many more batches of the metadata log a broker must read to know a partition epoch."""
-    epochs_behind = partition_epoch - cluster.partitions[0].replicas[broker].state.partition_epoch
+    epochs_behind = partition_epoch - cluster.partitions[PARTITION].replicas[broker].state.partition_epoch
     count = 0
     for records in cluster.log[cluster.brokers[broker].metadata_offset :]:
         if epochs_behind > 0:

@@ -86,6 +86,11 @@ FETCH_END_OFFSET_AT: Final = 5
 ECHOED_FIELDS: Final = slice(1, 4)
 """The fields of a fetch that its response keeps: `leader_epoch`, `broker_epoch` and `offset`."""
 ISR_REQUEST_COLUMNS: Final = 5
+ENTRY_COLUMNS: Final = 2
+"""The fields of a batch in a log or a fetch: its id and its leader epoch."""
+FOLLOWER_COLUMNS: Final = 2
+"""What a leader knows of a follower: its log end offset and its broker epoch."""
+CONTROLLER_COLUMNS: Final = 3
 METADATA_COLUMNS: Final = 3
 """The fields of a record of the metadata log: the leader, its epoch and the ISR."""
 BLANK_METADATA: Final = (NONE, NONE, 0)
@@ -117,6 +122,7 @@ def oracle_with(**bounds: int) -> Oracle:
 
 def room_max(replicas: int) -> int:
     """The most room that the spec can have for a partition."""
+    # All replicas share `MAX_VALUES`. Each needs two for a batch, and some more for its followers and other fields.
     return min(ROOM_MAX, MAX_VALUES // (2 * replicas) - 2 * replicas - 3)
 
 
@@ -146,6 +152,7 @@ class Ranks(dict[int, int]):
         self.used = sorted({NONE, 0, *used})
 
     def __missing__(self, epoch: int) -> int:
+        # Minus 2: bisect_right is one past the epoch, and `used` begins with NONE.
         rank = self[epoch] = bisect_right(self.used, epoch) - 2 + max(epoch - self.used[-1], 0)
         return rank
 
@@ -236,7 +243,7 @@ class PartitionStates(PartitionObserver, Journal):
         self.metadata = place["metadata", 0, "leader"]
         self.controller = place["controller", "partition_epoch"]
         self.next_record = place["next_record_id",]
-        self.fetch_entries = 2 * oracle.instance.bounds["fetch_size"]
+        self.fetch_entries = ENTRY_COLUMNS * oracle.instance.bounds["fetch_size"]
 
     def make_room(self) -> None:
         """Go on at larger bounds, if there are any."""
@@ -255,7 +262,7 @@ class PartitionStates(PartitionObserver, Journal):
             whole.known_offset = later[0].header.base_offset if later else whole.log.end_offset
             if whole.known_offset:
                 whole.ends.append(whole.known_offset)
-                whole.entries += 0, 0
+                whole.entries += 0, 0  # its id and its epoch
             for header in (batch.header for batch in later):
                 whole.ends.append(header.next_offset)
                 self.ids.setdefault((header.leader_epoch, header.base_offset), len(self.ids))
@@ -327,13 +334,18 @@ class PartitionStates(PartitionObserver, Journal):
 
     def use_min_isr(self, known: int) -> None:
         """Have the next step checked with min.insync.replicas as the acting node knows it."""
-        if known != (self.min_isr_changes[-1][1] if self.min_isr_changes else self.min_isr):
+        current = self.min_isr
+        if self.min_isr_changes:
+            _, current = self.min_isr_changes[-1]
+        if known != current:
             self.min_isr_changes.append((len(self.journal), known))
 
     def sections(self, start: int, end: int) -> Iterator[tuple[Oracle, int, int]]:
         """A part of the journal, cut where min.insync.replicas changes."""
         oracle = self.oracle
-        for position, known in (change for change in self.min_isr_changes if change[0] < end):
+        for position, known in self.min_isr_changes:
+            if position >= end:
+                continue
             if position > start:
                 yield oracle, start, position
             start = max(start, position)
@@ -382,7 +394,7 @@ class PartitionStates(PartitionObserver, Journal):
         """The room after the end of a log, which may have become shorter."""
         whole = self.whole[number]
         whole.truncate(whole.log.end_offset)
-        return self.logs[number] + len(whole.entries), len(whole.entries) - 2 * self.room
+        return self.logs[number] + len(whole.entries), len(whole.entries) - ENTRY_COLUMNS * self.room
 
     def fetch_parts(self, number: int) -> tuple[Part, Part]:
         """The fetch in flight, which is a request or none."""
@@ -398,17 +410,14 @@ class PartitionStates(PartitionObserver, Journal):
             return self.requests[number], ISR_REQUEST_COLUMNS, state.NOTHING, 0, 0, 0, 0
         request, response = pending
         new_member = min(request.isr - self.partition.states[request.partition_epoch].isr, default=number)
-        epochs = (
-            self.partition_epochs[request.partition_epoch],
-            self.leader_epochs[request.leader_epoch],
-            self.session(new_member, request.new_member_epoch),
-        )
         return (
             self.requests[number],
             ISR_REQUEST_COLUMNS,
             STAGES.get(response, state.REQUEST),
             self.members(request.isr),
-            *epochs,
+            self.partition_epochs[request.partition_epoch],
+            self.leader_epochs[request.leader_epoch],
+            self.session(new_member, request.new_member_epoch),
         )
 
     def metadata_part(self, epoch: int) -> Part:
@@ -428,8 +437,9 @@ class PartitionStates(PartitionObserver, Journal):
         """What the controller knows, and the newest record of its log."""
         newest = self.partition.state
         epoch = self.partition_epochs[newest.partition_epoch]
-        sets = map(self.members, (newest.elr, self.committed.fenced))
-        return (self.controller, 3, epoch, *sets), self.metadata_part(newest.partition_epoch)
+        elr = self.members(newest.elr)
+        fenced = self.members(self.committed.fenced)
+        return (self.controller, CONTROLLER_COLUMNS, epoch, elr, fenced), self.metadata_part(newest.partition_epoch)
 
     def blank_metadata_part(self) -> Part:
         """The records of the metadata log that every broker is past now."""
@@ -450,13 +460,16 @@ class PartitionStates(PartitionObserver, Journal):
             self.use_min_isr(self.replicas[leader].state.min_isr)
         header = log.batches[-1].header
         epoch = self.leader_epochs[header.leader_epoch]
-        self.ids[header.leader_epoch, header.base_offset] = number = len(self.ids)
+        number = len(self.ids)
+        self.ids[header.leader_epoch, header.base_offset] = number
         self.batches.append(log.batches[-1])
         ends.append(log.end_offset)
         self.whole[leader].entries += number, epoch
         self.add((
-            self.numbers[action], self.index[leader], 3, self.logs[leader] + 2 * len(ends) - 2, 2, number,
-            epoch, self.heads[leader], 1, len(ends), self.next_record, 1, number + 1,
+            self.numbers[action], self.index[leader], 3,
+            self.logs[leader] + ENTRY_COLUMNS * (len(ends) - 1), ENTRY_COLUMNS, number, epoch,
+            self.heads[leader], 1, len(ends),
+            self.next_record, 1, number + 1,
         ))  # fmt: skip
         if number + 2 >= self.room:
             self.make_room()
@@ -469,7 +482,9 @@ class PartitionStates(PartitionObserver, Journal):
         # The spec advances by one batch in a step. Only a log with a gap may skip some, so only there are they
         # filled in. Elsewhere a jump is written as it is, and the spec refuses it.
         following = self.high_watermarks[leader] + 1
-        first = max(min(following, count), 1) if following != count and self.whole[leader].gap_end else count
+        first = count
+        if following != count and self.whole[leader].gap_end:
+            first = max(min(following, count), 1)
         self.high_watermarks[leader] = count
         action = self.numbers["leader_advance_high_watermark"]
         if self.min_isr_changes:
@@ -529,7 +544,8 @@ class PartitionStates(PartitionObserver, Journal):
                 0,
             )
         else:
-            fields = state.PARKED if isinstance(response, ParkedFetch) else state.NOTHING, *request, NONE, 0, 0
+            stage = state.PARKED if isinstance(response, ParkedFetch) else state.NOTHING
+            fields = stage, *request, NONE, 0, 0
         self.flights[follower] = fields
         known = self.replicas[leader].followers[follower]
         column = self.fetches[follower]
@@ -537,7 +553,7 @@ class PartitionStates(PartitionObserver, Journal):
         self.add((
             self.numbers[action], self.index[leader], self.index[follower], *arguments, 3,
             column, FETCH_COLUMNS, *fields,
-            self.heads[leader] + FOLLOWERS_AT + 2 * self.index[follower], 2,
+            self.heads[leader] + FOLLOWERS_AT + FOLLOWER_COLUMNS * self.index[follower], FOLLOWER_COLUMNS,
             end, self.session(follower, known.broker_epoch),
             column + FETCH_COLUMNS, len(entries), *entries,
         ))  # fmt: skip
@@ -547,7 +563,8 @@ class PartitionStates(PartitionObserver, Journal):
     ) -> tuple[str, tuple[int, ...], tuple[int, int, int]]:
         """The action and its arguments, and the stage, the epoch and the end offset of the response.
 
-        What the follower must get is read from the leader's log, whatever the response has.
+        What the follower must get is read from the leader's log, whatever the response has. The last argument of
+        `leader_answer_across_gap` says whether the fetch is parked.
         """
         whole = self.whole[leader]
         offset = response.request.offset
@@ -565,7 +582,7 @@ class PartitionStates(PartitionObserver, Journal):
             stage = state.NOTHING if log.start_offset <= offset <= log.end_offset else state.RESPONSE
             return "leader_answer_out_of_range", (len(prefix.ends),), (stage, NONE, len(prefix.ends))
         first = bisect_right(log.batches, offset, key=lambda batch: batch.header.next_offset)
-        batches = log.batches[first : first + self.fetch_entries // 2]
+        batches = log.batches[first : first + self.fetch_entries // ENTRY_COLUMNS]
         prefix = whole.prefix(batches[-1].header.next_offset if batches else offset)
         self.crossings[follower] = Crossing(prefix, batches, max(log.start_offset, whole.known_offset))
         high_watermark = whole.passed(response.high_watermark)
@@ -589,9 +606,10 @@ class PartitionStates(PartitionObserver, Journal):
             parts = self.crossed_parts(follower, crossing)
         elif isinstance(response, FetchResponse):  # it appends; what it holds counts, unless that is removed already
             batches = log.read(ends[-1] if ends else 0, self.room) if response.batches else ()
-            batches = response.batches if log.start_offset > response.request.offset else batches
+            if log.start_offset > response.request.offset:
+                batches = response.batches
             entries = self.entries(batches)
-            parts = ((self.logs[follower] + 2 * len(ends), len(entries), *entries),)
+            parts = ((self.logs[follower] + ENTRY_COLUMNS * len(ends), len(entries), *entries),)
             ends += [batch.header.next_offset for batch in batches]
             whole.entries += entries
         else:  # the logs diverge, so it truncates
@@ -623,19 +641,19 @@ class PartitionStates(PartitionObserver, Journal):
         entries = self.held_entries(follower)
         for batch in crossing.batches:
             if batch.header.next_offset > log.start_offset and batch not in log.read(batch.header.base_offset, 1):
-                entries[2 * bisect_right(whole.ends, batch.header.base_offset)] = NONE
+                entries[ENTRY_COLUMNS * bisect_right(whole.ends, batch.header.base_offset)] = NONE
         if crossing.begins_anew and entries and not log.start_offset == log.end_offset == crossing.log_start_offset:
-            entries[-2] = NONE
+            entries[-ENTRY_COLUMNS] = NONE
         return (self.logs[follower], len(entries), *entries), self.cut_part(follower)
 
     def held_entries(self, number: int) -> list[int]:
         """The log of a replica: the batches that it holds, read again, and in its gaps those that were reported."""
         whole = self.whole[number]
         entries = whole.entries.copy()
-        intact = 2 * bisect_right(whole.ends, whole.gap_end)
+        intact = ENTRY_COLUMNS * bisect_right(whole.ends, whole.gap_end)
         for batch in whole.log.read(whole.known_offset, self.room, whole.gap_end):
-            index = 2 * bisect_right(whole.ends, batch.header.last_offset)
-            entries[index : index + 2] = self.entries((batch,))
+            index = ENTRY_COLUMNS * bisect_right(whole.ends, batch.header.last_offset)
+            entries[index : index + ENTRY_COLUMNS] = self.entries((batch,))
         entries[intact:] = self.entries(whole.log.read(whole.gap_end, self.room))
         return entries
 
@@ -747,9 +765,10 @@ class PartitionStates(PartitionObserver, Journal):
             fetch = partition.fetches[number]
             first = self.logs[number]
             held = self.held_entries(number)
-            row[first : first + 2 * self.room] = 0
-            has_entries = isinstance(fetch, FetchResponse) and number not in self.crossings
-            fetched = self.entries(fetch.batches if isinstance(fetch, FetchResponse) and has_entries else ())
+            row[first : first + ENTRY_COLUMNS * self.room] = 0
+            fetched = []
+            if isinstance(fetch, FetchResponse) and number not in self.crossings:
+                fetched = self.entries(fetch.batches)
             parts += (first, len(held), *held), self.broker_part(number)
             parts += (
                 self.request_part(number),

@@ -52,9 +52,10 @@ class Replica:
         self.settings = settings
         self.map_keys_max = map_keys_max
         self.disk = SimulatedDisk()
-        self.removed = self.tombstones_removed = 0
+        self.removed = 0
+        self.tombstones_removed = 0
         """How many records the cleanings have removed, and how many of them were tombstones or markers."""
-        self.open(0)
+        self.open(now=0)
 
     def open(self, now: int) -> None:
         """Open the log on the disk."""
@@ -74,7 +75,8 @@ class Replica:
         for offset, batch in before.items():
             if offset not in kept_offsets and batch.record is not None:
                 self.removed += 1
-                self.tombstones_removed += batch.header.is_control or batch.record.value is None
+                if batch.header.is_control or batch.record.value is None:
+                    self.tombstones_removed += 1
 
     def restart(self, choices: Choices, now: int) -> None:
         """Flush everything, crash, and open the log again."""

@@ -51,7 +51,9 @@ class Walks:
 
 def run_walks(spec: str, seeds: range, steps: int = STEPS) -> Walks:
     """Run one walk for each seed, up to the first difference from the spec."""
-    step_count = removed = tombstones = 0
+    step_count = 0
+    removed = 0
+    tombstones = 0
     for count, seed in enumerate(seeds, start=1):
         choices = choices_from_seed(seed)
         subject = SUBJECTS[spec](choices)

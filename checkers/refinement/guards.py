@@ -59,10 +59,14 @@ def describe_guard(code: CodeType, offsets: list[int], names: Mapping[str, Any])
     """The guard, if a function that has carried out these instructions has ended at a `return False` below an `if`."""
     path = Path(code.co_filename)
     positions = [position_of(code, offset) for offset in offsets]
-    guard = guards_in(path).get(positions[-1][0]) if positions and path.is_file() else None
+    if not positions or not path.is_file():
+        return ""
+    last_line, *_ = positions[-1]
+    guard = guards_in(path).get(last_line)
     if guard is None:
         return ""
     alternatives = guard.values if isinstance(guard, ast.BoolOp) and isinstance(guard.op, ast.Or) else [guard]
+    # `or` stops at the alternative that holds, so this is the last one that was evaluated.
     condition = next(
         (
             alternative
@@ -75,13 +79,15 @@ def describe_guard(code: CodeType, offsets: list[int], names: Mapping[str, Any])
     if isinstance(condition, ast.BoolOp) and isinstance(condition.op, ast.And):
         rest = [part for part in condition.values if not SWITCHED_OFF.fullmatch(ast.unparse(part))] or condition.values
         condition = rest[0] if len(rest) == 1 else ast.copy_location(ast.BoolOp(ast.And(), rest), condition)
-    # The path is shown from its last folder `specs` on.
-    parts = (
-        path.parts[len(path.parts) - 1 - path.parts[::-1].index("specs") :] if "specs" in path.parts else [path.name]
-    )
-    text = f"{ast.unparse(condition)} ({'/'.join(parts)}:{condition.lineno})"
+    text = f"{ast.unparse(condition)} ({short_path(path)}:{condition.lineno})"
     values = ", ".join(dict.fromkeys(list_values(condition, names)))
     return f"{text}, where {values}" if values else text
+
+
+def short_path(path: Path) -> str:
+    """A path from its last folder `specs` on, or else the name of the file."""
+    starts = [index for index, part in enumerate(path.parts) if part == "specs"]
+    return "/".join(path.parts[starts[-1] :]) if starts else path.name
 
 
 def list_values(node: ast.AST, names: Mapping[str, Any]) -> Iterator[str]:
@@ -126,7 +132,7 @@ def is_within(position: Position, node: ast.expr) -> bool:
 
 @cache
 def guards_in(path: Path) -> dict[int, ast.expr]:
-    """The condition of each `if` in a file that ends in `return False`, by the line of that."""
+    """The condition of each `if` in a file that ends in `return False`, by the line of the `return`."""
     return {
         last.lineno: node.test
         for node in ast.walk(ast.parse(path.read_text(encoding="utf-8")))

@@ -47,9 +47,13 @@ class IdempotentWrites:
         """The number of the record that has an epoch and a sequence number."""
         self.requests: dict[tuple[int, int], Sending] = {}
         """The last request with each record and epoch."""
-        self.firsts, self.sent = [0], [0]
-        """For each epoch of the producer, the first record that it numbered, and the end of those that it has sent."""
-        self.leader = self.leader_epoch = self.now = 0
+        self.firsts = [0]
+        """For each epoch of the producer, the first record that it numbered."""
+        self.sent = [0]
+        """For each epoch, the end of the records that the producer has sent."""
+        self.leader = 0
+        self.leader_epoch = 0
+        self.now = 0
         self.producer.update_leader(0, Leader(0, 0))
 
     # -- steps
@@ -78,13 +82,13 @@ class IdempotentWrites:
     def _poll(self) -> None:
         """Let the producer send what is due, and note how it numbers its records."""
         self.now += PAUSE_MS
-        requests = self.producer.poll(self.now, 0)
+        requests = self.producer.poll(self.now, draw=0)
         sequences = self.producer.sequences[0]
-        if len(self.firsts) <= self.producer.epoch:
+        if len(self.firsts) <= self.producer.epoch:  # it has begun a new epoch
             self.firsts.append(sequences.unfinished[0].tickets[0])
             self.sent.append(self.sent[-1])
-            self.producer.disconnect(self.leader, self.now, 0)
-            requests = self.producer.poll(self.now + PAUSE_MS, 0)
+            self.producer.disconnect(self.leader, self.now, draw=0)
+            requests = self.producer.poll(self.now + PAUSE_MS, draw=0)
         for batch in sequences.unfinished:
             self.records[batch.producer_epoch, batch.base_sequence] = batch.tickets[0]
             self.sent[-1] = max(self.sent[-1], batch.tickets[0] + 1)
@@ -105,7 +109,7 @@ class IdempotentWrites:
             log.append(appended)
             leader.append(appended)
         elif error is Error.OUT_OF_ORDER_SEQUENCE_NUMBER and record == self._acknowledged():
-            self.producer.handle_response(request.number, Produced(error), self.now, 0)
+            self.producer.handle_response(request.number, Produced(error), self.now, draw=0)
             self._poll()
 
     def _acknowledge(self) -> None:
@@ -116,7 +120,7 @@ class IdempotentWrites:
         duplicate = self.replicas[self.leader].find_duplicate(unfinished[0].encoded.header)
         if duplicate is not None and all(duplicate.last_offset < len(log) for log in self.logs):
             response = Produced(Error.NONE, duplicate.first_offset)
-            self.producer.handle_response(unfinished[0].request, response, self.now, 0)
+            self.producer.handle_response(unfinished[0].request, response, self.now, draw=0)
             self._poll()
 
     def _fetch(self, follower: int) -> None:

@@ -84,13 +84,12 @@ def walk(subject: Implementation, choices: Choices, steps: int) -> Walk:
     for _ in range(steps):
         operations: tuple[str | InternalAction, ...] = (*subject.scheduled, *subject.internal_actions())
         chosen = choices.pick(operations, "operation")
-        requested = (chosen.action, chosen.parameters) if isinstance(chosen, InternalAction) else (chosen, ())
-        allowed = enabled_steps(subject.instance, before, *requested)
         if isinstance(chosen, InternalAction):
+            allowed = enabled_steps(subject.instance, before, chosen.action, chosen.parameters)
             operation_names.append(chosen.name)
             chosen.perform()
             expected = tuple(allowed.values()) or (before,)
-        elif allowed:
+        elif allowed := enabled_steps(subject.instance, before, chosen, ()):
             step = choices.pick(tuple(allowed), chosen)
             operation_names.append(str(step))
             subject.take(step)

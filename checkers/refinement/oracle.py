@@ -157,11 +157,15 @@ class Oracle:
             cursor += 1
             for _ in range(part_count):
                 column, length = journal[cursor : cursor + 2]
-                cursor += 2 + max(length, 0)
-                writes.append((column, journal[cursor - length : cursor] if length > 0 else [0] * -length))
+                first_value = cursor + 2
+                cursor = first_value + max(length, 0)  # no values follow a negative length
+                values = journal[first_value:cursor] if length > 0 else [0] * -length
+                writes.append((column, values))
             yield JournalStep(position, action, binding, tuple(writes))
 
 
+# `check_steps` returns what is wrong with the step at `at[0]`, or -1 if all are right. It reads each value back, to
+# notice one that does not fit its column.
 CHECK_SOURCE = f"""
 def check_steps(journal, expected, reported, memcmp, size, counts, at):
     i = at[0]
@@ -224,7 +228,7 @@ class TraceCheck:
         self.oracle = oracle
         self.expected = Memory(oracle)
         self.reported = Memory(oracle)
-        self.at = np.zeros(1, np.int64)
+        self.cursor = np.zeros(1, np.int64)
         """The position within the part of the journal that is being checked. The compiled loop writes it."""
         self.counts = np.zeros(len(oracle.numbers), np.int64)
         """For each action, how many right steps there were so far."""
@@ -241,15 +245,21 @@ class TraceCheck:
 
     def check(self, news: Sequence[int], position: int) -> WrongStep | None:
         """The first wrong step in the next part of the journal, which begins at a position of it."""
-        self.at[0] = 0
+        self.cursor[0] = 0
         reported = self.reported.columns[: self.oracle.compared]
         try:
             reason = self.oracle.check(
-                np.array(news, np.int64), self.expected.states, reported, MEMCMP, reported.nbytes, self.counts, self.at
+                np.array(news, np.int64),
+                self.expected.states,
+                reported,
+                MEMCMP,
+                reported.nbytes,
+                self.counts,
+                self.cursor,
             )
         except (ArithmeticError, AssertionError, IndexError):
             reason = FAULT
-        return None if reason < 0 else WrongStep(position + int(self.at[0]), int(reason))
+        return None if reason < 0 else WrongStep(position + int(self.cursor[0]), int(reason))
 
     def widen(self, wider: Oracle, rest: Array) -> None:
         """Go on at larger bounds, from the state that the spec has reached by itself. See `Oracle.row_in`."""

@@ -33,7 +33,7 @@ ROLES: Final[Mapping[Role, int]] = {
 }
 
 # How many columns the records of `specs.quorum.state` take, or runs of their fields.
-WIDTH: Final = 3
+ENTRY_COLUMNS: Final = 3
 """The fields of an entry."""
 VOTE_REQUEST_COLUMNS: Final = 5
 SNAPSHOT_COLUMNS: Final = 4
@@ -48,7 +48,7 @@ REQUEST_COLUMNS: Final = 4
 
 # Where the later fields of a fetch begin, counted from its first column.
 FETCH_ENTRIES_AT: Final = REQUEST_COLUMNS + 1
-FETCH_SIZE_AT: Final = FETCH_ENTRIES_AT + WIDTH * FETCH_SIZE
+FETCH_SIZE_AT: Final = FETCH_ENTRIES_AT + ENTRY_COLUMNS * FETCH_SIZE
 FETCH_SNAPSHOT_AT: Final = FETCH_SIZE_AT + 1
 FETCH_COLUMNS: Final = FETCH_SNAPSHOT_AT + SNAPSHOT_COLUMNS
 
@@ -65,7 +65,7 @@ def snapshot_fields(snapshot: Snapshot) -> tuple[int, int, int, int]:
 
 def spec_set(numbers: Iterable[int]) -> int:
     """A set of nodes as the spec has it."""
-    return sum(1 << number - CONTROLLER for number in numbers)
+    return sum(1 << (number - CONTROLLER) for number in numbers)
 
 
 @cache
@@ -81,7 +81,7 @@ class QuorumStates(Observer, Journal):
         """The quorum is given by `begin`, because it needs its observer when it is created."""
         Journal.__init__(self, oracle, events)
         self.quorum: Any = None  # Quorum, from `begin` on
-        self.first = dict[tuple[int, int], Any]()
+        self.first_values = dict[tuple[int, int], Any]()
         """The first value with each epoch and offset. There should never be another one."""
         self.committed: list[int] = []
         """The entries that some leader has committed, as the spec has them."""
@@ -114,7 +114,9 @@ class QuorumStates(Observer, Journal):
         for part in parts:
             step += part
         self.add(step)
-        if len(self.first) < self.room - 1 and self.quorum.nodes[CONTROLLER + arguments[0]].epoch < self.room - 2:
+        actor = self.quorum.nodes[CONTROLLER + arguments[0]]
+        has_room_for_next_step = len(self.first_values) < self.room - 1 and actor.epoch < self.room - 2
+        if has_room_for_next_step:
             return
         if self.room < ROOM_MAX:
             self.widen(oracle_of_all(ROOM_MAX))
@@ -146,7 +148,7 @@ class QuorumStates(Observer, Journal):
 
     def entries(self, entries: tuple[Entry, ...], offset: int) -> list[int]:
         """Entries as the spec has them: only the first value with an epoch and an offset is right."""
-        first = self.first
+        first = self.first_values
         fields = list[int]()
         for entry_offset, (epoch, value, voters) in enumerate(entries, offset):
             known = first.setdefault((epoch, entry_offset), value)
@@ -157,14 +159,14 @@ class QuorumStates(Observer, Journal):
         """The entries of a node from an offset on."""
         log = self.quorum.nodes[number].log
         entries = self.entries(log.read(offset, self.room), offset)
-        return self.logs[number - CONTROLLER] + WIDTH * offset, len(entries), *entries
+        return self.logs[number - CONTROLLER] + ENTRY_COLUMNS * offset, len(entries), *entries
 
     def blank_parts(self, number: int) -> tuple[tuple[int, ...], ...]:
         """The room before the start and after the end of a node's log."""
         log = self.quorum.nodes[number].log
         column = self.logs[number - CONTROLLER]
-        before_start = column, -WIDTH * log.start_offset
-        after_end = column + WIDTH * log.end_offset, -WIDTH * (self.room - log.end_offset)
+        before_start = column, -ENTRY_COLUMNS * log.start_offset
+        after_end = column + ENTRY_COLUMNS * log.end_offset, -ENTRY_COLUMNS * (self.room - log.end_offset)
         return before_start, after_end
 
     def snapshot_part(self, number: int) -> tuple[int, ...]:
@@ -194,16 +196,16 @@ class QuorumStates(Observer, Journal):
         return blank, reply, (column + FETCH_SIZE_AT, 1, len(response.entries))
 
     def committed_parts(self, number: int) -> tuple[tuple[int, ...], ...]:
-        """What a leader has committed first."""
+        """The entries that a leader is the first to commit."""
         node = self.quorum.nodes[number]
-        before = len(self.committed) // WIDTH
+        before = len(self.committed) // ENTRY_COLUMNS
         if node.high_watermark <= before:
             return ()
         new_entries = self.entries(node.log.read(before, node.high_watermark - before), before)
         self.committed += new_entries
         self.committed_voters = spec_set(node.log.voters_at(node.high_watermark))
         end = self.committed_end, LOG_END_COLUMNS, node.high_watermark, self.committed_voters
-        return (self.committed_log + WIDTH * before, len(new_entries), *new_entries), end
+        return (self.committed_log + ENTRY_COLUMNS * before, len(new_entries), *new_entries), end
 
     # -- the changes
 
@@ -318,7 +320,7 @@ class QuorumStates(Observer, Journal):
     def handle_fetch(self, leader: int, follower: int) -> None:
         """A leader has responded to a fetch, or has counted it."""
         response = self.quorum.fetches[follower].response
-        size = SIZES[type(response)](response)
+        size = RESPONSE_SIZES[type(response)](response)
         parts = self.offsets_part(leader), *self.fetch_parts(follower), *self.committed_parts(leader)
         self.write("leader_handle_fetch", (leader - CONTROLLER, follower - CONTROLLER, size), *parts)
 
@@ -336,7 +338,7 @@ class QuorumStates(Observer, Journal):
         quorum = self.quorum
         parts = [
             (self.committed_log, len(self.committed), *self.committed),
-            (self.committed_end, 1, len(self.committed) // WIDTH),
+            (self.committed_end, 1, len(self.committed) // ENTRY_COLUMNS),
             (self.committed_end + 1, 1, self.committed_voters),
             *((self.leaders + epoch, 1, leader - CONTROLLER) for epoch, leader in quorum.leaders.items()),
             *(self.ballot_part(number) for number in quorum.ballots),
@@ -347,11 +349,11 @@ class QuorumStates(Observer, Journal):
             parts += (self.log_part(number, quorum.nodes[number].log.start_offset),)
             parts += self.fetch_parts(number)
         for column, count, *values in parts:
-            row[column : column + abs(count)] = values or 0
+            row[column : column + abs(count)] = values or 0  # a part without values clears its columns
         return row
 
 
-SIZES: Final[Mapping[type, Callable[[Any], int]]] = {
+RESPONSE_SIZES: Final[Mapping[type, Callable[[Any], int]]] = {
     type(None): lambda _: NONE,
     FetchResponse: lambda response: len(response.entries),
     DivergingResponse: lambda _: 0,

@@ -25,7 +25,7 @@ from logproof.specs.language.instance import Step, at
 
 TICK_MS = 1000
 FIXED_BOUNDS = {"replicas": 2, "max_leader_epoch": 3, "max_failures": 4, "retention": 2}
-OFTEN = ("append", "fetch", "tick", "follow", "join_isr")
+FREQUENT_ACTIONS = ("append", "fetch", "tick", "follow", "join_isr")
 """Actions that are tried more often than the others."""
 
 
@@ -36,7 +36,10 @@ class ReplicatedLogs:
         keys = choices.between(1, 2, "keys")
         log_size = choices.between(3, 6, "offsets of the log")
         self.instance = at(compaction.SPEC, keys=keys, log_size=log_size, **FIXED_BOUNDS)
-        self.scheduled = (*OFTEN, *(action.name for action in self.instance.actions if action.name != "clean"))
+        self.scheduled = (
+            *FREQUENT_ACTIONS,
+            *(action.name for action in self.instance.actions if action.name != "clean"),
+        )
         self.choices = choices
         self.now = 0
         keys_max = choices.between(1, keys, "keys of the offset map")
@@ -232,7 +235,7 @@ class ReplicatedLogs:
 def key_of(record: LogRecord) -> int:
     """The number of a record's key in the spec."""
     assert record.key is not None
-    return int(record.key[1:])
+    return int(record.key.removeprefix(b"k"))
 
 
 def truncate(follower: Replica, leader: Replica, now: int) -> None:

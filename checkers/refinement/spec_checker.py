@@ -42,8 +42,9 @@ class Journal(ABC):
         self.initial = oracle.initial
         self.journal: list[int] = []
         self.step_ends: list[int] = []
+        """For each step, where it ends in the journal."""
         self.earlier: list[int] = []
-        """For each step, where it ends in the journal, and how many events had ended before it."""
+        """For each step, how many events had ended before it."""
         self.stopped = ""
         """Why the system is not checked from the end of the journal on, if it is not."""
         self.in_part: tuple[int, str] | None = None
@@ -64,7 +65,8 @@ class Journal(ABC):
             position = start + 2 + len(wider.instance.actions[journal[start]].parameters)
             for _ in range(journal[position - 1]):
                 journal[position] = columns[journal[position]]
-                position += 2 + max(journal[position + 1], 0)
+                value_count = max(journal[position + 1], 0)
+                position += 2 + value_count  # past the column, the length and the values
         self.initial = self.oracle.row_in(wider, self.initial, wider.initial)
         self.oracle = wider
 
@@ -93,7 +95,9 @@ class SpecChecker:
         """What the system calls the ids of each kind, which the spec counts from 0."""
         self.trace_check = TraceCheck(self.oracle)
         self.checked = 0
-        self.trace_check.expected.columns[:] = self.trace_check.reported.columns[:] = states.initial
+        """Up to which position the journal has been checked."""
+        self.trace_check.expected.columns[:] = states.initial
+        self.trace_check.reported.columns[:] = states.initial
         self.readings_once_in = readings_once_in
         self.check_count = 0
 
@@ -205,10 +209,11 @@ class SpecChecker:
     def differences(self, row: Array, expected: Array) -> Iterator[str]:
         """The fields of a row that are not as they should be."""
         leaves = self.oracle.instance.struct.leaves()
+        # Not strict, since one of the rows may lack the history.
         for (path, shape), actual, wanted in zip(leaves, row.tolist(), expected.tolist(), strict=False):
-            if actual != wanted:  # one of the rows may lack the history
-                values = self.show(shape, actual), self.show(shape, wanted)
-                yield "{} is {}, where {} would be right".format(self.show_path(path), *values)
+            if actual != wanted:
+                field = self.show_path(path)
+                yield f"{field} is {self.show(shape, actual)}, where {self.show(shape, wanted)} would be right"
 
     def list_differences(self, row: Array, expected: Array) -> str:
         """The first few fields of a row that are not as they should be, as one line."""

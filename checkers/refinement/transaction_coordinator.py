@@ -97,15 +97,15 @@ def objection_to(change: Change, version: int, max_epoch: int) -> str:
     assert isinstance(state, coordinator.State)
     spec_coordinator = state.coordinator
     cause = "by itself" if change.request is None else f"for {type(change.request).__name__}"
+    if isinstance(change.request, EndTxnRequest):
+        producer_version = change.request.version
+    else:
+        producer_version = change.old.version or version
     try:
-        spec_coordinator.version = min(
-            version,
-            change.request.version if isinstance(change.request, EndTxnRequest) else change.old.version or version,
-        )
+        spec_coordinator.version = min(version, producer_version)
         if record is not None:
-            spec_coordinator.unused_id = max(
-                0, record.producer_id if record.next_id == NO_PRODUCER_ID else record.next_id
-            )
+            newest_id = record.producer_id if record.next_id == NO_PRODUCER_ID else record.next_id
+            spec_coordinator.unused_id = max(0, newest_id)
         for name in FIELDS:
             setattr(spec_coordinator.current, name, int(getattr(change.old, name)))
         spec_coordinator.pending = spec_coordinator.current

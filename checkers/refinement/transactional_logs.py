@@ -32,8 +32,12 @@ from logproof.specs.language import NONE, Record, contains, insert
 from logproof.specs.language.instance import Step, at
 
 BOUNDS = {"replicas": 2, "producers": 2, "keys": 2, "log_size": 8, "segment_records": 2, "max_failures": 4}
-OFTEN = ("write", "write", "end_transaction", "end_transaction", "fetch", "fetch")
+FREQUENT_ACTIONS = ("write", "write", "end_transaction", "end_transaction", "fetch", "fetch")
 """Actions that are tried more often than the others."""
+NOW_MS = 0
+EPOCH = 0
+"""No time passes, and leaders, producers and coordinators stay in their first epoch."""
+NO_SEQUENCE = -1
 
 
 class TransactionalLogs:
@@ -41,7 +45,10 @@ class TransactionalLogs:
 
     def __init__(self, choices: Choices) -> None:
         self.instance = at(compaction_transactions.SPEC, **BOUNDS)
-        self.scheduled = (*OFTEN, *(action.name for action in self.instance.actions if action.name != "clean"))
+        self.scheduled = (
+            *FREQUENT_ACTIONS,
+            *(action.name for action in self.instance.actions if action.name != "clean"),
+        )
         self.choices = choices
         keys_max = choices.between(1, BOUNDS["keys"], "keys of the offset map")
         self.replicas = [Replica(config(delete_retention_ms=0), keys_max) for _ in range(BOUNDS["replicas"])]
@@ -79,7 +86,7 @@ class TransactionalLogs:
             )
             actions.append(InternalAction(f"restart(replica={number})", partial(self._restart, number)))
             if replica.log.segments[-1].size_bytes:
-                actions.append(InternalAction(f"roll(replica={number})", partial(replica.log.roll, 0)))
+                actions.append(InternalAction(f"roll(replica={number})", partial(replica.log.roll, NOW_MS)))
         return actions
 
     def _in_sync(self) -> list[Replica]:
@@ -89,9 +96,9 @@ class TransactionalLogs:
         """Append to the first in-sync replica. The others fetch immediately."""
         self.written += batch.records
         leader, *followers = self._in_sync()
-        leader.log.append_as_leader(encode(batch), 0, 0)
+        leader.log.append_as_leader(encode(batch), EPOCH, NOW_MS)
         for follower in followers:
-            follower.fetch_from(leader, 0)
+            follower.fetch_from(leader, NOW_MS)
         for replica in (leader, *followers):
             replica.log.advance_high_watermark(replica.log.log_end_offset)
 
@@ -108,16 +115,16 @@ class TransactionalLogs:
         if producer == NONE:
             self._append(Batch(offset, records))
         else:
-            sender = Producer(producer, 0, self.sequences[producer])
+            sender = Producer(producer, EPOCH, self.sequences[producer])
             self._append(Batch(offset, records, producer=sender, is_transactional=True))
             self.sequences[producer] += 1
         self._note(DATA, producer, key)
 
     def _end_transaction(self, producer: int, *, committed: bool) -> None:
         type_ = ControlType.COMMIT if committed else ControlType.ABORT
-        key, value = encode_control(EndTransaction(type_, 0))
+        key, value = encode_control(EndTransaction(type_, EPOCH))
         offset = self.roles.log_end_offset
-        sender = Producer(producer, 0, -1)
+        sender = Producer(producer, EPOCH, NO_SEQUENCE)
         records = (LogRecord(offset, offset, key, value),)
         self._append(Batch(offset, records, producer=sender, is_transactional=True, is_control=True))
         self._note(COMMIT if committed else ABORT, producer, NONE)
@@ -126,17 +133,17 @@ class TransactionalLogs:
         log = self.replicas[follower].log
         if log.log_end_offset == self.roles.log_end_offset:
             self.roles.replicas[follower].in_sync = True
-        self.replicas[follower].fetch_from(self.replicas[leader], 0)
+        self.replicas[follower].fetch_from(self.replicas[leader], NOW_MS)
         log.advance_high_watermark(log.log_end_offset)
 
     def _clean(self, replica: int) -> None:
         elsewhere = min(
             other.cleaner.first_dirty_offset for number, other in enumerate(self.replicas) if number != replica
         )
-        self.replicas[replica].clean(0, elsewhere)
+        self.replicas[replica].clean(NOW_MS, elsewhere)
 
     def _restart(self, replica: int) -> None:
-        self.replicas[replica].restart(self.choices, 0)
+        self.replicas[replica].restart(self.choices, NOW_MS)
         log = self.replicas[replica].log
         log.advance_high_watermark(log.log_end_offset)
 
@@ -181,4 +188,7 @@ class TransactionalLogs:
 
 def key_bytes(key: int) -> bytes:
     """The key of a record in the real log. Key 0 has the same bytes as the key of a COMMIT marker."""
-    return encode_control(EndTransaction(ControlType.COMMIT, 0))[0] if key == 0 else f"k{key}".encode()
+    if key != 0:
+        return f"k{key}".encode()
+    marker_key, _ = encode_control(EndTransaction(ControlType.COMMIT, EPOCH))
+    return marker_key

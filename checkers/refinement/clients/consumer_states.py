@@ -86,7 +86,7 @@ class ConsumerStates(PositionObserver, Journal):
         Journal.__init__(self, consumer_oracle(), events)
         self.columns = [self.oracle.places["positions", position, "stage"] for position in range(POSITIONS)]
         self.numbers: dict[int, int] = {}
-        """The number that each partition has in the spec. That of the oldest partition is used again."""
+        """The number that each partition has in the spec. When all are taken, the oldest partition is dropped."""
         self.due: dict[int, list[ConsumedRecord]] = {}
         """The records that the application must get next."""
         self.is_at_leader: dict[int, bool] = {}
@@ -104,11 +104,14 @@ class ConsumerStates(PositionObserver, Journal):
         if number is None or self.stopped:
             return
         is_right = not position.buffer or position.buffer == self.due[partition]
+        fetched_offset = NONE if fetched is None else fetched.offset
+        fetched_epoch = NONE if fetched is None else fetched.leader_epoch
+        # The action and its arguments, and then 1 write: its first column, its length, and its values.
         self.add((
             self.oracle.numbers[action], number, *arguments, 1, self.columns[number], POSITION_COLUMNS,
             STAGES[position.state], position.offset, position.offset_epoch, position.leader.epoch,
             len(position.buffer) if is_right else NONE,
-            *((NONE, NONE) if fetched is None else (fetched.offset, fetched.leader_epoch)),
+            fetched_offset, fetched_epoch,
             position.settings.auto_offset_reset != "none",
         ))  # fmt: skip
 
@@ -120,9 +123,9 @@ class ConsumerStates(PositionObserver, Journal):
         if partition not in numbers:
             numbers[partition] = len(numbers) if len(numbers) < POSITIONS else numbers.pop(min(numbers))
         self.due[partition] = []
-        self.write(
-            "assign", position, 0 if (offset, policy) == (NO_OFFSET, "earliest") else offset, epoch, policy != "none"
-        )
+        if offset == NO_OFFSET and policy == "earliest":
+            offset = 0
+        self.write("assign", position, offset, epoch, policy != "none")
 
     def hear_of_leader(self, position: Position, leader: Leader) -> None:
         """The consumer has learned of a leader, which may be older than the one that it knows."""
@@ -131,7 +134,8 @@ class ConsumerStates(PositionObserver, Journal):
     def send_request(self, position: Position, broker: int, query: Query) -> None:
         """Only a fetch may go to another broker than the leader."""
         partition = position.partition
-        is_right_broker = self.is_at_leader[partition] = broker == position.leader.broker
+        is_right_broker = broker == position.leader.broker
+        self.is_at_leader[partition] = is_right_broker
         if isinstance(query, FetchPartition):
             stage = spec.FETCHING
             requested = query.fetch_offset
@@ -147,7 +151,7 @@ class ConsumerStates(PositionObserver, Journal):
         self.write("ask", position, stage, requested, query.current_leader_epoch, is_right_broker)
 
     def take_result(self, position: Position, query: Query, result: Fetched | FoundOffset) -> None:
-        """Other errors change no position, and neither does a fetch without batches."""
+        """Of the errors, only OFFSET_OUT_OF_RANGE changes a position. A fetch without batches changes none."""
         partition = position.partition
         if result.error in CANNOT_SERVE:
             self.read_replicas.pop(partition, None)
@@ -176,7 +180,8 @@ class ConsumerStates(PositionObserver, Journal):
         expected = due[:count]
         self.due[position.partition] = due[count:]
         end, epoch = (expected[-1].offset + 1, expected[-1].leader_epoch) if expected else (0, NONE)
-        self.write("hand_over", position, len(expected) if list(taken) == expected else len(due) + 1, end, epoch)
+        reported_count = len(expected) if list(taken) == expected else len(due) + 1
+        self.write("hand_over", position, reported_count, end, epoch)
 
     def full_row(self, _reported: Array) -> None:
         """Each step writes the whole position."""

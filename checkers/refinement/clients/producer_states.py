@@ -27,8 +27,9 @@ ERRORS: Final = {
 PARTITION_FIELDS: Final = 6
 """The fields of a partition in the spec that come before its batches."""
 BATCH_FIELDS: Final = 5
-UNUSED: Final = 0, 0, NONE, NONE, 0, 0, *(0,) * (BATCH_FIELDS * spec.IN_FLIGHT)
-"""A partition to which nothing was sent."""
+EPOCH_COLUMN: Final = 0
+UNUSED_PARTITION: Final = 0, 0, NONE, NONE, 0, 0, *(0,) * (BATCH_FIELDS * spec.IN_FLIGHT)
+"""The values of a partition to which nothing was sent, in the order of `ProducerStates.part`."""
 
 
 @cache
@@ -73,7 +74,8 @@ class ProducerStates(ProducerObserver, Journal):
     def write(self, action: str, arguments: tuple[int, ...], partitions: Iterable[int], *others: list[int]) -> None:
         """Append a step that changes some partitions and other parts, and maybe the epoch."""
         parts = [*map(self.part, partitions), *others]
-        step = [self.oracle.numbers[action], *arguments, 1 + len(parts), 0, 1, max(self.producer.epoch, 0)]
+        # After the number of writes comes the first of them, which has only the epoch.
+        step = [self.oracle.numbers[action], *arguments, 1 + len(parts), EPOCH_COLUMN, 1, max(self.producer.epoch, 0)]
         for part in parts:
             step += part
         self.add(step)
@@ -91,7 +93,9 @@ class ProducerStates(ProducerObserver, Journal):
     def take_epoch(self, producer: Producer) -> None:
         """A transactional producer has another sender of records."""
         given = producer.producer_id, producer.epoch
-        self.write("take_epoch", given, (), [self.oracle.places["given_id",], 2, *given], *self.follow(producer))
+        self.write(
+            "take_epoch", given, (), [self.oracle.places["given_id",], len(given), *given], *self.follow(producer)
+        )
 
     def follow(self, producer: Producer) -> list[list[int]]:
         """Go on with a producer that has sent nothing. Returns the parts that say so."""
@@ -99,7 +103,7 @@ class ProducerStates(ProducerObserver, Journal):
         used = self.columns[: len(self.numbers)]
         self.numbers.clear()
         self.in_flight.clear()
-        return [[column, len(UNUSED), *UNUSED] for column in used]
+        return [[column, len(UNUSED_PARTITION), *UNUSED_PARTITION] for column in used]
 
     def send(self, batch: ProducerBatch) -> None:
         """A batch is sent, for the first time or again."""
@@ -109,7 +113,8 @@ class ProducerStates(ProducerObserver, Journal):
             self.write_batch("send_again", batch)
         elif (number := self.numbers.setdefault(batch.partition, len(self.numbers))) < PARTITIONS:
             if is_first and first and not self.producer.epoch:
-                self.write("skip_to", (number, first), (), [self.columns[number] + 1, 2, first, first - 1])
+                sequences = first, first - 1  # the next one and the last acknowledged one, which follow the epoch
+                self.write("skip_to", (number, first), (), [self.columns[number] + 1, len(sequences), *sequences])
             self.write("send", (number, len(batch.records)), (batch.partition,))
         else:
             self.stopped = "a producer writes to more partitions than its spec"

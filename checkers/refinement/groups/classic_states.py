@@ -63,7 +63,7 @@ class ClassicGroupStates(GroupStates):
         self.head = place["state",]
         self.group = place["group", "generation"]
         self.log = place["log", "generation"]
-        self.all = (1 << oracle.instance.bounds["partitions"]) - 1
+        self.all_partitions = (1 << oracle.instance.bounds["partitions"]) - 1
         self.unassigned = place["unassigned",]
         self.assignments = place["group", "assignment", 0]
         self.consumers = [place["consumers", member, "state"] for member in range(self.count)]
@@ -78,17 +78,24 @@ class ClassicGroupStates(GroupStates):
         awaiting_sync = set_of(number for number, member in members.items() if member.sync is not None)
         is_completing = group.state is State.COMPLETING_REBALANCE and not group.is_written
         return (
-            self.head, HEAD_COLUMNS, state.STABLE if group.is_written else STATES[group.state], awaiting_join, 0,
-            0 if group.is_written else awaiting_sync, set_of(members) if is_completing else 0,
-            self.all if is_completing else 0, group.last_generation,
-        )  # fmt: skip
+            self.head,
+            HEAD_COLUMNS,
+            state.STABLE if group.is_written else STATES[group.state],
+            awaiting_join,
+            0,  # late_joins
+            0 if group.is_written else awaiting_sync,
+            set_of(members) if is_completing else 0,  # listed_members
+            self.all_partitions if is_completing else 0,  # unassigned
+            group.last_generation,
+        )
 
     def metadata(self, group: Generations) -> Part:
-        """What the coordinator knows of the members."""
+        """What the coordinator knows of the members, as a write that lacks its first column."""
         members = [group.members.get(number, NOBODY) for number in range(self.count)]
         leader = NONE if group.leader is None else group.leader
+        columns = 3 + 4 * self.count  # three fields of the group, and four arrays by member
         return (
-            3 + 4 * self.count, group.generation, leader, set_of(group.members), *(member.owned for member in members),
+            columns, group.generation, leader, set_of(group.members), *(member.owned for member in members),
             *(max(member.generation, 0) for member in members), *(member.assignment for member in members),
             *(0 if member.instance is None else member.instance + 1 for member in members),
         )  # fmt: skip
@@ -148,13 +155,12 @@ class ClassicGroupStates(GroupStates):
         """The leader has assigned the partitions of the subscribed topics that it knows, one after the other."""
         assigned = dict.fromkeys(group.members, 0)
         leaders = (consumer for consumer in self.consumers_now() if id_of(consumer) == group.leader)
-        topics = next(
-            (leader.assigned[1] for leader in leaders if isinstance(leader, ClassicMember) and leader.assigned), {}
-        )
+        bases = (leader.assigned for leader in leaders if isinstance(leader, ClassicMember) and leader.assigned)
+        topics = next((known_topics for _, known_topics in bases), {})
         names = {name for member in group.members.values() for name in member.topics or topics}
         known = set_of(partition for name in names for partition in topics.get(name, ()))
-        if known != self.all:
-            self.coordinate("leader_omit", (self.all & ~known,), (self.unassigned, 1, known))
+        if known != self.all_partitions:
+            self.coordinate("leader_omit", (self.all_partitions & ~known,), (self.unassigned, 1, known))
         for partition in partitions_of(known):
             owner = next(
                 (number for number, member in group.members.items() if member.assignment >> partition & 1), NONE

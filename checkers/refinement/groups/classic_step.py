@@ -137,7 +137,7 @@ class Translation:
             is_known = s.group.members >> index & 1
             consumer.instance_id = s.group.instance_ids[index] if is_known else self.instances.or_zero(step.instance)
 
-    def response(self, s: Any, kind: int, members: Iterable[int]) -> None:
+    def respond(self, s: Any, kind: int, members: Iterable[int]) -> None:
         """Record the coordinator's responses to members."""
         for index in map(self.ids.__getitem__, members):
             s.responses[index].kind = kind
@@ -155,14 +155,15 @@ def check_step(before: Snapshot, step: Step, after: Snapshot) -> None:
         states.instance.rebind(coordinator.prepare_rebalance)(expected)
     SPEC.take(states.instance, expected, step.action, *(states.ids[argument] for argument in step.arguments))
     if step.action != "coordinator_handle_sync":
-        states.response(reached, state.JOINED, step.responded_to)
+        states.respond(reached, state.JOINED, step.responded_to)
     else:  # while the assignments are on their way to the log, the others count as complete already
         is_first = before.state != state.STABLE
-        states.response(
+        states.respond(
             reached, state.ASSIGNED, (member for member in step.responded_to if is_first or member in step.arguments)
         )
     if step.action == "coordinator_replace_member":  # the observer is not notified that the old member is fenced
-        states.instance.rebind(state.drop_response)(expected, states.ids[step.arguments[1]])
+        old_member = step.arguments[1]
+        states.instance.rebind(state.drop_response)(expected, states.ids[old_member])
     SPEC.compare(states.instance, reached, expected)
 
 

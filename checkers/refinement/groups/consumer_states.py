@@ -38,7 +38,9 @@ RESPONSES: Final = {
 }
 """What the spec calls the responses to heartbeats. All others are `FENCED`."""
 
-# How many columns the records of the spec take.
+# How many columns the records of the spec take. A group and a member have another one for each partition.
+GROUP_COLUMNS: Final = 4
+MEMBER_COLUMNS: Final = 5
 CONSUMER_COLUMNS: Final = 6
 HEARTBEAT_COLUMNS: Final = 3
 RESPONSE_COLUMNS: Final = 3
@@ -60,6 +62,7 @@ class ConsumerGroupStates(GroupStates):
         self.epoch_column = place["epoch",]
         self.joined = place["joined",]
         self.target = place["target", 0]
+        self.unassigned = self.target + self.partitions
         self.initial = self.initial.copy()
         self.initial[self.epoch_column] = FIRST_EPOCH
         count = oracle.instance.bounds["members"]
@@ -79,7 +82,8 @@ class ConsumerGroupStates(GroupStates):
         unassigned = (1 << self.partitions) - 1 if group.target_epoch < group.epoch else 0
         joined = sum(1 << member for member in group.members)
         away = sum(1 << number for number, member in group.members.items() if member.epoch == LEAVES_FOR_A_WHILE)
-        return self.epoch_column, 4 + self.partitions, group.epoch or FIRST_EPOCH, joined, *target, unassigned, away
+        columns = GROUP_COLUMNS + self.partitions
+        return self.epoch_column, columns, group.epoch or FIRST_EPOCH, joined, *target, unassigned, away
 
     def member_part(self, group: ConsumerGroup, number: int) -> Part:
         """What the coordinator knows of a member."""
@@ -88,8 +92,8 @@ class ConsumerGroupStates(GroupStates):
         for partition, epoch in member.since.items():
             since[partition] = epoch
         return (
-            self.members[number], 5 + self.partitions, max(member.epoch, 0), member.previous_epoch, member.assigned,
-            member.pending_revocation, *since, instance_id_of(member.instance),
+            self.members[number], MEMBER_COLUMNS + self.partitions, max(member.epoch, 0), member.previous_epoch,
+            member.assigned, member.pending_revocation, *since, instance_id_of(member.instance),
         )  # fmt: skip
 
     def add_member(self, group: ConsumerGroup, member: int) -> None:
@@ -108,19 +112,19 @@ class ConsumerGroupStates(GroupStates):
         new_epochs = sum(record.key.kind is Kind.GROUP_EPOCH for record in group.outbox.records)
         new_epochs -= sum(step[0] == self.oracle.numbers["coordinator_add_member"] for step in self.new_steps)
         for epoch in range(group.epoch - new_epochs + 1, group.epoch + 1):
-            parts = (self.epoch_column, 1, epoch), (self.target + self.partitions, 1, everything)
+            parts = (self.epoch_column, 1, epoch), (self.unassigned, 1, everything)
             if any(topics is not None for topics in subscriptions):
                 self.coordinate("coordinator_begin_epoch", (), *parts)
             else:
                 self.coordinate("coordinator_notice_topics", (unassigned,), *parts)
         if omitted := everything & ~unassigned:
             gone = ((self.target + partition, 1, NONE) for partition in partitions_of(omitted & self.ever_assigned))
-            self.coordinate("coordinator_omit", (omitted,), (self.target + self.partitions, 1, unassigned), *gone)
+            self.coordinate("coordinator_omit", (omitted,), (self.unassigned, 1, unassigned), *gone)
         self.ever_assigned |= unassigned
         for member, target in group.target.items():
             for partition in partitions_of(target):
                 unassigned &= ~(1 << partition)
-                parts = (self.target + partition, 1, member), (self.target + self.partitions, 1, unassigned)
+                parts = (self.target + partition, 1, member), (self.unassigned, 1, unassigned)
                 self.coordinate("coordinator_assign", (partition, member), *parts)
 
     def fence(self, group: ConsumerGroup, member: int) -> None:
@@ -155,9 +159,10 @@ class ConsumerGroupStates(GroupStates):
         """A consumer as it sees itself."""
         assert isinstance(consumer, ConsumerProtocolMember)
         column = self.consumers[consumer.member_id]
+        is_running = 1
         return (
-            column, CONSUMER_COLUMNS, 1, consumer.generation, consumer.assignment, consumer.owned, consumer.unnamed,
-            instance_id_of(consumer.instance),
+            column, CONSUMER_COLUMNS, is_running, consumer.generation, consumer.assignment, consumer.owned,
+            consumer.unnamed, instance_id_of(consumer.instance),
         )  # fmt: skip
 
     def start(self, consumer: GroupMember) -> None:
@@ -181,8 +186,9 @@ class ConsumerGroupStates(GroupStates):
         """A consumer has sent a heartbeat."""
         if isinstance(request, ConsumerGroupHeartbeatRequest) and request.member_epoch >= JOINS:
             member = consumer.member_id
+            is_sent = 1
             parts = (
-                (self.heartbeats[member], HEARTBEAT_COLUMNS, 1, request.member_epoch, request.owned),
+                (self.heartbeats[member], HEARTBEAT_COLUMNS, is_sent, request.member_epoch, request.owned),
                 (self.responses[member], -RESPONSE_COLUMNS),
             )
             self.consume("consumer_send_heartbeat", (member,), *parts)

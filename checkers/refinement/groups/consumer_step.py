@@ -156,7 +156,8 @@ def check_step(before: Snapshot, step: Step, after: Snapshot) -> None:
         if step.response == state.ASSIGNED:
             response.epoch = member.epoch
             response.assigned = member.assigned
-    for member in (expected.members[states.ids[member.number]] for member in after.members):
+    for remaining in after.members:
+        member = expected.members[states.ids[remaining.number]]
         for partition in range(states.partitions.bound):  # the epoch of a partition that is gone means nothing
             if not (member.assigned | member.pending_revocation) >> partition & 1:
                 member.assignment_epochs[partition] = 0

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import lru_cache
-from typing import Any
+from typing import Any, NamedTuple
 
 from logproof.checkers.refinement.groups import classic_step, consumer_step
 from logproof.checkers.refinement.groups.consumer_states import RESPONSES
@@ -51,6 +51,13 @@ def snapshot_of(group: Group) -> Snapshot:
     return consumer_step.snapshot_of(group) if isinstance(group, ConsumerGroup) else classic_step.snapshot_of(group)
 
 
+class Observation(NamedTuple):
+    """A group, and what it was when the checker last saw it."""
+
+    group: Group
+    snapshot: Snapshot
+
+
 class CoordinatorChecker(GroupObserver):
     """The checker of one group."""
 
@@ -58,15 +65,16 @@ class CoordinatorChecker(GroupObserver):
         self.steps = 0
         """How many steps the spec has accepted."""
         self.wrong: list[str] = []
+        """Why the spec has refused each of the other steps."""
         self.was_too_large = False
         """Whether steps were not checked, because the group had more members or partitions than the specs."""
         self._request: Request | None = None
-        self._last: tuple[Group, Snapshot] | None = None
+        self._last: Observation | None = None
 
     def see(self, group: Group | None, request: Request | None) -> None:
         """A request is about to reach a coordinator, or (None) has done so. It has this group, or none yet."""
         self._request = request
-        self._last = None if group is None else (group, snapshot_of(group))
+        self._last = None if group is None else Observation(group, snapshot_of(group))
 
     def undo(self) -> None:
         """The coordinator has rolled the group back, so the last snapshot is outdated."""
@@ -84,17 +92,17 @@ class CoordinatorChecker(GroupObserver):
     def _step(self, group: Group, step: classic_step.Step | consumer_step.Step) -> None:
         last = self._last
         after = snapshot_of(group)
-        self._last = (group, after)
-        is_known = last is not None and last[0] is group
+        self._last = Observation(group, after)
+        is_known = last is not None and last.group is group
         if is_known or self._request is not None:  # an unknown group was created by this request
             check = consumer_step.check_step if isinstance(group, ConsumerGroup) else classic_step.check_step
-            before = last[1] if last and is_known else type(after)()
+            before = last.snapshot if last and is_known else type(after)()
             self._check(check, before, step, after)
 
     def accept_commit(self, request_id: RequestId) -> None:
         """Anybody may commit for a group without members, if no generation is named."""
         request = self._request
-        group = self._last[1] if self._last else classic_step.Snapshot()
+        group = self._last.snapshot if self._last else classic_step.Snapshot()
         if not isinstance(request, OffsetCommitRequest) or (request.generation < 0 and not group.members):
             return
         if isinstance(group, consumer_step.Snapshot):
@@ -123,7 +131,7 @@ class CoordinatorChecker(GroupObserver):
         self._step(group, consumer_step.Step("coordinator_fence", (member,)))
 
     def handle_heartbeat(self, group: ConsumerGroup, member: int, error: Error) -> None:
-        """A heartbeat got a response. The spec has no member that changes its instance id, and refuses it for that.
+        """A heartbeat got a response. The refusal of a changed instance id is not checked, as the spec has none.
 
         The spec of a single step has no limit on the size of a group.
         """
@@ -133,7 +141,8 @@ class CoordinatorChecker(GroupObserver):
             return
         step = self._heartbeat("coordinator_handle_heartbeat", member)._replace(response=RESPONSES.get(error, FENCED))
         known = group.members.get(member)
-        if not (error and known is not None and step.instance not in (None, known.instance)):
+        changes_instance = known is not None and step.instance not in (None, known.instance)
+        if not (error and changes_instance):
             self._step(group, step)
 
     def release_member(self, group: ConsumerGroup, member: int) -> None:

@@ -40,7 +40,7 @@ def journal_of(group: Settings, events: Sized) -> GroupStates:
 
 
 def active_group(cluster: Cluster, group_id: str) -> Group | None:
-    """A group as the coordinator knows it that can commit something."""
+    """A group as its active coordinator knows it."""
     coordinator = cluster.active_coordinator(group_id)
     hosted = None if coordinator is None else coordinator.groups.get(group_id)
     return None if hosted is None else hosted.group
@@ -75,7 +75,7 @@ class GroupFollower(GroupObserver):
         """Follow only the coordinators from now on. The steps that wait for their commit are still checked."""
         if self.journal.in_part is None:
             self.journal.in_part = len(self.events), reason
-            self.observers.notify(self, self.coordinator_checker)
+            self.observers.set_observers(self, self.coordinator_checker)
 
     def show(self, cluster: Cluster, broker: int, request: GroupRequest | None) -> None:
         """A request is about to reach a broker, or (None) has done so."""
@@ -83,20 +83,21 @@ class GroupFollower(GroupObserver):
         hosted = coordinator.groups.get(self.settings.group_id) if coordinator and coordinator.is_active else None
         self.coordinator_checker.see(None if hosted is None else hosted.group, request)
 
-    def make_room(self, consumer: GroupMember) -> None:
+    def check_room(self, consumer: GroupMember) -> None:
         """End the journal unless its spec has room for the next member id of a consumer."""
         is_old = len(self.journal.step_ends) > 2 * GENERATIONS
-        if consumer.spare_ids[1] >= MEMBERS or (consumer.instance or 0) >= INSTANCES or is_old:
+        next_id = consumer.spare_ids[1]  # the first one may be about to be used
+        if next_id >= MEMBERS or (consumer.instance or 0) >= INSTANCES or is_old:
             self.end_journal("a group has had more members or generations than a journal can")
 
     def start(self, consumer: GroupMember) -> None:
         """A consumer has another member id. A new process keeps the observer of the positions of its application."""
         consumer.fetcher.observer = self.position_observers.setdefault(consumer.client, consumer.fetcher.observer)
-        self.make_room(consumer)
+        self.check_room(consumer)
 
     def join(self, consumer: GroupMember) -> None:
         """A consumer may be about to use another member id."""
-        self.make_room(consumer)
+        self.check_room(consumer)
 
     def remove_group(self) -> None:
         """The generations or epochs of the group start over."""

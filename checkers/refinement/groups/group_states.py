@@ -25,12 +25,12 @@ class GroupStates(GroupObserver, Journal):
 
     def __init__(self, oracle: Oracle, events: Sized = ()) -> None:
         Journal.__init__(self, oracle, events)
-        self.consumers_now: Callable[[], Iterable[GroupMember]] = tuple
+        self.consumers_now: Callable[[], Iterable[GroupMember]] = lambda: ()
         self.group_now: Callable[[], Group | None] = lambda: None
         """The group of the coordinator that can commit something."""
         self.undecided = deque[tuple[int, int, list[int]]]()
         """The steps that are yet to be written down. Each has the epoch of the coordinator, and the end offset that
-        must be committed before; the steps of consumers have neither."""
+        must be committed before; the steps of consumers have 0 for both."""
         self.new_steps: list[list[int]] = []
         """The steps of a coordinator since it last appended to the log."""
         self.end_offset = 0

@@ -17,9 +17,9 @@ class ObserverList(GroupObserver):
         self.listeners = {name: list[Callable[..., None]]() for name in dir(GroupObserver) if not name.startswith("_")}
         for name, listeners in self.listeners.items():
             setattr(self, name, partial(notify, listeners))
-        self.notify(*observers)
+        self.set_observers(*observers)
 
-    def notify(self, *observers: GroupObserver) -> None:
+    def set_observers(self, *observers: GroupObserver) -> None:
         """Notify these observers from now on, and no others. The first may call this during a notification."""
         for name, listeners in self.listeners.items():
             usual = getattr(GroupObserver, name)

@@ -23,8 +23,11 @@ OFFSETS: Final = 1024
 """How many records a partition may have."""
 EARLIEST_MS: Final = -(1 << 29)
 """The spec counts time from here, since clocks may jump back."""
-FIELDS: Final = 4
+RECORD_COLUMNS: Final = 4
 """The fields of a record in a leader's memory."""
+LEADER_COLUMNS: Final = 2
+"""The fields of a leader before its records: its epoch and the start offset."""
+NO_WRITES: Final = 0
 
 
 @cache
@@ -37,9 +40,9 @@ def fields_of(lock: Lock | None) -> tuple[int, int, int]:
     """A lock as the spec has it."""
     if lock is None:
         return spec.AVAILABLE, 0, 0
-    return (
-        (spec.HELD, lock.member, 0) if lock.end_ms == NEVER else (spec.ACQUIRED, lock.member, lock.end_ms - EARLIEST_MS)
-    )
+    if lock.end_ms == NEVER:
+        return spec.HELD, lock.member, 0
+    return spec.ACQUIRED, lock.member, lock.end_ms - EARLIEST_MS
 
 
 class ShareStates(ShareObserver, Journal):
@@ -56,7 +59,8 @@ class ShareStates(ShareObserver, Journal):
         """For each broker, its last memory of the group, and the locks and acknowledgements that the journal has."""
         self.versions: dict[tuple[int, tuple[int, ...]], int] = {}
         """The last version of the group's state with each start offset and acknowledgements."""
-        self.version = self.removed_before = 0
+        self.version = 0
+        self.removed_before = 0
 
     def has_room(self, offset: int) -> bool:
         """Stop unless the spec has an offset. Returns whether the journal goes on."""
@@ -64,14 +68,14 @@ class ShareStates(ShareObserver, Journal):
             self.stopped = self.stopped or "a share group reads more records of a partition than its spec has"
         return not self.stopped
 
-    def name(self, offsets: Iterable[int], name: int) -> None:
+    def name_offsets(self, offsets: Iterable[int], name: int) -> None:
         """Append the steps that mark offsets as accepted or released, one for each run of consecutive offsets."""
         offset_set = set(offsets)
         firsts = sorted(offset for offset in offset_set if offset - 1 not in offset_set)
         lasts = sorted(offset for offset in offset_set if offset + 1 not in offset_set)
         for first, last in zip(firsts, lasts, strict=True):
             if self.has_room(last):
-                self.add((self.oracle.numbers["name_offsets"], first, last + 1, name, 0))
+                self.add((self.oracle.numbers["name_offsets"], first, last + 1, name, NO_WRITES))
 
     def write(self, action: str, broker: int, *arguments: int) -> None:
         """Append a step of a leader."""
@@ -83,9 +87,10 @@ class ShareStates(ShareObserver, Journal):
             return
         column = self.oracle.places["leaders", replica, "leader_epoch"]
         step = [self.oracle.numbers[action], replica, *arguments, 1 + len(changed)]
-        step += column, 2, share.leader_epoch, share.start_offset
+        step += column, LEADER_COLUMNS, share.leader_epoch, share.start_offset
         for offset in sorted(changed):
-            step += column + 2 + FIELDS * offset, FIELDS, *fields_of(share.locks.get(offset))
+            record_column = column + LEADER_COLUMNS + RECORD_COLUMNS * offset
+            step += record_column, RECORD_COLUMNS, *fields_of(share.locks.get(offset))
             step.append(offset in share.acknowledged)
         self.reported[broker] = dict(share.locks), set(share.acknowledged)
         self.add(step)
@@ -95,17 +100,17 @@ class ShareStates(ShareObserver, Journal):
         replica = self.partition.replicas[broker]
         is_read_committed = self.settings.isolation_level == "read_committed"
         end = replica.last_stable_offset if is_read_committed else replica.high_watermark
-        self.has_room(end)
+        self.has_room(end)  # stops the journal if it has none
         return replica.state.leader_epoch if replica.leads else NONE, replica.log.start_offset, end
 
     def commit(self, stored: Snapshot) -> None:
         """The next record of the group's state is committed."""
         self.version += 1
         self.versions[stored.start_offset, stored.acknowledged] = self.version
-        self.name(stored.acknowledged, spec.ACCEPTED)
+        self.name_offsets(stored.acknowledged, spec.ACCEPTED)
         if self.has_room(stored.start_offset):
             arguments = stored.leader_epoch, stored.start_offset, self.removed_before
-            self.add((self.oracle.numbers["coordinator_commit"], *arguments, 0))
+            self.add((self.oracle.numbers["coordinator_commit"], *arguments, NO_WRITES))
 
     def begin(self, broker: int, share: SharePartition) -> None:
         """A leader starts over with an empty state of the group."""
@@ -126,23 +131,24 @@ class ShareStates(ShareObserver, Journal):
         earlier_locks, _ = self.reported[broker]
         locked = sorted(offset for offset, _ in share.locks.items() - earlier_locks.items())
         count = len(offsets) if list(offsets) == locked else NONE
-        times = now - EARLIEST_MS, now - EARLIEST_MS + self.settings.record_lock_duration_ms
+        time = now - EARLIEST_MS
+        expiry = time + self.settings.record_lock_duration_ms
         self.write(
-            "leader_acquire", broker, epoch, request.member_id, request.max_records, count, log_start, end, *times
+            "leader_acquire", broker, epoch, request.member_id, request.max_records, count, log_start, end, time, expiry
         )
 
     def hold(self, broker: int, _share: SharePartition, request: ShareAcknowledgeRequest, error: Error) -> None:
         """With the acknowledgement, a leader tells its coordinator what retention has removed."""
         _, log_start, _ = self.view(broker)
         self.removed_before = max(self.removed_before, log_start)
-        self.name((*request.accepted, *request.gaps), spec.ACCEPTED)
-        self.name(request.released, spec.RELEASED)
+        self.name_offsets((*request.accepted, *request.gaps), spec.ACCEPTED)
+        self.name_offsets(request.released, spec.RELEASED)
         self.write("leader_hold", broker, request.member_id, bool(error))
 
     def confirm(self, broker: int, share: SharePartition, request: ShareAcknowledgeRequest, error: Error) -> None:
         """A leader that has begun again holds none of the records, so the spec lets it confirm none."""
         if share is self.shares[broker] or not error:
-            self.name((*request.accepted, *request.gaps), spec.ACCEPTED)
+            self.name_offsets((*request.accepted, *request.gaps), spec.ACCEPTED)
             self.write("leader_confirm", broker, not error)
 
     def full_row(self, _reported: Array) -> None:

@@ -28,7 +28,7 @@ from logproof.model.protocol import JOINS, LEAVES_FOR_A_WHILE, NO_OFFSET, Error,
 Values = Mapping[Key, Any]
 """The last value of each key of a group."""
 NO_COMMIT: Final = CommittedOffset(NO_OFFSET, 0)
-ELSEWHERE: Final = frozenset(
+COORDINATOR_ERRORS: Final = frozenset(
     {Error.NOT_COORDINATOR, Error.COORDINATOR_LOAD_IN_PROGRESS, Error.COORDINATOR_NOT_AVAILABLE}
 )
 """The errors that say nothing about a group."""
@@ -67,15 +67,15 @@ class Groups(NamedTuple):
         decoded = decode_batch(batch.data)
         staged = self.staged
         written = [(decoded.group_id, key, value) for key, value in decoded.records]
-        if decoded.producer_id is not None and decoded.commits is None:
+        if decoded.producer_id is not None and decoded.commits is None:  # a transaction stages offsets
             return Groups(self.values, (*staged, *((decoded.producer_id, *entry) for entry in written)))
-        if decoded.producer_id is None:
+        if decoded.producer_id is None:  # records outside of transactions
             staged = tuple(
                 (producer, group_id, key, value)
                 for producer, group_id, key, value in staged
                 if group_id != decoded.group_id or all(key != record.key for record in decoded.records)
             )
-        else:
+        else:  # a marker
             committed_at = {
                 (group_id, key): position
                 for position, (producer, group_id, key, _) in enumerate(staged)
@@ -156,8 +156,10 @@ def is_in_log(group: Group, values: Values) -> bool:
     stored = values.get(Key(Kind.CLASSIC_GROUP))
     if group.last_generation < values.get(Key(Kind.GENERATION), 0):
         return False
-    if group.state not in (State.STABLE, State.EMPTY) or stored is None:
-        return group.state is not State.STABLE and (group.state is not State.EMPTY or not group.generation)
+    if group.state not in (State.STABLE, State.EMPTY):
+        return True
+    if stored is None:
+        return group.state is State.EMPTY and not group.generation
     return (
         (group.generation, group.leader) == (stored.generation, stored.leader)
         and (group.state is State.STABLE or group.empty_ms == stored.empty_ms)
@@ -208,7 +210,8 @@ def may_commit(group: Group, request: protocol.OffsetCommitRequest) -> bool:
 
 def may_fetch(group: Group | None, request: protocol.OffsetFetchRequest) -> bool:
     """Whether somebody gets committed offsets. A member of KIP-848 does only at its epoch."""
-    if not isinstance(group, ConsumerGroup) or max(request.member_id, request.generation) < 0:
+    names_consumer = max(request.member_id, request.generation) >= 0
+    if not isinstance(group, ConsumerGroup) or not names_consumer:
         return True
     return request.member_id in group.members and group.members[request.member_id].epoch == request.generation
 
@@ -251,8 +254,8 @@ def confirms(values: Values, request: GroupRequest, response: Response) -> bool:
         assert isinstance(response, protocol.ConsumerGroupHeartbeatResponse)
         member = values.get(Key(Kind.CURRENT, request.member_id))
         if request.member_epoch < JOINS:
-            is_away = request.member_epoch == LEAVES_FOR_A_WHILE
-            return (member and member.epoch) == (LEAVES_FOR_A_WHILE if is_away else None)
+            is_away = member is not None and member.epoch == LEAVES_FOR_A_WHILE
+            return is_away if request.member_epoch == LEAVES_FOR_A_WHILE else member is None
         metadata = values.get(Key(Kind.MEMBER, request.member_id))
         if member is None or metadata is None:
             return False
@@ -293,7 +296,7 @@ class GroupRules:
         self.handling = call
         request = call.request
         hosted = self.hosted(call.broker, request.group_id)
-        call.is_right = must_accept(
+        call.must_be_accepted = must_accept(
             None if hosted is None else hosted.group, request, self.logs.cluster.brokers[call.broker].metadata
         )
 
@@ -307,7 +310,7 @@ class GroupRules:
             self.check_consumer(call.broker, request)
         if type(request) is protocol.OffsetCommitRequest and call.end > call.end_before:
             keys = [record.key for batch in call.written for record in decode_batch(batch.data).records]
-            if FENCED.fails_if(not call.is_right):
+            if FENCED.fails_if(not call.must_be_accepted):
                 self.report(FENCED, f"the commit of a fenced member is written: {request}")
             elif OWN_KEYS.fails_if(keys != [Key(Kind.OFFSET, partition) for partition, _, _ in request.offsets]):
                 self.report(OWN_KEYS, "a commit writes other keys than it names")
@@ -347,9 +350,10 @@ class GroupRules:
         """A response leaves. Markers in the log are the business of transactions, and no response waits for them."""
         log = call.log
         request = call.request
-        if log is None or response.error in ELSEWHERE:
+        if log is None or response.error in COORDINATOR_ERRORS:
             return
-        if call.is_right is not None and REFUSALS.fails_if(call.is_right is bool(response.error)):
+        is_accepted = not response.error
+        if call.must_be_accepted is not None and REFUSALS.fails_if(call.must_be_accepted != is_accepted):
             problem = f"a coordinator responds to a {type(request).__name__} with {response.error.name}"
             self.report(REFUSALS, problem)
         replica = log.replica
@@ -361,7 +365,7 @@ class GroupRules:
             )
             return
         if isinstance(request, protocol.TxnOffsetCommitRequest):
-            self.stage_offsets(log, request, response, call.end_before)
+            self.check_staged_offsets(log, request, response, call.end_before)
             return
         while (last := log.batch_at(end - 1)) is not None and last.header.is_control:
             end = last.header.base_offset
@@ -394,19 +398,20 @@ class GroupRules:
                 return
         self.report(OFFSETS_FETCHED, f"group {request.group_id} has not committed these offsets: {response.offsets}")
 
-    def stage_offsets(
+    def check_staged_offsets(
         self, log: ReplicaLog, request: protocol.TxnOffsetCommitRequest, response: Response, since: int
     ) -> None:
         """The offsets of a transaction are confirmed once a batch of its producer with them is committed."""
+        if response.error:
+            return
         producer_id, _ = request.producer
         wanted = {(producer_id, request.group_id, partition, offset) for partition, offset, _ in request.offsets}
         staged = (state.staged for state in self.groups.committed_since(log, since))
-        if not response.error and STAGED.fails_if(
-            not any(
-                wanted <= {(producer, group, key.item, value.offset) for producer, group, key, value in entries}
-                for entries in staged
-            )
-        ):
+        is_committed = any(
+            wanted <= {(producer, group, key.item, value.offset) for producer, group, key, value in entries}
+            for entries in staged
+        )
+        if STAGED.fails_if(not is_committed):
             self.report(STAGED, "staged offsets are confirmed before they are committed")
 
     def check_consumer(self, broker: int, request: protocol.TxnOffsetCommitRequest) -> None:
@@ -435,12 +440,12 @@ class GroupRules:
             if isinstance(request, protocol.OffsetDeleteRequest | protocol.DeleteGroupRequest):
                 is_due = isinstance(request, protocol.DeleteGroupRequest) or bool(request.partitions >> key.item & 1)
             else:
-                is_due = (
-                    old is None or batch.header.max_timestamp - old.committed_ms > hosted.settings.offsets_retention_ms
+                retention_ms = hosted.settings.offsets_retention_ms
+                is_expired = old is None or batch.header.max_timestamp - old.committed_ms > retention_ms
+                is_staged = any(
+                    (group, staged_key) == (decoded.group_id, key) for _, group, staged_key, _ in before.staged
                 )
-                is_due &= all(
-                    (group, staged_key) != (decoded.group_id, key) for _, group, staged_key, _ in before.staged
-                )
+                is_due = is_expired and not is_staged
             is_free = isinstance(request, protocol.OffsetDeleteRequest) and not is_subscribed(
                 hosted.group, 1 << key.item, broker.metadata
             )

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Generic, NamedTuple, TypeVar
 
-from logproof.checkers.refinement.cluster_states import PartitionStates
+from logproof.checkers.refinement.cluster_states import ENTRY_COLUMNS, PartitionStates
 from logproof.checkers.refinement.whole_log import WholeLog
 from logproof.checkers.results.violation import Property
 from logproof.model.cluster.cluster import Cluster
@@ -23,7 +23,10 @@ Report = Callable[[Property, str], None]
 
 
 class ReplicaLog(NamedTuple):
-    """A replica, its log with all that was removed from it, and all batches of its partition by their numbers."""
+    """A replica, its log with all that was removed from it, and all batches of its partition by their numbers.
+
+    `whole.entries` has `ENTRY_COLUMNS` values for each batch. The first of them is its number.
+    """
 
     replica: Replica
     whole: WholeLog
@@ -32,11 +35,14 @@ class ReplicaLog(NamedTuple):
     def batch_at(self, offset: int) -> EncodedBatch | None:
         """The batch with an offset, as it was appended."""
         index = bisect_right(self.whole.ends, offset)
-        return self.batches[self.whole.entries[2 * index]] if offset >= 0 and index < len(self.whole.ends) else None
+        if offset < 0 or index >= len(self.whole.ends):
+            return None
+        return self.batches[self.whole.entries[ENTRY_COLUMNS * index]]
 
     def batches_from(self, offset: int) -> list[EncodedBatch]:
         """The batches that end after an offset, as they were appended."""
-        return [self.batches[number] for number in self.whole.entries[2 * bisect_right(self.whole.ends, offset) :: 2]]
+        first = bisect_right(self.whole.ends, offset)
+        return [self.batches[number] for number in self.whole.entries[ENTRY_COLUMNS * first :: ENTRY_COLUMNS]]
 
 
 class Logs:
@@ -89,15 +95,15 @@ class Fold(Generic[T]):
         return self.after_batches(log, bisect_right(log.whole.ends, offset))
 
     def after_batches(self, log: ReplicaLog, count: int) -> T:
-        """The state after the first batches."""
+        """The state after the first `count` batches. It is computed from the last state before it that is known."""
         partition = log.replica.partition
         entries = log.whole.entries
         known = self.known
         first = count
-        while first and (partition, entries[2 * first - 2]) not in known:
+        while first and (partition, entries[ENTRY_COLUMNS * (first - 1)]) not in known:
             first -= 1
-        state = known[partition, entries[2 * first - 2]] if first else self.empty
-        for number in entries[2 * first : 2 * count : 2]:
+        state = known[partition, entries[ENTRY_COLUMNS * (first - 1)]] if first else self.empty
+        for number in entries[ENTRY_COLUMNS * first : ENTRY_COLUMNS * count : ENTRY_COLUMNS]:
             state = known[partition, number] = self.after(state, log.batches[number])
         return state
 
@@ -110,7 +116,7 @@ class Fold(Generic[T]):
 
 @dataclass(slots=True)
 class Call(Generic[T]):
-    """A request at a broker. If it is for a coordinator, `log` is the log of that."""
+    """A request at a broker. If it is for a coordinator, `log` is the coordinator's log."""
 
     broker: int
     request: T
@@ -120,7 +126,7 @@ class Call(Generic[T]):
     """The end of that log when the request arrived."""
     end_after: int | None = None
     """The log's end when the broker had handled the request. None until then."""
-    is_right: bool | None = None
+    must_be_accepted: bool | None = None
     """Whether the request must be accepted or refused, if a rule knows that."""
     due: Sequence[tuple[FoundOffset, int] | None] = ()
     """For each part of a DeleteRecords that can be checked: its error or its offset, and where the log must start."""

@@ -36,7 +36,7 @@ from logproof.model.protocol import (
 
 SEQUENCES: Final = 1 << 31
 """Sequence numbers wrap around to 0 here."""
-REMEMBERED: Final = 5
+REMEMBERED_BATCHES: Final = 5
 """How many batches of each producer a broker remembers, to recognise retries."""
 MESSAGE_BYTES_MAX: Final = (1 << 20) + 12
 """The default of max.message.bytes."""
@@ -111,7 +111,7 @@ class Producers(NamedTuple):
             return self
         earlier = tuple(other for other in latest.get(producer, ()) if other.producer_epoch == header.producer_epoch)
         if not (header.is_control and earlier):
-            latest = {**latest, producer: (*earlier[1 - REMEMBERED :], header)}
+            latest = {**latest, producer: (*earlier, header)[-REMEMBERED_BATCHES:]}
         if header.is_control and producer in open_since:
             if not commits(batch):
                 aborted += (AbortedRange(producer, open_since[producer], header.base_offset),)
@@ -199,10 +199,8 @@ class RecordRules:
         if leader is None or leader.state.topic.name in INTERNAL_TOPICS:
             return
         is_due = dict(leader.state.topic.configs).get("message.timestamp.type") == "LogAppendTime"
-        if TIMESTAMPS.fails_if(
-            (header.timestamp_type is TimestampType.LOG_APPEND_TIME) != is_due
-            or (is_due and header.max_timestamp != now)
-        ):
+        is_stamped = header.timestamp_type is TimestampType.LOG_APPEND_TIME
+        if TIMESTAMPS.fails_if(is_stamped != is_due or (is_due and header.max_timestamp != now)):
             self.report(TIMESTAMPS, "a batch lacks the timestamps that its topic asks for")
 
     def produce(self, call: Call[protocol.ProduceRequest], response: protocol.ProduceResponse) -> None:
@@ -229,8 +227,10 @@ class RecordRules:
         self.check_disk(call.broker, request.partition, result.error)
         if not result.error and (log := self.log_at(call.broker, request.partition)) is not None:
             batch = log.batch_at(result.base_offset)
-            marker = batch and batch.header.is_control and (batch.header.producer_id, batch.header.producer_epoch)
-            if batch is None or MARKERS.fails_if((marker, commits(batch)) != (request.producer, request.committed)):
+            producer = None
+            if batch is not None and batch.header.is_control:
+                producer = batch.header.producer_id, batch.header.producer_epoch
+            if batch is None or MARKERS.fails_if((producer, commits(batch)) != (request.producer, request.committed)):
                 self.report(MARKERS, "a leader confirms a marker that it lacks")
             else:
                 self.check_result(log, batch.data, result, is_replicated=True)
@@ -310,9 +310,8 @@ class RecordRules:
             return None
         known = log.replica.state.leader_epoch
         if leader_epoch not in (NO_EPOCH, known):
-            if LEADER_EPOCH.fails_if(
-                error is not (Error.FENCED_LEADER_EPOCH if leader_epoch < known else Error.UNKNOWN_LEADER_EPOCH)
-            ):
+            expected = Error.FENCED_LEADER_EPOCH if leader_epoch < known else Error.UNKNOWN_LEADER_EPOCH
+            if LEADER_EPOCH.fails_if(error is not expected):
                 problem = f"a broker in epoch {known} responds to a client of epoch {leader_epoch} with {error.name}"
                 self.report(LEADER_EPOCH, problem)
         elif error and log.replica.leads:
@@ -353,25 +352,22 @@ class RecordRules:
         producers = self.producers.at(log, end) if is_read_committed else Producers()
         safe_end = min((end, *producers.open.values()))
         if log.whole.gap_end and producers.open:
-            undecided = (batch.header for batch in batches if batch.header.record_count)
-            end = next(
-                (
-                    header.base_offset
-                    for header in undecided
-                    if header.base_offset >= producers.open.get(header.producer_id, end)
-                ),
-                end,
+            headers = (batch.header for batch in batches if batch.header.record_count)
+            undecided_offsets = (
+                header.base_offset
+                for header in headers
+                if header.base_offset >= producers.open.get(header.producer_id, end)
             )
+            end = next(undecided_offsets, end)
         else:
             end = safe_end
-        last = first
+        last = first  # after the loop, `batches[first:last]` are those of the response, and `data` is what is left
         data = result.records
         while data and last < len(batches) and data.startswith(batches[last].data):
             data = data[len(batches[last].data) :]
             last += 1
-        if NEXT_BATCHES.fails_if(
-            data or (last == first < len(batches) and batches[first].header.next_offset <= safe_end)
-        ):
+        is_wrongly_empty = last == first < len(batches) and batches[first].header.next_offset <= safe_end
+        if NEXT_BATCHES.fails_if(data or is_wrongly_empty):
             self.report(NEXT_BATCHES, f"a fetch at offset {part.fetch_offset} does not return the next batches")
         elif last > first and REPLICATED.fails_if(replica.log.ends[last - 1] > replica.high_watermark):
             self.report(REPLICATED, f"a fetch goes beyond the high watermark {replica.high_watermark}")
@@ -380,7 +376,7 @@ class RecordRules:
         elif last > first + 1 and FETCH_LIMIT.fails_if(len(result.records) > part.partition_max_bytes):
             self.report(FETCH_LIMIT, "a fetch returns more bytes than were asked for")
         elif last - first < FETCH_BATCHES_MAX and FULL_FETCH.fails_if(
-            is_short(result, batches[last : last + 1], safe_end, part.partition_max_bytes)
+            has_room_for_more(result, batches[last : last + 1], safe_end, part.partition_max_bytes)
         ):
             self.report(FULL_FETCH, "a fetch leaves out a batch for which it has room")
         elif last > first and (is_read_committed or result.aborted_transactions):
@@ -396,6 +392,7 @@ class RecordRules:
             for producer, first_offset in reported
             if producer == aborted.producer_id and aborted.first_offset <= first_offset < aborted.marker_offset
         }
+        # For each aborted batch: whether the response names its transaction early enough for a consumer to skip it.
         hidden = (
             named.get(aborted, header.next_offset) <= header.base_offset
             for header in headers
@@ -524,15 +521,18 @@ class RecordRules:
         topic = log.replica.state.topic
         end = log.replica.high_watermark
         producers = self.producers.at(log, end)
-        latest = dict[bytes | None, int]({None: end})
+        latest = dict[bytes | None, int]({None: end})  # the last offset of each key; a record without one may go
         for batch in log.batches_from(changed[0].header.base_offset):
             header = batch.header
             is_decided = header.next_offset <= producers.open.get(header.producer_id, end)
             if is_decided and not header.is_control and not producers.is_aborted(header):
                 latest.update((record.key, record.offset) for record in records(batch.data) if record.key is not None)
-        for header, data in ((batch.header, batch.data) for batch in changed if not producers.is_aborted(batch.header)):
+        for batch in changed:
+            header = batch.header
+            if producers.is_aborted(header):
+                continue
             kept = records(left[header.base_offset].data) if header.base_offset in left else ()
-            for record in (record for record in records(data) if record not in kept):
+            for record in (record for record in records(batch.data) if record not in kept):
                 may_expire = topic.delete_retention_ms is not None and (header.is_control or record.value is None)
                 is_replaced = not header.is_control and latest.get(record.key, -1) > record.offset
                 if LAST_VALUES.fails_if(not topic.is_compacted or not (may_expire or is_replaced)):
@@ -594,7 +594,7 @@ def is_well_formed(data: bytes, *, is_compacted: bool) -> bool:
     )
 
 
-def is_short(result: Fetched, following: Sequence[EncodedBatch], end: int, bytes_max: int) -> bool:
+def has_room_for_more(result: Fetched, following: Sequence[EncodedBatch], end: int, bytes_max: int) -> bool:
     """Whether the batch after those of a response could have been in it."""
     return any(
         batch.header.next_offset <= end and len(result.records) + len(batch.data) <= bytes_max for batch in following
@@ -628,8 +628,9 @@ def is_end_of_epoch(log: ReplicaLog, epoch: int, result: FoundOffset) -> bool:
     In a gap, the replica does not know where epochs end, so any such epoch and any offset in the gap are right.
     """
     whole = log.whole
-    count = bisect_right(whole.entries[1::2], epoch)
-    expected_epoch, expected_end = (whole.entries[2 * count - 1], whole.ends[count - 1]) if count else (NO_EPOCH, 0)
+    epochs = whole.entries[1::2]  # each batch has its id, and then its epoch
+    count = bisect_right(epochs, epoch)
+    expected_epoch, expected_end = (epochs[count - 1], whole.ends[count - 1]) if count else (NO_EPOCH, 0)
     if whole.is_in_former_gap(expected_end):
         return result.leader_epoch <= epoch and whole.is_in_former_gap(result.offset)
     return (result.leader_epoch, result.offset) == (expected_epoch, expected_end)

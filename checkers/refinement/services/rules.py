@@ -20,9 +20,9 @@ from logproof.model.share.coordinator import key_of
 
 
 class Service(NamedTuple):
-    """The rules for one type of request: when it arrives, when it is handled, and when its response leaves.
+    """The rules for one type of request: `begin` when it arrives, `finish` once handled, `respond` for its response.
 
-    A request for a coordinator has an internal topic and a key. Where the broker does not lead the partition of that,
+    A request for a coordinator has an internal topic and a key. Where the broker does not lead the key's partition,
     only the response is checked.
     """
 
@@ -48,10 +48,12 @@ class ServiceRules:
         topics = self.topics = TopicRules(logs, report)
         shares = self.shares = ShareRules(logs, records.producers, report)
         self.group_progress = GroupProgress(groups.groups, report)
-        of_groups = Service(
+        group_service = Service(
             groups.respond, groups.begin, groups.finish, OFFSETS_TOPIC, lambda request: request.group_id
         )
-        of_ids = Service(transactions.respond, None, None, TRANSACTIONS_TOPIC, lambda request: request.transactional_id)
+        transaction_service = Service(
+            transactions.respond, topic=TRANSACTIONS_TOPIC, key=lambda request: request.transactional_id
+        )
         self.services: Mapping[type, Service] = {
             protocol.ProduceRequest: Service(records.produce),
             protocol.TransactionalProduceRequest: Service(records.produce_in_transaction),
@@ -65,10 +67,10 @@ class ServiceRules:
             **dict.fromkeys(get_args(protocol.TopicsRequest), Service(topics.respond, topics.begin)),
             protocol.ShareFetchRequest: Service(shares.acquire),
             protocol.ShareGroupStateRequest: Service(
-                shares.check_read_state, None, shares.store, SHARE_STATE_TOPIC, key_of
+                shares.check_read_state, finish=shares.store, topic=SHARE_STATE_TOPIC, key=key_of
             ),
-            **dict.fromkeys((*protocol.GROUP_RESPONSES, protocol.TxnOffsetCommitRequest), of_groups),
-            **dict.fromkeys(protocol.TransactionRequest.__subclasses__(), of_ids),
+            **dict.fromkeys((*protocol.GROUP_RESPONSES, protocol.TxnOffsetCommitRequest), group_service),
+            **dict.fromkeys(protocol.TransactionRequest.__subclasses__(), transaction_service),
         }
 
     def receive_request(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
@@ -94,8 +96,8 @@ class ServiceRules:
             self.handling = None
             self.groups.handling = None
             call.end_after = call.end if call.log is not None else 0
-            is_there = call.log is not None and self.logs.at(call.broker, call.log.replica.partition)
-            if service.finish and (is_there or not service.topic):
+            has_log = call.log is not None and self.logs.at(call.broker, call.log.replica.partition)
+            if service.finish and (has_log or not service.topic):
                 service.finish(call)
 
     def send_response(self, broker: int, request_id: RequestId, response: Response) -> None:
@@ -114,13 +116,13 @@ class ServiceRules:
                 self.groups.compare_memory(log, context.coordinator)
                 self.group_progress.check(log, context.coordinator)
         if broker.transactions is not None:
-            for index, of_transactions in broker.transactions.coordinators.items():
-                if of_transactions.is_active and (log := self.logs.of_index(number, TRANSACTIONS_TOPIC, index)):
-                    self.transactions.compare_memory(log, of_transactions)
+            for index, coordinator in broker.transactions.coordinators.items():
+                if coordinator.is_active and (log := self.logs.of_index(number, TRANSACTIONS_TOPIC, index)):
+                    self.transactions.compare_memory(log, coordinator)
         if broker.shares is not None:
-            for index, of_shares in broker.shares.coordinators.items():
-                if of_shares.is_loaded and (log := self.logs.of_index(number, SHARE_STATE_TOPIC, index)):
-                    self.shares.compare_memory(log, of_shares)
+            for index, share_coordinator in broker.shares.coordinators.items():
+                if share_coordinator.is_loaded and (log := self.logs.of_index(number, SHARE_STATE_TOPIC, index)):
+                    self.shares.compare_memory(log, share_coordinator)
 
     def append(self, partition: Partition, batch: EncodedBatch, now: int) -> None:
         """Check a batch that a leader appends, at a time by its clock."""

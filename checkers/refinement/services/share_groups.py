@@ -107,5 +107,7 @@ class ShareRules:
         producers = self.producers.at(log, replica.high_watermark) if is_read_committed else None
         due = {batch.data for batch in held if batch.header.record_count and not batch.header.is_control}
         hidden = {batch.data for batch in held if producers and producers.is_aborted(batch.header)} & due
-        if BATCHES.fails_if(not due - hidden <= set(response.batches) <= {batch.data for batch in held} - hidden):
+        required = due - hidden
+        allowed = {batch.data for batch in held} - hidden
+        if BATCHES.fails_if(not required <= set(response.batches) <= allowed):
             self.report(BATCHES, "a member gets other batches than it has acquired")

@@ -148,19 +148,21 @@ class TopicRules:
 
     def are_brokers(self, replicas: Replicas) -> bool:
         """Whether a partition can have these replicas."""
-        return bool(replicas) and sorted(replicas) == [
-            number for number in range(len(self.logs.cluster.brokers)) if number in replicas
-        ]
+        brokers = range(len(self.logs.cluster.brokers))
+        are_distinct = len(set(replicas)) == len(replicas)
+        return bool(replicas) and are_distinct and all(number in brokers for number in replicas)
 
-    def happen(self, *forms: Change, is_requested: bool = True) -> None:
+    def note_change(self, *forms: Change, is_requested: bool = True) -> None:
         """A committed change must have been asked for, in one of its forms."""
         self.done += forms
         REQUESTED.count(int(is_requested))
-        if is_requested and (claimed := self.claim(forms, frozenset())):
-            if len(set(forms)) > 1:
-                self.claims.append((claimed, forms))
-        elif is_requested:
+        if not is_requested:
+            return
+        claimed = self.claim(forms, frozenset())
+        if claimed is None:
             self.report(REQUESTED, f"nobody has asked for this: {forms[0]}")
+        elif len(set(forms)) > 1:
+            self.claims.append((claimed, forms))
 
     def claim(self, forms: tuple[Change, ...], tried: frozenset[Change]) -> Change | None:
         """Take a request in one of some forms. An earlier change gives its own up if another one explains it, too."""
@@ -182,54 +184,61 @@ class TopicRules:
                 for partition in self.topics.pop(record.name, ()):
                     del self.assignments[partition]
                     self.done.append(Change(partition))
-                self.happen(Change(record.name))
+                self.note_change(Change(record.name))
             elif isinstance(record, ConfigChange):
-                old = self.configs[record.topic.name]
-                if REQUESTED.fails_if(old.name not in self.topics):
-                    self.report(REQUESTED, "a topic that does not exist gets a setting")
-                self.configs[old.name] = replace(
-                    record.topic,
-                    partitions=old.partitions,
-                    replication_factor=old.replication_factor,
-                    replicas=old.replicas,
-                )
-                self.happen(Change(old.name, config=config_of(record.topic)))
+                self.configure(record.topic)
             elif isinstance(record, PartitionChange) and record.partition in self.assignments:
                 if record.assignment is not None and not isinstance(records[0], ConfigChange):
                     self.reassign(record.partition, record.assignment)
-                self.isrs[record.partition] = self.isrs[record.partition] if record.isr is None else record.isr
+                if record.isr is not None:
+                    self.isrs[record.partition] = record.isr
             elif isinstance(record, BrokerChange) and not record.is_fenced:
                 self.unfenced[record.broker] = len(self.done)
+
+    def configure(self, topic: Topic) -> None:
+        """A topic gets other settings, and keeps its size."""
+        old = self.configs[topic.name]
+        if REQUESTED.fails_if(old.name not in self.topics):
+            self.report(REQUESTED, "a topic that does not exist gets a setting")
+        self.configs[old.name] = replace(
+            topic, partitions=old.partitions, replication_factor=old.replication_factor, replicas=old.replicas
+        )
+        self.note_change(Change(old.name, config=config_of(topic)))
 
     def add_partitions(self, new: list[PartitionRecord]) -> None:
         """New partitions must have as many replicas as the first one of their topic, on different brokers."""
         name = new[0].state.topic.name
         existing = self.topics.setdefault(name, [])
         placed = tuple(record.state.replicas for record in new)
-        topic = self.configs[name] = self.configs[name] if existing else new[0].state.topic
+        if not existing:
+            self.configs[name] = new[0].state.topic
+        topic = self.configs[name]
         size = len(self.assignments[existing[0]].replicas) if existing else topic.replication_factor
         change = Change(name, len(existing) + len(new), None if existing else topic, replicas=placed)
         is_fixed = topic.replicas and not self.requested[change]
-        if REQUESTED.fails_if(
-            [(record.state.topic, record.state.index) for record in new]
-            != [(topic, len(existing) + number) for number in range(len(new))]
-        ):
+        actual = [(record.state.topic, record.state.index) for record in new]
+        expected = [(topic, len(existing) + number) for number in range(len(new))]
+        if REQUESTED.fails_if(actual != expected):
             self.report(REQUESTED, "the partitions of a topic do not fit together")
-        if PLACED.fails_if(
-            not all(
-                self.are_brokers(replicas) and (replicas == topic.replicas if is_fixed else len(replicas) == size)
-                for replicas in placed
-            )
-        ):
+        are_placed = all(
+            self.are_brokers(replicas) and (replicas == topic.replicas if is_fixed else len(replicas) == size)
+            for replicas in placed
+        )
+        if PLACED.fails_if(not are_placed):
             self.report(PLACED, "a partition has other replicas than its topic asks for")
-        self.happen(change, change._replace(replicas=()), is_requested=bool(existing) or name not in INTERNAL_TOPICS)
+        self.note_change(
+            change, change._replace(replicas=()), is_requested=bool(existing) or name not in INTERNAL_TOPICS
+        )
         for partition, state in new:
             existing.append(partition)
             self.assignments[partition] = Assignment(state.replicas)
             self.isrs[partition] = state.isr
 
     def reassign(self, partition: PartitionId, new: Assignment) -> None:
-        """Replicas go as soon as the new ones are in sync, and one that stays, or all if they get fewer."""
+        """Old replicas go as soon as enough of the target is in sync.
+
+        That takes all added replicas, and at least one replica. If the partition gets fewer replicas, it takes all.
+        """
         old = self.assignments[partition]
         target = target_of(new)
         isr = self.isrs[partition]
@@ -246,7 +255,7 @@ class TopicRules:
         is_back = set(target) == original_replicas and bool(old.adding | old.removing)
         targets = (target, None) if is_back else (target,)
         forms = (Change(partition, replicas=(replicas,)) for replicas in targets)
-        self.happen(*forms, is_requested=target != target_of(old))
+        self.note_change(*forms, is_requested=target != target_of(old))
         self.assignments[partition] = new
 
     def read_log(self) -> None:
@@ -306,9 +315,8 @@ class TopicRules:
     def may_refuse(self, change: Change, error: Error, since: int) -> bool:
         """Whether an error fits a topic or a partition, unless that has changed since the request."""
         existing = self.topics.get(change.name, []) if isinstance(change.name, str) else []
-        if error in (Error.REQUEST_TIMED_OUT, Error.NOT_CONTROLLER) or any(
-            other.name in (change.name, *existing) for other in self.done[since:]
-        ):
+        has_changed = any(other.name in (change.name, *existing) for other in self.done[since:])
+        if error in (Error.REQUEST_TIMED_OUT, Error.NOT_CONTROLLER) or has_changed:
             return True
         if isinstance(change.name, int):
             (target,) = change.replicas
@@ -316,7 +324,7 @@ class TopicRules:
             if old is None:
                 return error is Error.UNKNOWN_TOPIC_OR_PARTITION
             if target is None:
-                return error is Error.NO_REASSIGNMENT_IN_PROGRESS and not old.adding | old.removing
+                return error is Error.NO_REASSIGNMENT_IN_PROGRESS and not (old.adding or old.removing)
             return error is Error.INVALID_REPLICA_ASSIGNMENT and not self.are_brokers(target)
         causes = {
             Error.TOPIC_ALREADY_EXISTS: change.created and existing,
@@ -329,7 +337,10 @@ class TopicRules:
         return bool(causes.get(error))
 
     def is_misplaced(self, change: Change, existing: list[PartitionId], since: int) -> bool:
-        """Whether new partitions can't have the replicas that were asked for. All of one may have been fenced."""
+        """Whether new partitions can't have the replicas that were asked for.
+
+        That is also so if all replicas of one partition were fenced at some time since the request.
+        """
         topic = change.created or (self.configs[str(change.name)] if existing else Topic())
         size = len(self.assignments[existing[0]].replicas) if existing else topic.replication_factor
         fenced = self.logs.cluster.metadata.fenced | {broker for broker, at in self.unfenced.items() if at >= since}
@@ -357,10 +368,11 @@ class TopicRules:
             ]
             for topic in response.topics
         }
+        states = metadata.partitions
         read = {
             name: [
-                (partition, (state := metadata.partitions[partition]).current_leader, state.replicas, state.isr)
-                for partition in numbers
+                (number, states[number].current_leader, states[number].replicas, states[number].isr)
+                for number in numbers
             ]
             for name, numbers in metadata.topics.items()
         }

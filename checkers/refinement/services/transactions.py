@@ -28,6 +28,7 @@ COMMITS = {
     State.PREPARE_ABORT: False,
     State.COMPLETE_ABORT: False,
 }
+"""For each state with an outcome, whether the transaction commits."""
 
 IN_LOG = Property("TXN-2", "memory_is_the_log", "a coordinator has the transactions that its log has", "service")
 CONFIRMED = Property("TXN-3", "responses_follow_commits", "what a producer is told is committed in the log", "service")
@@ -137,7 +138,8 @@ class TransactionRules:
         if self.logs.cluster.settings.transactions is None:
             return
         producer = batch.header.producer_id, batch.header.producer_epoch
-        if VERIFIED.fails_if(not self.added.get(producer, 0) >> partition.id & 1):
+        is_added = self.added.get(producer, 0) >> partition.id & 1
+        if VERIFIED.fails_if(not is_added):
             self.report(VERIFIED, f"it has a batch of the producer id and epoch {producer}, which never added it")
 
     def append(self, partition: Partition, batch: EncodedBatch) -> None:
