@@ -111,8 +111,10 @@ class Every:
                 if fires and fire():
                     times_left -= 1
                 if times_left:
-                    after(self.ms if self.is_exact else 1 + choose(2 * self.ms - 1, "pause in ms"), tick)
+                    pause_ms = self.ms if self.is_exact else 1 + choose(2 * self.ms - 1, "pause in ms")
+                    after(pause_ms, tick)
 
+        # Without `from_ms`, a pause comes first.
         after(max(self.from_ms - run.now, 0), lambda: tick(fires=self.from_ms > 0))
 
 
@@ -145,7 +147,7 @@ class OnRequest:
             run.arriving = event
             if fire():
                 times_left -= 1
-            is_kept = run.arriving is not None
+            is_kept = run.arriving is not None  # a fault drops the request by clearing this
             run.arriving = None
             return is_kept
 
@@ -207,7 +209,8 @@ class Leader:
         numbers: Sequence[int] = (
             tuple(metadata.partitions) if self.topic is None else metadata.topics.get(self.topic, ())
         )
-        numbers = numbers if self.index is None else numbers[self.index : self.index + 1]
+        if self.index is not None:
+            numbers = numbers[self.index : self.index + 1]
         return run.cluster.partitions[run.choices.pick(numbers, "partition")] if numbers else None
 
 
@@ -285,7 +288,8 @@ def nodes_of(run: Run, target: Target) -> list[int]:
     if isinstance(target, ActiveController):
         return active_controller(run)
     if isinstance(target, Affected):
-        return [] if run.affected is None else [run.affected[0]]
+        broker, _ = run.affected or (None, None)
+        return [] if broker is None else [broker]
     if isinstance(target, AnyOf):
         nodes = nodes_of(run, target.nodes)
         return [run.choices.pick(nodes, "node")] if nodes else []
@@ -341,11 +345,12 @@ class Action(ABC):
     @property
     def name(self) -> str:
         """What happens, without when."""
-        given = (field for field in fields(self) if field.name != "when" and getattr(self, field.name) != field.default)
-        texts = (
-            f"{'' if field.default is MISSING else f'{field.name}='}{show(getattr(self, field.name))}"
-            for field in given
-        )
+        texts = []
+        for parameter in fields(self):
+            value = getattr(self, parameter.name)
+            if parameter.name != "when" and value != parameter.default:
+                keyword = "" if parameter.default is MISSING else f"{parameter.name}="
+                texts.append(keyword + show(value))
         return f"{type(self).__name__}({', '.join(texts)})"
 
     def __str__(self) -> str:

@@ -98,4 +98,6 @@ def bugs_of(name: str | None) -> Bugs:
     """One bug, or none."""
     if name is None:
         return NO_BUGS
-    return NO_BUGS._replace(**{PARTS[name]: replace(getattr(NO_BUGS, PARTS[name]), **{name: True})})
+    part = PARTS[name]
+    switches = replace(getattr(NO_BUGS, part), **{name: True})
+    return NO_BUGS._replace(**{part: switches})

@@ -33,7 +33,14 @@ def with_clients(cluster: Settings, bugs: Bugs, acks: Literal["all", 1, 0], coun
     """Add producers, consumers and the members of the group "g", which read all topics."""
     names = tuple(topic.name for topic in cluster.topics)
     producer = replace(producer_with(acks), switches=bugs.producer)
-    consumer = ConsumerSettings("earliest", None, REQUEST_TIMEOUT_MS, 10, 500, topics=names, switches=bugs.consumer)
+    consumer = ConsumerSettings(
+        auto_offset_reset="earliest",
+        request_timeout_ms=REQUEST_TIMEOUT_MS,
+        retry_backoff_ms=10,
+        metadata_max_age_ms=500,
+        topics=names,
+        switches=bugs.consumer,
+    )
     readers = (consumer,) * counts["consumers"]
     members = (replace(consumer, group_id="g"),) * counts["members"]
     return System(cluster, (producer,) * counts["producers"], readers + members)
@@ -72,8 +79,7 @@ def cluster_with(  # noqa: PLR0913 - each is one feature
     for name, count in counts.items():
         require(name, count, range(CLIENTS_MAX + 1))
     bugs = bugs_of(bug)
-    replicas = tuple(range(min(brokers, 3)))
-    usual = Topic("", 1, len(replicas), (len(replicas) + 1) // 2, replicas=replicas)
+    usual = usual_topic(brokers)
     configs = tuple(replace(usual, name=topic) if isinstance(topic, str) else topic for topic in topics or ("orders",))
     names = tuple(topic.name for topic in configs)
     group = replace(group_with("eager" if protocol == "classic" else protocol, names), switches=bugs.group)
@@ -85,14 +91,23 @@ def cluster_with(  # noqa: PLR0913 - each is one feature
         disk=DiskSettings() if disks else None,
     )  # fmt: skip
     system = with_clients(cluster, bugs, acks, counts)
-    system = with_processors(system, transactions, replace(group, topics=names[:1]), bug) if transactions else system
-    system = with_share_group(system, share_members, bug) if share_members else system
-    if bug is not None and (needed := lacking_for(bug, system)):
+    if transactions:
+        system = with_processors(system, transactions, replace(group, topics=names[:1]), bug)
+    if share_members:
+        system = with_share_group(system, share_members, bug)
+    if bug is not None and (needed := missing_argument(bug, system)):
         raise ValueError(f"bug={bug!r}: this cluster lacks the part that has the bug; add {needed}")
     return system
 
 
-def lacking_for(bug: str, system: System) -> str:
+def usual_topic(brokers: int) -> Topic:
+    """A topic without a name, with one partition on up to three brokers."""
+    replicas = tuple(range(min(brokers, 3)))
+    min_isr = (len(replicas) + 1) // 2
+    return Topic("", partitions=1, replication_factor=len(replicas), min_insync_replicas=min_isr, replicas=replicas)
+
+
+def missing_argument(bug: str, system: System) -> str:
     """The argument of `cluster_with` without which a bug can't show, or nothing if the system has that."""
     cluster = system.cluster
     version = version_for(bugs_of(bug))

@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 
 from logproof.checkers.refinement.spec_checker import SpecChecker
 from logproof.checkers.simulator.rare_states import RareState
-from logproof.model.events import TimedEvent
+from logproof.model.events import Event, TimedEvent
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,15 +51,16 @@ def coverage_of_run(
     """The coverage of one run. Steps count for the specs of partitions, or without these for that of the quorum."""
     has_cluster = any(checker.system == "cluster" for checker in spec_checkers)
     kinds = [type(event) for event, _ in events]
-    changing = set[int]()
+    changing = set[int]()  # the numbers of the events that led to a step
     coverage = Coverage(states=Counter(dict.fromkeys(states, 1)))
     for checker in spec_checkers:
         changing.update(checker.states.earlier)
         if checker.system == ("cluster" if has_cluster else "quorum"):
             coverage.steps.update(checker.trace_check.steps_by_action())
-    for counter, names in (
-        (coverage.events, kinds),
-        (coverage.changes, [kinds[number] for number in changing if number < len(kinds)]),
-    ):
-        counter.update({str(kind.__struct_config__.tag): count for kind, count in Counter(names).items()})
+    coverage.events.update(count_by_name(kinds))
+    coverage.changes.update(count_by_name(kinds[number] for number in changing if number < len(kinds)))
     return coverage
+
+
+def count_by_name(kinds: Iterable[type[Event]]) -> dict[str, int]:
+    return {str(kind.__struct_config__.tag): count for kind, count in Counter(kinds).items()}

@@ -21,6 +21,7 @@ BATCH_BYTES: Final = len(batch_of(100).data)
 KILLED: Final = 1
 """The loss of a process that dies while the machine goes on: nothing that was written is lost."""
 FULL: Final = 0
+"""The fault of a disk that has no room left."""
 DISK_FAULTS: Final = 40
 """Faults are below this. Each but `FULL` is the number of the operation that fails, counted from now."""
 CRASHES: Final = WIPED
@@ -47,14 +48,15 @@ class SimulatedStorage(DiskStorage):
 
         Whatever makes the disk fail is mended first.
         """
-        self.disk.capacity = self.disk.error_at = None
-        is_killed = (loss or 0) <= KILLED
+        self.disk.capacity = None
+        self.disk.error_at = None
+        keeps_unflushed = loss is None or loss <= KILLED
         has_failed = any(log.failure for log in logs.values())
         durable = {
-            partition: log.end_offset if is_killed and not has_failed else log.flushed_offset
+            partition: log.end_offset if keeps_unflushed and not has_failed else log.flushed_offset
             for partition, log in logs.items()
         }
-        if loss is not None and not is_killed:
+        if loss is not None and not keeps_unflushed:
             self.disk = SimulatedDisk() if loss == WIPED else self.disk.crash(choices_from_seed(loss))
         super().restart(logs, loss)
         if loss == WIPED:

@@ -7,7 +7,7 @@ from functools import cache
 from types import UnionType
 from typing import Any, Final, Literal, Union, get_args, get_origin, get_type_hints
 
-WORDS: Final[Mapping[str, str]] = {
+TYPE_DESCRIPTIONS: Final[Mapping[str, str]] = {
     "int": "a whole number",
     "float": "a number",
     "str": "a name",
@@ -15,7 +15,7 @@ WORDS: Final[Mapping[str, str]] = {
     "NoneType": "None",
     "Trigger": "a trigger, such as At(100) or Every(10)",
 }
-SIGNED: Final = "ahead_ms", "acks"
+SIGNED_FIELDS: Final = "ahead_ms", "acks"
 """The only fields whose numbers may be negative."""
 
 
@@ -27,7 +27,7 @@ def check_fields(value: object) -> None:
             object.__setattr__(value, name, tuple(given))
         elif not fits(given, hint):
             raise ValueError(f"{type(value).__name__}: {name}={given!r}: must be {describe(hint)}")
-        elif name not in SIGNED and isinstance(given, int) and given < 0:
+        elif name not in SIGNED_FIELDS and isinstance(given, int) and given < 0:
             raise ValueError(f"{type(value).__name__}: {name}={given!r}: must not be negative")
 
 
@@ -67,4 +67,6 @@ def describe(hint: Any) -> str:
         return " or ".join(map(describe, parts))
     if origin is Literal:
         return f"one of {', '.join(map(str, parts))}"
-    return f"a tuple of ({describe(parts[0])})" if origin is tuple else WORDS.get(hint.__name__, hint.__name__)
+    return (
+        f"a tuple of ({describe(parts[0])})" if origin is tuple else TYPE_DESCRIPTIONS.get(hint.__name__, hint.__name__)
+    )

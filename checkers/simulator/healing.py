@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, replace
-from functools import partial
 from typing import Final
 
 from logproof.checkers.refinement.quorum_oracle import ENTRIES, EPOCHS
@@ -24,13 +23,13 @@ from logproof.model.quorum import events
 from logproof.model.quorum.node import Node
 
 Advance = Callable[[int, Callable[[], bool]], bool]
-"""Runs up to this many events, or until something is so. Returns False if a check has found something meanwhile."""
+"""Runs up to this many events, or until a condition holds. Returns False if a check has found something meanwhile."""
 # So many events without faults must be enough to converge.
 EVENTS_MAX = 15_000
 EVENTS_PER_PARTITION = 3_000
 QUORUM_EVENTS_MAX = 3_000
 MEMBERS_LEFT_MIN: Final = 2
-ATTEMPTS: Final = 5
+CONTROLLER_REQUEST_ATTEMPTS: Final = 5
 SERVED = Property("REP-8", "healthy_clusters_serve", "without faults, the cluster serves its users", "convergence")
 
 
@@ -77,9 +76,8 @@ class ClusterHealing:
         """Let the system do its work without some nodes, in time."""
         run = self.run
         scheduler = self.run.scheduler
-        after_effects_ms = (
-            2 * LATENCY_MS_MAX + scheduler.timeout_ms + max(map(abs, scheduler.clocks.values()), default=0)
-        )
+        clock_error_ms = max(map(abs, scheduler.clocks.values()), default=0)
+        after_effects_ms = 2 * LATENCY_MS_MAX + scheduler.timeout_ms + clock_error_ms
         start = len(run.events)
         calm_ms = run.now + after_effects_ms
         links = both_ways((a, b) for a in missing for b in (*run.nodes(), *run.deployment.clients) if a != b)
@@ -95,10 +93,10 @@ class ClusterHealing:
 
         run.cut(links)
         events_max = events_max or EVENTS_MAX + EVENTS_PER_PARTITION * len(run.cluster.partitions)
-        is_right = self.advance(events_max, is_over)
+        checks_hold = self.advance(events_max, is_over)
         run.connect(links)
-        pending = self.pending(missing) if is_right else None
-        if is_right and pending is None and not missing:
+        pending = self.pending(missing) if checks_hold else None
+        if checks_hold and pending is None and not missing:
             pending = self.send_to_controller()
         if pending is None:
             return None
@@ -112,14 +110,14 @@ class ClusterHealing:
         if not any(isinstance(event, CreateTopic | GrowTopic | DeleteTopic) for event, _ in run.events):
             return None
         SERVED.count()
-        for _ in range(ATTEMPTS):
+        broker = 0
+        expected = TopicsResponse(Error.NONE, (Error.UNKNOWN_TOPIC_OR_PARTITION,))
+        for _ in range(CONTROLLER_REQUEST_ATTEMPTS):
             request_id = RequestId(OUTSIDE, len(run.events))
-            run.cluster.handle(0, request_id, request, run.now + run.scheduler.clocks.get(0, 0))
-            if not self.advance(EVENTS_MAX, partial(bool, responses)):
+            run.cluster.handle(broker, request_id, request, run.now + run.scheduler.clocks.get(broker, 0))
+            if not self.advance(EVENTS_MAX, lambda: bool(responses)):
                 return None
-            if responses and responses.pop().response == TopicsResponse(
-                Error.NONE, (Error.UNKNOWN_TOPIC_OR_PARTITION,)
-            ):
+            if responses and responses.pop().response == expected:
                 return None
         return SERVED.violated("no request about topics gets the controller's decision")
 
@@ -167,9 +165,10 @@ class QuorumHealing:
         if choices.flag("leaders come last"):
             order.sort(key=lambda number: nodes[number].leads)
         voter_sets = [node.log.voters for node in nodes.values()]
-        firsts = (set(order[: number + 1]) for number in range(len(order)))
+        prefixes = (set(order[: number + 1]) for number in range(len(order)))
         connected = next(
-            (chosen for chosen in firsts if all(2 * len(voters & chosen) > len(voters) for voters in voter_sets)), set()
+            (chosen for chosen in prefixes if all(2 * len(voters & chosen) > len(voters) for voters in voter_sets)),
+            set(),
         )
         pairs = [LINK * a + b for a in nodes for b in nodes if a < b and not {a, b} <= connected]
         working = (pair for pair in pairs if choices.happens("link outside the majority", once_in=4))
@@ -190,8 +189,8 @@ class QuorumHealing:
         if missing:
             violation = self.commit_in_majority(missing, events_max)
         else:
-            is_right = self.advance(events_max, lambda: not self.pending() or bool(self.find_expected_stalls()))
-            is_stuck = is_right and not self.find_expected_stalls() and AGREE.fails_if(self.pending())
+            checks_hold = self.advance(events_max, lambda: not self.pending() or bool(self.find_expected_stalls()))
+            is_stuck = checks_hold and not self.find_expected_stalls() and AGREE.fails_if(self.pending())
             violation = AGREE.violated(self.pending()) if is_stuck else None
         return violation and replace(violation, event=start, missing=missing)
 
@@ -209,6 +208,7 @@ class QuorumHealing:
         enough = max(node.high_watermark for node in nodes.values()) + NEW_ENTRIES
 
         def is_over() -> bool:
+            """Until enough is committed, this also appends an entry wherever all entries are committed."""
             if not can_elect(members) or max(node.high_watermark for node in nodes.values()) >= enough:
                 return True
             for number, node in nodes.items():

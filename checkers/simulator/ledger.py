@@ -24,7 +24,7 @@ from logproof.model.protocol import (
     Topic,
 )
 
-OF_COORDINATORS_AND_PROCESSORS = OFFSETS_TOPIC, TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC, OUTPUT_TOPIC
+COORDINATOR_AND_OUTPUT_TOPICS = OFFSETS_TOPIC, TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC, OUTPUT_TOPIC
 
 
 def records_of(batches: Iterable[EncodedBatch]) -> list[ConsumedRecord]:
@@ -36,7 +36,7 @@ def records_of(batches: Iterable[EncodedBatch]) -> list[ConsumedRecord]:
 
 
 def read_log(partition: Partition) -> list[ConsumedRecord]:
-    """The committed records: of the leader if all of its log is, and otherwise of the replica that knows of most.
+    """The committed records, from a leader that has committed its whole log, or else up to the highest watermark.
 
     After an unclean election, a replica that has not truncated its log yet can know of more than the leader.
     """
@@ -93,7 +93,7 @@ class Ledger(Observer):
         place = self.places[number] = Place(f"{topic.name}.{count}" if count > 1 else topic.name, index)
         if self.is_running:
             self.changed.add(topic.name)
-        if topic.name not in OF_COORDINATORS_AND_PROCESSORS:
+        if topic.name not in COORDINATOR_AND_OUTPUT_TOPICS:
             self.keys[number] = str(place)
             self.topics[number] = topic
             self.committed[number] = []
@@ -132,9 +132,9 @@ class Ledger(Observer):
         if type(request) is not DeleteRecordsRequest:
             return
         for part in request.partitions:
-            replica = (
-                self.partitions[part.partition].replicas.get(broker) if part.partition in self.partitions else None
-            )
+            if part.partition not in self.partitions:
+                continue
+            replica = self.partitions[part.partition].replicas.get(broker)
             if replica is not None and replica.leads and part.offset <= replica.high_watermark:
                 offset = replica.high_watermark if part.offset == LATEST else part.offset
                 self.expired[part.partition] = max(self.expired[part.partition], offset)

@@ -59,7 +59,7 @@ class Plan:
 
 
 class Replay:
-    """Takes steps in a run. What they put on its way stays there, unless a later step delivers it."""
+    """Takes steps in a run. The messages and timers that they cause wait until a later step delivers them."""
 
     def __init__(self, run: Run, perform: Callable[[Event, int], bool] | None = None) -> None:
         """`perform` carries out each single event, in place of the scheduler."""
@@ -95,11 +95,11 @@ class Replay:
         queue = deque[Effect]()
         for _ in range(SETTLING_EVENTS_MAX):
             new_effects = effects[first:]
-            effects[first:] = ()
+            del effects[first:]
             for effect in new_effects:
                 is_prompt = isinstance(effect, Message) or not effect.delay_ms
-                is_meant = step.settles is Settles.EVERYTHING or not isinstance(event_of(effect), ClientEvent)
-                if is_prompt and is_meant:
+                is_included = step.settles is Settles.EVERYTHING or not isinstance(event_of(effect), ClientEvent)
+                if is_prompt and is_included:
                     queue.append(effect)
                 else:
                     effects.append(effect)
@@ -115,20 +115,21 @@ class Replay:
         exchanges = {} if client is None else client.exchanges
         if (exchange := exchanges.get(event.correlation_id)) is not None:
             return step if step.api else step._replace(api=api_of(exchange.request))
-        others = [
+        candidates = [
             number
             for number, exchange in exchanges.items()
             if api_of(exchange.request) == step.api and is_due(event, exchange)
         ]
-        if not others:
+        if not candidates:
             return step
-        number = min(others, key=lambda other: abs(other - event.correlation_id))
+        number = min(candidates, key=lambda other: abs(other - event.correlation_id))
         changes = {"broker": exchanges[number].broker} if isinstance(event, HandleRequest) else {}
         return step._replace(event=structs.replace(event, correlation_id=number, **changes))
 
     def resume(self) -> None:
         """Let the scheduler go on with the messages and timers that no step has delivered."""
         undelivered: dict[Event, Effect] = {}
+        # The first stretch of effects is from before any step.
         bounds = pairwise((0, *self.effect_starts, len(self.effects)))
         for step, (start, end) in zip((None, *self.steps), bounds, strict=True):
             if step is not None:

@@ -77,31 +77,31 @@ class RareState(Enum):
     SHARES_WRITE_FAILED = "a leader does not hear that an acknowledgement is stored"
 
 
-PRODUCE: Final = protocol.ProduceRequest, protocol.TransactionalProduceRequest
-OF_GROUPS: Final = tuple(protocol.GROUP_RESPONSES)
-OF_TRANSACTIONS: Final = tuple(protocol.TransactionRequest.__subclasses__())
-BY_ERROR: Final[Mapping[tuple[type, Error], RareState]] = {
+PRODUCE_REQUESTS: Final = protocol.ProduceRequest, protocol.TransactionalProduceRequest
+GROUP_REQUESTS: Final = tuple(protocol.GROUP_RESPONSES)
+TRANSACTION_REQUESTS: Final = tuple(protocol.TransactionRequest.__subclasses__())
+STATES_BY_ERROR: Final[Mapping[tuple[type, Error], RareState]] = {
     (kind, error): state
     for kinds, error, state in (
         ((protocol.ProduceRequest,), Error.INVALID_PRODUCER_EPOCH, RareState.RECORDS_OLD_EPOCH),
-        (PRODUCE, Error.OUT_OF_ORDER_SEQUENCE_NUMBER, RareState.RECORDS_GAP),
-        (PRODUCE, Error.MESSAGE_TOO_LARGE, RareState.RECORDS_TOO_LARGE),
+        (PRODUCE_REQUESTS, Error.OUT_OF_ORDER_SEQUENCE_NUMBER, RareState.RECORDS_GAP),
+        (PRODUCE_REQUESTS, Error.MESSAGE_TOO_LARGE, RareState.RECORDS_TOO_LARGE),
         ((protocol.ListOffsetsRequest,), Error.OFFSET_NOT_AVAILABLE, RareState.RECORDS_END_UNKNOWN),
         ((protocol.FetchRequest,), Error.OFFSET_OUT_OF_RANGE, RareState.RECORDS_OUT_OF_RANGE),
-        (OF_GROUPS, Error.COORDINATOR_LOAD_IN_PROGRESS, RareState.GROUPS_LOADING),
-        (OF_GROUPS, Error.COORDINATOR_NOT_AVAILABLE, RareState.GROUPS_WRITE_REFUSED),
+        (GROUP_REQUESTS, Error.COORDINATOR_LOAD_IN_PROGRESS, RareState.GROUPS_LOADING),
+        (GROUP_REQUESTS, Error.COORDINATOR_NOT_AVAILABLE, RareState.GROUPS_WRITE_REFUSED),
         ((protocol.OffsetCommitRequest,), Error.ILLEGAL_GENERATION, RareState.GROUPS_STALE_COMMIT),
         ((protocol.OffsetCommitRequest,), Error.STALE_MEMBER_EPOCH, RareState.GROUPS_STALE_COMMIT),
-        (OF_GROUPS, Error.FENCED_INSTANCE_ID, RareState.GROUPS_STATIC_FENCED),
-        (OF_GROUPS, Error.GROUP_MAX_SIZE_REACHED, RareState.GROUPS_FULL),
-        (OF_GROUPS, Error.UNSTABLE_OFFSET_COMMIT, RareState.TRANSACTIONS_OFFSETS_STAGED),
+        (GROUP_REQUESTS, Error.FENCED_INSTANCE_ID, RareState.GROUPS_STATIC_FENCED),
+        (GROUP_REQUESTS, Error.GROUP_MAX_SIZE_REACHED, RareState.GROUPS_FULL),
+        (GROUP_REQUESTS, Error.UNSTABLE_OFFSET_COMMIT, RareState.TRANSACTIONS_OFFSETS_STAGED),
         ((protocol.WriteTxnMarkerRequest,), Error.COORDINATOR_LOAD_IN_PROGRESS, RareState.TRANSACTIONS_MARKER_IN_LOAD),
         ((protocol.WriteTxnMarkerRequest,), Error.TRANSACTION_COORDINATOR_FENCED, RareState.TRANSACTIONS_LATE_MARKER),
         ((protocol.WriteTxnMarkerRequest,), Error.INVALID_PRODUCER_EPOCH, RareState.TRANSACTIONS_LATE_MARKER),
         ((protocol.TransactionalProduceRequest,), Error.INVALID_PRODUCER_EPOCH, RareState.TRANSACTIONS_LATE_BATCH),
         ((protocol.TransactionalProduceRequest,), Error.TRANSACTION_ABORTABLE, RareState.TRANSACTIONS_LATE_BATCH),
         ((protocol.TransactionalProduceRequest,), Error.PRODUCER_FENCED, RareState.TRANSACTIONS_LATE_BATCH),
-        (OF_TRANSACTIONS, Error.INVALID_PRODUCER_ID_MAPPING, RareState.TRANSACTIONS_ID_EXPIRED),
+        (TRANSACTION_REQUESTS, Error.INVALID_PRODUCER_ID_MAPPING, RareState.TRANSACTIONS_ID_EXPIRED),
         ((protocol.ShareGroupStateRequest,), Error.COORDINATOR_LOAD_IN_PROGRESS, RareState.SHARES_LOADING),
         ((protocol.ShareGroupStateRequest,), Error.FENCED_LEADER_EPOCH, RareState.SHARES_FORMER_LEADER),
         ((protocol.ShareAcknowledgeRequest,), Error.INVALID_RECORD_STATE, RareState.SHARES_LOCK_LOST),
@@ -110,16 +110,16 @@ BY_ERROR: Final[Mapping[tuple[type, Error], RareState]] = {
     for kind in kinds
 }
 """The states that the error of a response shows."""
-BY_LATE_ERROR: Final[Mapping[tuple[type, Error], RareState]] = {
+STATES_BY_LATE_ERROR: Final[Mapping[tuple[type, Error], RareState]] = {
     (protocol.ProduceRequest, Error.NOT_LEADER_OR_FOLLOWER): RareState.RECORDS_LEADER_DEPOSED,
-    **{(kind, Error.NOT_COORDINATOR): RareState.GROUPS_COORDINATOR_DEPOSED for kind in OF_GROUPS},
-    **{(kind, Error.NOT_COORDINATOR): RareState.TRANSACTIONS_COORDINATOR_DEPOSED for kind in OF_TRANSACTIONS},
+    **{(kind, Error.NOT_COORDINATOR): RareState.GROUPS_COORDINATOR_DEPOSED for kind in GROUP_REQUESTS},
+    **{(kind, Error.NOT_COORDINATOR): RareState.TRANSACTIONS_COORDINATOR_DEPOSED for kind in TRANSACTION_REQUESTS},
 }
 """The states that the error of a response shows if its request has waited."""
 RECENT_BATCHES: Final = 5
 """How many batches at the end of its log are searched for a transaction that a new coordinator inherits."""
-WATCHED: Final = frozenset(kind for kind, _ in BY_ERROR)
-IN_PARTS: Final = frozenset({protocol.ProduceResponse, protocol.FetchResponse, protocol.OffsetsResponse})
+WATCHED_REQUESTS: Final = frozenset(kind for kind, _ in STATES_BY_ERROR)
+RESPONSES_WITH_PARTS: Final = frozenset({protocol.ProduceResponse, protocol.FetchResponse, protocol.OffsetsResponse})
 
 
 def states_of_group(broker: Broker, request: protocol.GroupRequest) -> Iterator[RareState]:
@@ -155,8 +155,8 @@ def states_of_end(broker: Broker, request: protocol.EndTxnRequest) -> Iterator[R
         yield RareState.TRANSACTIONS_END_REPEATED if is_same else RareState.TRANSACTIONS_OTHER_OUTCOME
 
 
-ON_ARRIVAL: Final[Mapping[type, Callable[[Broker, Any], Iterator[RareState]]]] = {
-    **dict.fromkeys(OF_GROUPS, states_of_group),
+STATES_ON_ARRIVAL: Final[Mapping[type, Callable[[Broker, Any], Iterator[RareState]]]] = {
+    **dict.fromkeys(GROUP_REQUESTS, states_of_group),
     protocol.EndTxnRequest: states_of_end,
 }
 
@@ -181,7 +181,7 @@ class RareStates(Observer):
             listener(broker, partition)
 
     def partition_for(self, request: Any, place: int = 0) -> int | None:
-        """The partition behind a request, or behind one of its parts."""
+        """The partition behind a request, or behind its part with the index `place`."""
         if isinstance(request, protocol.GroupRequest):
             return partition_of_key(self.cluster.metadata, OFFSETS_TOPIC, request.group_id)
         if isinstance(request, protocol.TransactionRequest):
@@ -191,15 +191,16 @@ class RareStates(Observer):
             return partition
         if isinstance(request, protocol.ShareGroupStateRequest):
             return partition_of_key(self.cluster.metadata, SHARE_STATE_TOPIC, key_of(request))
-        is_in_parts = isinstance(request, protocol.FetchRequest | protocol.ListOffsetsRequest)
-        return int((request.partitions[place] if is_in_parts else request).partition)
+        if isinstance(request, protocol.FetchRequest | protocol.ListOffsetsRequest):
+            return int(request.partitions[place].partition)
+        return int(request.partition)
 
     def receive_request(self, broker: int, request_id: RequestId, request: Request, _now: int) -> None:
         """Some states are those of a coordinator before a request."""
-        if type(request) in WATCHED:
+        if type(request) in WATCHED_REQUESTS:
             self.waiting[request_id] = request
             self.handling = request_id
-            if (find := ON_ARRIVAL.get(type(request))) is not None:
+            if (find := STATES_ON_ARRIVAL.get(type(request))) is not None:
                 for state in find(self.cluster.brokers[broker], request):
                     self.reach(state, broker, self.partition_for(request))
 
@@ -211,12 +212,13 @@ class RareStates(Observer):
         """Most states are shown by errors."""
         if (request := self.waiting.pop(request_id, None)) is None:
             return
-        for place, result in enumerate(response.partitions if type(response) in IN_PARTS else (response,)):
+        parts = response.partitions if type(response) in RESPONSES_WITH_PARTS else (response,)
+        for place, result in enumerate(parts):
             if result.error:
                 key = type(request), result.error
-                state = BY_ERROR.get(key)
+                state = STATES_BY_ERROR.get(key)
                 if state is None and request_id != self.handling:
-                    state = BY_LATE_ERROR.get(key)
+                    state = STATES_BY_LATE_ERROR.get(key)
             else:
                 state = self.state_of_success(broker, request, result, place)
             if state is not None:

@@ -44,7 +44,7 @@ class Failure:
 
 @dataclass(frozen=True, slots=True)
 class Search:
-    """What to look for: a violation of a property, or with an empty name of any."""
+    """What to look for: a violation of the named property, or of any if the name is empty."""
 
     name: str = ""
     missing: tuple[int, ...] = ()
@@ -63,13 +63,14 @@ class Search:
             if replay.take(step) and self.name in violations:
                 break
         for stage in self.stages:
-            result = self.look(simulation, replay, stage)
-            if violation := next((violation for violation in result if self.name in ("", violation.property)), None):
+            found = self.violations_at(simulation, replay, stage)
+            wanted = (violation for violation in found if self.name in ("", violation.property))
+            if violation := next(wanted, None):
                 end = bisect_left(replay.ends, violation.event) + 1 if stage is Stage.AT_AN_EVENT else None
                 return Failure(replace(plan, steps=tuple(replay.steps[:end])), violation, stage, simulation)
         return None
 
-    def look(self, simulation: Simulation, replay: Replay, stage: Stage) -> list[Violation]:
+    def violations_at(self, simulation: Simulation, replay: Replay, stage: Stage) -> list[Violation]:
         """All violations that show at a stage."""
         if simulation.scheduler.error is not None and (stage is not Stage.AT_AN_EVENT or not simulation.has_failed()):
             return []

@@ -34,8 +34,9 @@ class Result:
     batches: int = 0
     """The batches that were committed."""
     watched: int = 0
+    """The events during which a part of the system had a spec, summed over all parts."""
     followed: int = 0
-    """The events for which a part of the system had a spec, and those through which it has followed; for all parts."""
+    """The events of `watched` that the spec has followed."""
     followed_in_part: int = 0
     """The events of `followed` in which the spec of a group has checked only its coordinators."""
     idle_runs: int = 0
@@ -73,6 +74,7 @@ class Result:
             Examined(self.batches, "committed batch", plural="committed batches"),
         )
         followed = f"the specs have followed {self.followed_share:.0%} of the events, and the other checks all"
+        # A rule says why something unexamined is acceptable. Without one, the verdict is unknown.
         rule = followed if self.followed_share >= 1 - UNCHECKED_SHARE_MAX else ""
         stops = [
             NotExamined(f"later steps in {quantity(count, 'run')}", reason, rule)

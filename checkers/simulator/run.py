@@ -64,8 +64,10 @@ class Run:
         """What was not checked, and the injected faults that explain why."""
         self.gaps: list[NotExamined] = []
         """What a check could not decide."""
-        self.sends = self.polls = 0
-        """How often applications have sent records, and how often the members of a recorded group have got some."""
+        self.sends = 0
+        """How often applications have sent records."""
+        self.polls = 0
+        """How often the members of a recorded group have got records."""
         self.applied = Counter[str]()
         """How often each kind of action has happened."""
         self.is_healed = False
@@ -177,7 +179,7 @@ class Run:
     def note(self, function: str, text: str) -> None:
         """Add an event about faults to the history, after what the clients have seen so far."""
         seen = len(self.deployment.seen) if self.has_cluster else 0
-        self.notes.note_fault(function, text, self.now, seen - 0.25)
+        self.notes.note_fault(function, text, self.now, place=seen - 0.25)  # before the next item that is seen
 
     def cut(self, links: Links) -> None:
         """Let some more links lose every message."""

@@ -24,12 +24,13 @@ FATES: Final = 128
 LOST: Final = -1
 REPEATED: Final = -2
 PROMPT: Final = (1,) * FATES
+"""The fates of a network without faults: each message takes 1 ms."""
 LATENCY_MS_MAX: Final = 400
 """The longest latency of a slow message, and of one that arrives twice."""
-DRAWS: Final = 8
+FATES_PER_CHOICE: Final = 8
 """How many fates one choice decides."""
 ANY_LIFE: Final = -1
-"""The life of a node that can receive a message: any one, if the node runs."""
+"""Each crash ends a life of a node. A timer is meant for one life, but a message for any."""
 NETWORK: Final = -1
 """The node of events that no crash prevents."""
 RESTART_INTERVAL_MS: Final = 50
@@ -69,14 +70,14 @@ class Scheduler:
         self.check_step: Callable[[Event], None] | None = None
         """Sees each event when it has been handled."""
         self.clocks: dict[int, int] = {}
-        """How many ms the clocks are ahead that have jumped."""
+        """For each node whose clock has jumped, how many ms it is ahead."""
         self._heap: list[Item] = []
         self._number = 0
         self._away: dict[int, list[Item] | None] = {}
-        """The nodes that are down, and those that are paused, with what they have missed."""
+        """The nodes that are down (None), and those that are paused, with what they have missed."""
         self._lives = defaultdict[int, int](int)
         """How often each node has crashed."""
-        self._fates = 1
+        self._drawn_fates = 1
         """The fates that are drawn and not used yet, as digits in base `FATES` behind a leading 1."""
 
     def run(self, count: int = NEVER, until_ms: int = NEVER) -> None:
@@ -86,7 +87,7 @@ class Scheduler:
         away = self._away
         lives = self._lives
         interceptors = self.interceptors
-        while len(events) < count and heap and heap[0][0] <= until_ms:
+        while len(events) < count and heap and heap[0][0] <= until_ms:  # the time of the next item
             self.now, _, node, life, event, loss = item = heappop(heap)
             if not isinstance(event, Event):
                 event()
@@ -145,9 +146,10 @@ class Scheduler:
                 node = effect.node
                 heappush(heap, (now + effect.delay_ms, number, node, self._lives[node], effect.event, None))
                 continue
-            if self._fates == 1:
-                self._fates = FATES**DRAWS + self.choices.choose(FATES**DRAWS, "fates of messages")
-            self._fates, fate = divmod(self._fates, FATES)
+            if self._drawn_fates == 1:  # all are used
+                combinations = FATES**FATES_PER_CHOICE
+                self._drawn_fates = combinations + self.choices.choose(combinations, "fates of messages")
+            self._drawn_fates, fate = divmod(self._drawn_fates, FATES)
             latency = fates[fate]
             receiver = effect.receiver
             loss = effect.loss
@@ -178,7 +180,7 @@ class Scheduler:
         }
 
     def _notice_loss(self, number: int, loss: Event | None) -> None:
-        """Only clients do nothing about a loss while they are away."""
+        """Schedule the timeout of a lost message. A client must be running to notice it; other nodes need not."""
         if loss is not None:
             node = loss.actor if loss.actor >= CLIENT else NETWORK
             heappush(self._heap, (self.now + self.timeout_ms, number, node, ANY_LIFE, loss, None))

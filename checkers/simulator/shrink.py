@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import replace
+from functools import partial
 from itertools import combinations
 from typing import Final
 
@@ -30,7 +31,7 @@ from logproof.model.events import CLIENT, CONTROLLER
 from logproof.model.outside_events import OutsideRequest
 from logproof.model.quorum.events import QuorumEvent
 
-FEW: Final = 25
+FEW_STEPS: Final = 25
 """A plan of this many steps is read easily, so none of them is made to settle."""
 COSTS: Final = {Stage.AT_AN_EVENT: 50, Stage.IN_HISTORIES: 400, Stage.AFTER_HEALING: HEALING_EVENTS // 2}
 """What an attempt takes from the budget besides the events of its plan."""
@@ -56,6 +57,7 @@ def shrink(
         return failure
     shrinker = Shrinker(failure.plan, fastest, budget, progress)
     shrinker.run()
+    # Take the shortest plan that also fails with all checks and the full time to heal.
     return next(filter(None, map(search.reproduce, reversed(shrinker.plans))))
 
 
@@ -68,22 +70,23 @@ class Shrinker:
         self.budget = budget
         self.progress = progress
         self.plans = [plan]
-        """The best plan after each round. With more time to heal, the last ones may turn out to be right."""
+        """The best plan after each round. With more time to heal, the last ones may turn out not to fail."""
         self.used = 0
         self.events = len(plan)
+        """About how many events an attempt performs."""
 
     def run(self) -> None:
         """Shrink until nothing helps, or the budget is used."""
         self.cut_end()
         while self.used < self.budget:
             before = len(self.plan)
-            for system in simpler_systems(self.plan):
-                self.attempt(system, is_simpler=True)
+            for simpler in simpler_systems(self.plan):
+                self.attempt(simpler, is_simpler=True)
             self.leave_out_kinds()
             for level in (Settles.CLUSTER, Settles.EVERYTHING):
                 self.in_stretches(leave_out, smallest=max(len(self.plan) // 16, 1))
-                if len(self.plan) > FEW:
-                    self.in_stretches(lambda steps, level=level: settle(steps, level), max(len(self.plan) // 64, 1))  # type: ignore[misc]
+                if len(self.plan) > FEW_STEPS:
+                    self.in_stretches(partial(settle, level=level), smallest=max(len(self.plan) // 64, 1))
                     self.leave_out_kinds()
             self.in_stretches(leave_out, smallest=max(len(self.plan) // 200, 1))
             for merged in merge_reads(self.plan):
@@ -191,9 +194,9 @@ def simpler_systems(plan: Plan) -> Iterator[Plan]:
 
 
 def merge_reads(plan: Plan) -> Iterator[Plan]:
-    """All ways to let a broker read at one time, the earlier or the later one, what it reads at two times in a row."""
+    """All ways to merge two reads of metadata by one broker, at the earlier or the later place of a short plan."""
     reads = [(place, step.event) for place, step in enumerate(plan.steps) if isinstance(step.event, ReadMetadata)]
-    if len(plan) >= 4 * FEW:
+    if len(plan) >= 4 * FEW_STEPS:
         return
     for (first, one), (second, other) in combinations(reads, 2):
         if one.broker != other.broker:

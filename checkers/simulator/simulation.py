@@ -39,8 +39,8 @@ from logproof.model.quorum.quorum import Quorum
 C = TypeVar("C", bound=Check)
 EVENTS_AT_ONCE: Final = 50
 """How many events a run performs between two checks of whether it is over."""
-NEWS_MIN: Final = 4000
-"""While a run goes on, a spec is called only for this many numbers in its journal. The rest is checked in the end."""
+UNCHECKED_NUMBERS_MAX: Final = 4000
+"""While a run goes on, a spec is called only when its journal has more new numbers than this."""
 
 
 class Simulation:
@@ -69,11 +69,11 @@ class Simulation:
         )
         self._actions = (*scenario.workload, *scenario.faults)
         self._counts = [0] * len(self._actions)
-        """How often each has happened."""
+        """How often each action has happened."""
         self._doubts: dict[str, NotExamined] = {}
         """What a caller has asked for and not got, by the name of the action."""
         self._refused: dict[SpecChecker, tuple[WrongStep, Violation]] = {}
-        self._final: list[Violation] = []
+        self._final_violations: list[Violation] = []
         self.events_at_once = EVENTS_AT_ONCE
         self.wanted = ""
         """If this names a property, the violation of another one does not end the run."""
@@ -124,7 +124,7 @@ class Simulation:
 
     def _apply(self, action: Action) -> bool:
         is_possible = action.apply(self.state)
-        self.state.applied[type(action).__name__] += is_possible
+        self.state.applied[type(action).__name__] += int(is_possible)
         if is_possible:
             self._checked = None
         return is_possible
@@ -161,12 +161,13 @@ class Simulation:
             self.scheduler.run(len(self.events) + 1, end_ms)
 
     def _advance(self, events_max: int, is_over: Callable[[], bool]) -> bool:
+        """Run up to this many events, or until `is_over`. Returns False if a check has found something."""
         end = len(self.events) + events_max
         while len(self.events) < end and not is_over():
             self.run_events(min(self.events_at_once, end - len(self.events)))
-            if self._look(is_last=False):
+            if self._check_journals(is_last=False):
                 return False
-        return not self._look(is_last=True)
+        return not self._check_journals(is_last=True)
 
     def run(self) -> Simulation:
         """Run the whole scenario: its events under faults, and then the healing. It ends at the first violation."""
@@ -179,9 +180,8 @@ class Simulation:
         if self._advance(self.scenario.events, is_over):
             self._was_idle = self._is_idle()  # it is healed all the same, since a cluster that never starts is wrong
             protected = self.scenario.heals_without
-            self.heal(
-                () if protected is None else self.healing.draw_missing(protected), loses_members=self.scenario.is_drawn
-            )
+            missing = () if protected is None else self.healing.draw_missing(protected)
+            self.heal(missing, loses_members=self.scenario.is_drawn)
         return self
 
     def end_faults(self) -> None:
@@ -203,15 +203,15 @@ class Simulation:
         self.scheduler.fates = PROMPT
         self.end_faults()
         stuck = healing.converge(missing, events_max) if missing else None
-        if stuck is None and not self._look(is_last=False):
+        if stuck is None and not self._check_journals(is_last=False):
             if loses_members:
                 healing.lose_members()
             stuck = healing.converge((), events_max)
-        self._final = [] if stuck is None else [stuck]
-        if stuck is None and not self._look(is_last=True):
+        self._final_violations = [] if stuck is None else [stuck]
+        if stuck is None and not self._check_journals(is_last=True):
             expected_stalls = healing.find_expected_stalls()
             run.expected_stalls |= expected_stalls
-            self._final = list(self.find_in_histories(is_drained=not expected_stalls))
+            self._final_violations = list(self.find_in_histories(is_drained=not expected_stalls))
         self._checked = len(self.events)
 
     # -- what came of it
@@ -221,11 +221,11 @@ class Simulation:
         """The specs that follow parts of the system."""
         return [checker for check in self.checks for checker in check.spec_checkers]
 
-    def _look(self, *, is_last: bool) -> bool:
+    def _check_journals(self, *, is_last: bool) -> bool:
         """Let the specs check what is new. Returns whether they or a rule have found anything so far."""
         for check in self.checks:
             for checker in check.spec_checkers:
-                is_due = is_last or len(checker.states.journal) > checker.checked + NEWS_MIN
+                is_due = is_last or len(checker.states.journal) > checker.checked + UNCHECKED_NUMBERS_MAX
                 if not is_due or checker in self._refused:
                     continue
                 if wrong_step := checker.find_wrong_step(is_last=is_last):
@@ -235,7 +235,7 @@ class Simulation:
 
     def has_failed(self) -> bool:
         """Whether a spec or a rule has found something so far."""
-        self._look(is_last=True)
+        self._check_journals(is_last=True)
         return bool(self._refused or self.state.violations)
 
     def _is_idle(self) -> bool:
@@ -256,9 +256,9 @@ class Simulation:
     @property
     def violations(self) -> list[Violation]:
         """All that has been found, the earliest first, and without the details of refused steps."""
-        self._look(is_last=True)
+        self._check_journals(is_last=True)
         violations = [*(violation for _, violation in self._refused.values()), *self.state.violations.values()]
-        violations = [*sorted(violations, key=lambda violation: violation.event), *self._final]
+        violations = [*sorted(violations, key=lambda violation: violation.event), *self._final_violations]
         if not violations and self.scheduler.error is not None:
             raise self.scheduler.error
         return violations
@@ -305,13 +305,14 @@ class Simulation:
         in_part = [
             checker.states.in_part for checker in spec_checkers if checker.states.in_part and not checker.states.stopped
         ]
+        unfollowed = sum(count - max(states.earlier, default=0) for states in stopped)  # events after the last step
         return Result(
             runs=1,
             events=count,
             steps=sum(checker.trace_check.steps for checker in spec_checkers),
             batches=self.state.ledger.batches,
             watched=count * len(spec_checkers),
-            followed=count * len(spec_checkers) - sum(count - max(states.earlier, default=0) for states in stopped),
+            followed=count * len(spec_checkers) - unfollowed,
             followed_in_part=sum(count - since for since, _ in in_part),
             narrowings=Counter(dict.fromkeys((why for _, why in in_part), 1)),
             idle_runs=int(self._is_idle() or (self.scenario.is_drawn and self._has_no_records())),
@@ -349,8 +350,9 @@ class Simulation:
     @property
     def unapplied(self) -> list[Action]:
         """The actions of a written scenario that have never happened."""
-        pairs = zip(self._actions, self._counts, strict=True) if not self.scenario.is_drawn else ()
-        return [action for action, count in pairs if not count]
+        if self.scenario.is_drawn:
+            return []
+        return [action for action, count in zip(self._actions, self._counts, strict=True) if not count]
 
     @property
     def messages(self) -> Messages:

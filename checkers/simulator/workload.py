@@ -65,9 +65,10 @@ class Write(Action):
         if partition is None or (self.limit and cluster.context.values >= self.limit * len(cluster.partitions)):
             return False
         leaders = [number for number, replica in partition.replicas.items() if replica.leads]
-        return bool(leaders) and run.scheduler.perform(
-            Produce(partition.id, run.choices.pick(leaders, "leader"), 1 if self.acks == 1 else ACKS_ALL)
-        )
+        if not leaders:
+            return False
+        leader = run.choices.pick(leaders, "leader")
+        return run.scheduler.perform(Produce(partition.id, leader, 1 if self.acks == 1 else ACKS_ALL))
 
 
 @dataclass(frozen=True)
@@ -87,9 +88,9 @@ class CreateTopic(Action):
 
     def apply(self, run: Run) -> bool:
         topic = run.find_topic(self.topic)
-        return topic.name not in run.cluster.metadata.topics and run.scheduler.perform(
-            client_events.CreateTopic(run.deployment.operator, topic)
-        )
+        if topic.name in run.cluster.metadata.topics:
+            return False
+        return run.scheduler.perform(client_events.CreateTopic(run.deployment.operator, topic))
 
 
 @dataclass(frozen=True)
@@ -101,9 +102,9 @@ class GrowTopic(Action):
 
     def apply(self, run: Run) -> bool:
         count = len(run.cluster.metadata.topics.get(self.topic, ()))
-        return 0 < count < run.find_topic(self.topic).partitions + self.more_max and run.scheduler.perform(
-            client_events.GrowTopic(run.deployment.operator, self.topic, count + 1)
-        )
+        if count == 0 or count >= run.find_topic(self.topic).partitions + self.more_max:
+            return False
+        return run.scheduler.perform(client_events.GrowTopic(run.deployment.operator, self.topic, count + 1))
 
 
 @dataclass(frozen=True)
@@ -113,9 +114,9 @@ class DeleteTopic(Action):
     topic: str = OFFSETS_TOPIC
 
     def apply(self, run: Run) -> bool:
-        return run.find_topic(self.topic).name in run.cluster.metadata.topics and run.scheduler.perform(
-            client_events.DeleteTopic(run.deployment.operator, self.topic)
-        )
+        if run.find_topic(self.topic).name not in run.cluster.metadata.topics:
+            return False
+        return run.scheduler.perform(client_events.DeleteTopic(run.deployment.operator, self.topic))
 
 
 @dataclass(frozen=True)
@@ -149,7 +150,7 @@ class AlterTopic(Action):
 class MoveReplicas(Action):
     """The operator reassigns a partition that no share group reads: to these brokers, or to any.
 
-    Those are as many as the topic has begun with, or one less. The operator may also take a reassignment back.
+    Without `replicas`, it gets as many as the topic began with, or one less, or a reassignment is taken back.
     """
 
     target: Leader
@@ -165,8 +166,10 @@ class MoveReplicas(Action):
         brokers = draw_order(choices, topic.replicas or range(len(run.cluster.brokers)))
         first_size = len(topic.replicas) or topic.replication_factor
         size = max(first_size - choices.choose(2, "fewer"), partition.state.min_isr)
-        is_back = not self.replicas and choices.happens("a reassignment is taken back", once_in=5)
-        replicas = None if is_back else self.replicas or tuple(brokers[:size])
+        replicas: tuple[int, ...] | None = self.replicas
+        if not replicas:
+            is_taken_back = choices.happens("a reassignment is taken back", once_in=5)
+            replicas = None if is_taken_back else tuple(brokers[:size])
         return run.scheduler.perform(client_events.MoveReplicas(run.deployment.operator, partition.id, replicas))
 
 

@@ -16,11 +16,13 @@ LINEARIZABLE: Final = {
     "log": Property("LOG-9", "log_is_linearizable", "each partition looks like a single copy", "clients"),
     "offsets": Property("OFF-1", "offsets_are_linearizable", "each committed offset is one register", "clients"),
 }
-ACCOUNT_ANOMALIES: Final = "OFF-2"
+ACCOUNT_GUARANTEE: Final = "OFF-2"
 """The guarantee of the findings that come from the account of messages, and not from an anomaly's own function."""
-HIDDEN: Final = frozenset({"key", "group", "operations", "writer", "writers", "reader", "index", "max_read_index"})
+HIDDEN_EVIDENCE: Final = frozenset(
+    {"key", "group", "operations", "writer", "writers", "reader", "index", "max_read_index"}
+)
 """What the evidence of an anomaly has about its place, and about lines of the history."""
-SHOWN_MAX: Final = 60
+SHOWN_CHARACTERS_MAX: Final = 60
 
 
 def find_anomalies(
@@ -44,28 +46,30 @@ def find_anomalies(
         if first is None:
             continue
         text = ANOMALIES[name].explanation if name in ANOMALIES else name
-        details = ", ".join(f"{key}: {str(value)[:SHOWN_MAX]}" for key, value in first.items() if key not in HIDDEN)
+        details = ", ".join(
+            f"{key}: {str(value)[:SHOWN_CHARACTERS_MAX]}" for key, value in first.items() if key not in HIDDEN_EVIDENCE
+        )
         text = text[0].lower() + text[1:].rstrip(".")
         if details:
             text += f" ({details})"
         place = place_of(str(first.get("key", "")), group)
         yield property_of(name, is_of_group=bool(group)).violated(text, place)
     for result in (result for result in outcome.linearizabilities if result.model in LINEARIZABLE):
-        broken = LINEARIZABLE[result.model]
+        rule = LINEARIZABLE[result.model]
         if result.verdict == "unknown" and gaps is not None:
-            gaps.append(NotExamined(f"whether {broken.expected}", result.reason))
-        broken.count(sum(part.verdict != "unknown" for part in result.partitions))
+            gaps.append(NotExamined(f"whether {rule.expected}", result.reason))
+        rule.count(sum(part.verdict != "unknown" for part in result.partitions))
         keys = (str(part.key) for part in result.partitions if part.verdict == "violated")
-        key = next((name for name in keys if not is_expected(broken.name, name)), None)
+        key = next((name for name in keys if not is_expected(rule.name, name)), None)
         if key is not None:
-            yield broken.violated("no order of the operations explains them", place_of(key, group))
+            yield rule.violated("no order of the operations explains them", place_of(key, group))
 
 
 def property_of(anomaly: str, *, is_of_group: bool) -> Property:
     """The absence of an anomaly. It is not counted: the history checkers don't say which anomalies were possible."""
-    guarantees = ANOMALIES[anomaly].guarantees if anomaly in ANOMALIES else (ACCOUNT_ANOMALIES,)
-    of_groups = [name for name in guarantees if is_of_group and name.startswith(("OFF", "GRP"))]
-    return Property((of_groups or guarantees)[0], anomaly, f"no {anomaly} in what clients see", "clients")
+    guarantees = ANOMALIES[anomaly].guarantees if anomaly in ANOMALIES else (ACCOUNT_GUARANTEE,)
+    group_guarantees = [name for name in guarantees if is_of_group and name.startswith(("OFF", "GRP"))]
+    return Property((group_guarantees or guarantees)[0], anomaly, f"no {anomaly} in what clients see", "clients")
 
 
 def place_of(key: str, group: str | None) -> Place:

@@ -53,7 +53,7 @@ COMPLETE = Property("OFF-4", "no_record_is_skipped", "a reader gets each record 
 COMPLETE_IN_GROUP = replace(COMPLETE, guarantee="OFF-2")
 ORDERED = Property("LOG-2", "keys_keep_their_order", "a reader gets the records of a key as they were sent", "clients")
 
-Got = Sequence[tuple[int, ConsumedRecord]]
+ReceivedRecords = Sequence[tuple[int, ConsumedRecord]]
 """Records with their partitions, in the order in which a consumer or a group has processed them."""
 ALLOWED_WITHOUT_GUARANTEES: Final = frozenset(
     {
@@ -108,19 +108,19 @@ class Clients(Check):
         return any(topic.unclean_leader_election_enable and not topic.removes_records for topic in topics)
 
     def recorders(self) -> Iterator[Recorder]:
-        """The history of the topics that remove no records. Unless consumers have read them all, another one does."""
+        """The history of the topics that remove no records. An extra reader reads what consumers may not have read."""
         system = self.run.deployment
         ledger = self.run.ledger
         keys = {
             partition: ledger.keys[partition] for partition, topic in ledger.topics.items() if not topic.removes_records
         }
-        read = {
+        read_topics = {
             name
             for reader in self.readers
             if reader.settings.auto_offset_reset == "earliest"
             for name in reader.settings.topics
         }
-        is_read = self.is_drained and all(topic.name in read for topic in ledger.topics.values())
+        is_read = self.is_drained and all(topic.name in read_topics for topic in ledger.topics.values())
         unread = [partition for partition in keys if partition in ledger.deleted or not is_read]
         seen = [*system.seen, *read_all(system, ledger, self.run.now, unread)]
         is_durable = all(settings.acks == ACKS_ALL for settings in system.system.producers) and not self.is_unclean
@@ -229,13 +229,14 @@ def find_misplaced(run: Run) -> Iterator[Violation]:
             yield KEYED.violated(f"key {sent.key} is here and in {ledger.keys[home]}", ledger.places[partition])
 
 
-def find_missed(run: Run, received: Got, who: Consumer | GroupSettings, *, is_drained: bool) -> Iterator[Violation]:
+def find_missed(
+    run: Run, received: ReceivedRecords, who: Consumer | GroupSettings, *, is_drained: bool
+) -> Iterator[Violation]:
     """How a group, or a consumer without one, has missed records or their order.
 
     Unless it has reached the ends of all logs (`is_drained`), it must have got what is before its last record.
     """
     ledger = run.ledger
-    cluster = run.cluster
     if isinstance(who, Consumer):
         reader = who
         clients = {who.number}
@@ -253,13 +254,13 @@ def find_missed(run: Run, received: Got, who: Consumer | GroupSettings, *, is_dr
     values = {record.value for _, record in received}
     offsets = {(partition, record.offset) for partition, record in received}
     ends = dict(sorted(offsets))  # keeps the highest offset of each partition
-    for partition in (partition for name in topics for partition in cluster.metadata.topics.get(name, ())):
+    for partition in (partition for name in topics for partition in run.cluster.metadata.topics.get(name, ())):
         due = ledger.due(partition) if partition not in ledger.unclean else ()
         if not is_drained:
             due = [record for record in due if record.offset < ends.get(partition, 0)]
         elif partition in ledger.unclean and reader is not None:
             position = reader.fetcher.positions[partition]
-            stored = read_log(cluster.partitions[partition])
+            stored = read_log(run.cluster.partitions[partition])
             retained = (record for record in stored if record.offset >= ledger.expired[partition])
             due = [
                 record
@@ -267,26 +268,26 @@ def find_missed(run: Run, received: Got, who: Consumer | GroupSettings, *, is_dr
                 if (partition, record.offset) not in offsets or not is_overlooked(record, position)
             ]
         start = max((offset for client, offset in ledger.resets[partition] if client in clients), default=0)
-        broken = COMPLETE if reader is not None else COMPLETE_IN_GROUP
+        rule = COMPLETE if reader is not None else COMPLETE_IN_GROUP
         due = [record for record in due if record.offset >= start]
-        broken.count(len(due))
+        rule.count(len(due))
         if missed := [record.offset for record in due if record.value not in values]:
-            yield broken.violated(
-                f"it has skipped {quantity(len(missed), 'record')}, from offset {missed[0]}", place_of(partition)
-            )
+            problem = f"it has skipped {quantity(len(missed), 'record')}, from offset {missed[0]}"
+            yield rule.violated(problem, place_of(partition))
     yield from find_disorder(run, received, place_of)
 
 
-def find_disorder(run: Run, received: Got, place_of: Callable[[int], Place]) -> Iterator[Violation]:
+def find_disorder(run: Run, received: ReceivedRecords, place_of: Callable[[int], Place]) -> Iterator[Violation]:
     """Where a reader has got the records of one producer and key in another order than they were sent."""
     ledger = run.ledger
     known = acknowledged(run.deployment.seen)
     last = dict[tuple[int, int, int | None], int]()
     is_exact = all(settings.enable_idempotence for settings in run.system.producers)
     ordered = ledger.exact if is_exact and known else ()
-    for partition, ticket in dict.fromkeys(
+    first_receipts = dict.fromkeys(
         (partition, int(record.value or b"")) for partition, record in received if partition in ordered
-    ):
+    )
+    for partition, ticket in first_receipts:
         if ticket in known:
             sent, _ = known[ticket]
             stream = partition, sent.client, sent.key
@@ -296,5 +297,5 @@ def find_disorder(run: Run, received: Got, place_of: Callable[[int], Place]) -> 
 
 
 def is_overlooked(record: ConsumedRecord, position: Position) -> bool:
-    """Whether a leader already had the record when it told the consumer to go on after it, as in the example above."""
+    """Whether a leader already had the record when it told the consumer to go on after it, as the module describes."""
     return any(record.offset < end and record.leader_epoch <= epoch for epoch, end in position.uncertain_checks)

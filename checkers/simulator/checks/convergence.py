@@ -19,7 +19,7 @@ from itertools import pairwise
 from typing import Final
 
 from logproof.checkers.results.violation import Place, Property, Violation
-from logproof.checkers.simulator.ledger import OF_COORDINATORS_AND_PROCESSORS
+from logproof.checkers.simulator.ledger import COORDINATOR_AND_OUTPUT_TOPICS
 from logproof.checkers.simulator.run import Run
 from logproof.model.client.applications import Consumer
 from logproof.model.client.classic_member import ClassicMember, Stage
@@ -57,7 +57,7 @@ REBALANCES: Final = 4
 
 
 def find_pending(run: Run, missing: Collection[int] = (), stalled: Collection[int] = ()) -> Violation | None:
-    """What healthy brokers and controllers would still have to do, if some are missing, but for stalled partitions."""
+    """What brokers and controllers still have to do. `missing` nodes and `stalled` partitions are left out."""
     cluster = run.cluster
     places = run.ledger.places
     if CONTROLLER.fails_if(cluster.controllers.active(cluster.controllers.newest) is None):
@@ -68,7 +68,7 @@ def find_pending(run: Run, missing: Collection[int] = (), stalled: Collection[in
             return LEADER.violated("there is no leader", places[partition.id])
     is_blocked = bool(stalled) or any(len(partition.state.isr) < partition.state.min_isr for partition in partitions)
     is_retrying = is_blocked and run.system.cluster.transactions is not None
-    endless = OF_COORDINATORS_AND_PROCESSORS if is_retrying else (OFFSETS_TOPIC,)
+    endless = COORDINATOR_AND_OUTPUT_TOPICS if is_retrying else (OFFSETS_TOPIC,)
     for partition in partitions:
         if violation := pending_in(partition, missing, places[partition.id], endless):
             return violation
@@ -95,10 +95,9 @@ def pending_in(
     if state.topic.name in endless:
         return None
     for replica in replicas:
-        if LOGS.fails_if(
-            replica.log.end_offset != log.end_offset
-            or not (state.topic.removes_records or replica.log.batches == log.batches)
-        ):
+        has_same_end = replica.log.end_offset == log.end_offset
+        is_same_log = has_same_end and (state.topic.removes_records or replica.log.batches == log.batches)
+        if LOGS.fails_if(not is_same_log):
             return LOGS.violated(f"the log of broker {replica.number} differs from the leader's", place)
         if replica.high_watermark != log.end_offset and len(state.isr) >= state.min_isr:
             return LOGS.violated(f"broker {replica.number} stays at high watermark {replica.high_watermark}", place)
@@ -125,7 +124,7 @@ def find_stalled(run: Run, missing: Collection[int] = ()) -> dict[int, str]:
         partition = run.cluster.partitions[number]
         if len(damaged.intersection(partition.replicas)) >= state.min_isr:
             stalled[number] = "min.insync.replicas of its replicas were killed, lost data or were moved"
-        elif damaged.issuperset(broker for state in partition.states for broker in state.isr):
+        elif damaged.issuperset(broker for earlier in partition.states for broker in earlier.isr):
             stalled[number] = "it began with a small ISR, all of whose members were killed, lost data or were moved"
         elif any(
             damaged.issuperset(new.isr | new.elr)
@@ -186,8 +185,8 @@ def group_pending(run: Run, group: GroupSettings, stalled: Collection[int]) -> V
     """None once the group has a coordinator, and each partition has an owner that has processed and committed all."""
     cluster = run.cluster
     name = group.group_id
-    log = run.cluster.offsets_partition(group.group_id)
-    if log is not None and log.id in stalled:
+    offsets_partition = cluster.offsets_partition(name)
+    if offsets_partition is not None and offsets_partition.id in stalled:
         return None
     owners = {
         partition: member for member in members_of(run.deployment, group) for partition in partitions_of(member.owned)
@@ -228,7 +227,7 @@ def is_orphaned(run: Run, settings: GroupSettings) -> bool:
         return False  # they may still join again
     if any(member.topics() != topics or member.has_other_topics() for member in members):
         return False
-    assigned = 0
+    assigned = 0  # a bit for each partition
     for member in group.members.values():
         assigned |= member.assignment
     clients = {member.client for member in members}

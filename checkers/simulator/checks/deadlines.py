@@ -69,8 +69,9 @@ class GroupDeadlines(GroupObserver):
         self.heard: dict[int, tuple[Group, int, int]] = {}
         """For each member that owes its coordinator nothing: who has heard it in which event, and for how long."""
         self.removals: list[tuple[int, int, int, int]] = []
-        """A member that a timer has removed, the events of its last heartbeat and of that, and its timeout."""
+        """For each removal by a timer: the member, the event of its last heartbeat, this event, and its timeout."""
         self.polled: dict[int, tuple[GroupMember, int]] = {}
+        """For each client: the process that has polled last, and when."""
 
     def hear(self, group: Generations, request: protocol.HeartbeatRequest) -> None:
         """In a stable group, a heartbeat is good for a session, or for a rebalance that begins at once."""
@@ -134,11 +135,11 @@ class Deadlines(Check):
         self.is_handling = False
         """Whether a broker is handling a request."""
         self.written: dict[tuple[str, int, int], tuple[TransactionMetadata, int]] = {}
-        """The last record of each transactional id by the coordinator of a partition and epoch, since when, or 0."""
+        """By transactional id, partition and epoch: the last record, and when its state began (0 if unknown)."""
         self.used: dict[tuple[int, str], tuple[Group, int]] = {}
         """When each broker was last seen to have members in a group."""
         self.began: dict[tuple[str, int, int], int] = {}
-        """Since when each of these coordinators counts the time of an open transaction."""
+        """With the keys of `written`: since when the coordinator counts the time of an open transaction."""
 
     @classmethod
     def applies_to(cls, run: Run) -> bool:
@@ -149,7 +150,7 @@ class Deadlines(Check):
         return self.groups.get(group_id) or GroupObserver()
 
     def receive_request(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
-        """Look at the deadlines of its coordinator. Observers of groups are not notified of classic heartbeats."""
+        """Check the deadlines of the coordinator. Observers of groups are not notified of classic heartbeats."""
         del request_id
         self.is_handling = True
         if isinstance(request, protocol.TransactionRequest):
@@ -179,7 +180,10 @@ class Deadlines(Check):
             violations.append(
                 RETENTION.violated(f"it counts from {group.empty_ms} ms, and had members at {used_ms} ms", place)
             )
-        if violations and now >= self.run.events[-1][1] and not has_gone_back(self.run.events):
+        if not violations:
+            return
+        _, last_event_ms = self.run.events[-1]
+        if now >= last_event_ms and not has_gone_back(self.run.events):
             self.run.report(violations[0])
 
     def check_transactions(self, broker: int) -> None:
@@ -212,8 +216,10 @@ class Deadlines(Check):
             key = name, partition.id, batch.header.leader_epoch
             old, since_ms = self.written.get(key, (None, 0))
             goes_on = new.state is State.ONGOING and (old is None or old.state is State.ONGOING)
-            self.written[key] = new, since_ms if goes_on else now
-            if not goes_on:
+            if goes_on:
+                self.written[key] = new, since_ms
+            else:
+                self.written[key] = new, now
                 self.began.pop(key, None)
             if old is None or old.is_ending or self.is_handling or not since_ms:
                 continue

@@ -49,12 +49,12 @@ POLLED = Property("OFF-2", "unseen", "a group polls every record", "clients")
 DELETED = Property("OFF-5", "offsets_go_with_their_topic", "a deleted partition has no committed offset", "convergence")
 CLOCK_ERROR_MS = 500
 """The error of a clock after a jump."""
-ABOUT_OFFSETS = frozenset({"committed_offset_regression", "offsets_are_linearizable"})
+OFFSET_PROPERTIES = frozenset({"committed_offset_regression", "offsets_are_linearizable"})
 """The properties of committed offsets. Those of a deleted partition may go at any time."""
 LATE_COMMIT = "a commit of KIP-848 has arrived after its member had joined again"
 RESET_AGAIN = "a former leader has told a consumer that the log ends earlier than it was told before"
 """After a reset, a position has no epoch. If a former leader lacks its offset, the next owner resets it again."""
-ABOUT_SKIPS = frozenset({"lost_write", "unseen", "missed_by_group"})
+SKIP_PROPERTIES = frozenset({"lost_write", "unseen", "missed_by_group"})
 """The properties that auto.offset.reset=latest breaks. `find_missed` knows which records it may skip."""
 
 
@@ -70,15 +70,15 @@ class GroupRules(GroupObserver):
         ]
         self.has_rivals = len(set(instances)) < len(instances)
         """Whether two consumers have the same instance id."""
-        self.skips = any(
+        self.resets_to_latest = any(
             consumer.auto_offset_reset == "latest"
             for consumer in run.system.consumers
             if consumer.group_id == self.group_id
         )
         self.without_position = set[tuple[int, int]]()
-        """The clients that have yet to begin reading a partition, each with that."""
+        """The pairs of a client and a partition that it has yet to begin reading."""
         self.polled = set[tuple[int, int]]()
-        """The clients that have known their position at a poll since they began to read."""
+        """The pairs of a client and a partition whose position it has known at a poll since it took the partition."""
         self.revoked: dict[tuple[int, int], int] = {}
         """The generation of the last ownership of a partition that the coordinator has ended, for each client."""
         self.late_commits = set[int]()
@@ -94,18 +94,18 @@ class GroupRules(GroupObserver):
         self.turns: dict[int, tuple[int, int, int]] = {}
         """For each partition, the generation and the client of its last owner, and how often it went to another one."""
         self.turns_of_commits: dict[RequestId, dict[int, tuple[int, int]]] = {}
-        """For each partition of a commit, whose turn it was when that was sent, and the generation of its owner."""
+        """For each partition of a commit, `turn_of` when the commit was sent, and the generation of its owner."""
         self.committed = set[int]()
         """The partitions for which a coordinator has accepted a commit."""
         self.used_ms = 0
         """When the last request was sent that shows a group with members."""
 
-    def report(self, broken: Property, problem: str, client: int | None, partition: int | None = None) -> None:
+    def report(self, rule: Property, problem: str, client: int | None, partition: int | None = None) -> None:
         """Note that a rule is broken."""
         if not self.void:
             place = NOWHERE if partition is None else self.run.ledger.places[partition]
             member = None if client is None else f"consumer {client}"
-            self.run.report(broken.violated(problem, replace(place, group=self.group_id, member=member)))
+            self.run.report(rule.violated(problem, replace(place, group=self.group_id, member=member)))
 
     def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """A consumer begins to read partitions."""
@@ -150,7 +150,7 @@ class GroupRules(GroupObserver):
                 self.report(HANDOVER, problem, consumer.client, partition)
 
     def poll(self, consumer: GroupMember, records: object) -> None:
-        """A position that waits for its first reset is none that could be committed."""
+        """A position that waits for its first reset must not be committed."""
         del records
         self.polled.update(
             (consumer.client, partition) for partition, position in consumer.positions.items() if position.is_known
@@ -183,7 +183,8 @@ class GroupRules(GroupObserver):
                 self.report(FORMER_OWNER, "the commit of a former owner was accepted", request_id.client, partition)
             elif self.history.settings.protocol is Protocol.CONSUMER:
                 key = request_id.client, partition
-                if self.revoked.get(key, -1) < since != self.history.since[key]:
+                was_revoked = self.revoked.get(key, -1) >= since
+                if not was_revoked and since != self.history.since[key]:
                     self.late_commits.add(partition)
 
     def complete_join(self, group: Generations, requests: MemberRequests) -> None:
@@ -200,8 +201,9 @@ class GroupRules(GroupObserver):
             SELF_FENCED.count()
         if isinstance(response, OffsetFetchResponse):
             self.begin_reading(consumer, response)
-        elif error is Error.NONE and is_use(consumer, request) and (client, number) not in self.history.former:
-            self.used_ms = max(self.used_ms, number // IDS_PER_MS)
+        elif error is Error.NONE and implies_members(consumer, request) and (client, number) not in self.history.former:
+            sent_ms = number // IDS_PER_MS
+            self.used_ms = max(self.used_ms, sent_ms)
         elif error is Error.FENCED_INSTANCE_ID and consumer.is_closed and not (self.has_rivals or consumer.is_closing):
             if not isinstance(request, ConsumerGroupHeartbeatRequest):
                 self.report(SELF_FENCED, "it was fenced by an earlier request of its own", client)
@@ -216,7 +218,8 @@ class GroupRules(GroupObserver):
             for partition in partitions
         )
         if has_owned_all and OWNER.fails_if(error is Error.STALE_MEMBER_EPOCH):
-            self.report(OWNER, "its commit was refused with STALE_MEMBER_EPOCH", consumer.client, *partitions[:1])
+            first = partitions[0] if partitions else None
+            self.report(OWNER, "its commit was refused with STALE_MEMBER_EPOCH", consumer.client, first)
 
     def begin_reading(self, consumer: GroupMember, response: OffsetFetchResponse) -> None:
         """A new position is what a response says. Without an offset, it is at 0 or waits for a reset."""
@@ -232,7 +235,7 @@ class GroupRules(GroupObserver):
                     self.report(RESUMES, problem, consumer.client, partition)
 
     def expire(self, before_ms: int, partitions: Collection[int]) -> None:
-        """Offsets may expire if nobody has used the group since then, as the clocks show."""
+        """Offsets may expire if nobody has used the group since `before_ms`, as the clocks show."""
         error_ms = CLOCK_ERROR_MS if has_gone_back(self.run.events) else 0
         if before_ms + error_ms > self.used_ms:
             self.history.reset_offsets(partitions)
@@ -265,12 +268,12 @@ class GroupRules(GroupObserver):
 
     def is_expected(self, anomaly: str, key: str) -> bool:
         """Whether a setting or a fault explains an anomaly in a partition. The run notes what stays unchecked then."""
-        if anomaly not in ABOUT_OFFSETS:
-            return self.skips and anomaly in ABOUT_SKIPS
+        if anomaly not in OFFSET_PROPERTIES:
+            return self.resets_to_latest and anomaly in SKIP_PROPERTIES
         ledger = self.run.ledger
         partition = next(number for number, name in ledger.keys.items() if name == key)
         ends = [offset for _, offset in ledger.resets[partition]]
-        is_reset = self.skips and anomaly == "committed_offset_regression" and ends != sorted(ends)
+        is_reset = self.resets_to_latest and anomaly == "committed_offset_regression" and ends != sorted(ends)
         reason = RESET_AGAIN if is_reset else ""
         if partition in self.late_commits:
             reason = LATE_COMMIT
@@ -279,7 +282,7 @@ class GroupRules(GroupObserver):
         return bool(reason) or partition in ledger.deleted
 
 
-def is_use(consumer: GroupMember, request: Request) -> bool:
+def implies_members(consumer: GroupMember, request: Request) -> bool:
     """Whether a group has members in its log if it accepts a request. A classic one has none before the first sync."""
     return isinstance(request, SyncGroupRequest | ConsumerGroupHeartbeatRequest) or (
         isinstance(request, HeartbeatRequest) and consumer.owned != 0
@@ -301,9 +304,9 @@ class Groups(Check):
     def observe_group(self, group_id: str) -> GroupObserver:
         """The history of a group, and then its rules."""
         rules = self.groups.get(group_id)
-        return (
-            GroupObserver() if rules is None else combine(GroupObserver, (rules.history, rules, Revocations(self.run)))
-        )
+        if rules is None:
+            return GroupObserver()
+        return combine(GroupObserver, (rules.history, rules, Revocations(self.run)))
 
     def delete_partition(self, partition: Partition) -> None:
         """Groups may lose their log."""
@@ -343,6 +346,6 @@ class Groups(Check):
                 yield from find_anomalies(recorder.build(), settings, name, rules.is_expected, self.run.gaps)
                 done = {event.function for _, _, event in recorder.entries if event.type == "ok"}
                 # The history checkers notice unseen records only if there is a poll.
-                if is_whole and "send" in done and not rules.skips and POLLED.fails_if("poll" not in done):
+                if is_whole and "send" in done and not rules.resets_to_latest and POLLED.fails_if("poll" not in done):
                     yield POLLED.violated("no member has polled anything", Place(group=name))
             yield from find_missed(self.run, history.processed, history.settings, is_drained=is_drained)

@@ -33,7 +33,7 @@ class Membership(Check):
     def __init__(self, run: Run) -> None:
         super().__init__(run)
         self.leave: tuple[RequestId, Coordinator, protocol.LeaveGroupRequest] | None = None
-        """The request of a member that is being handled, unless it was refused."""
+        """The LeaveGroup that is being handled, unless it was refused."""
         self.first_joins: dict[tuple[int, RequestId], str] = {}
         """The group of each request that has found no members, until its response."""
 
@@ -53,8 +53,10 @@ class Membership(Check):
                 self.first_joins[broker, request_id] = request.group_id
 
     def send_response(self, broker: int, request_id: RequestId, response: Response) -> None:
-        if self.leave is not None and self.leave[0] == request_id and response.error:
-            self.leave = None
+        if self.leave is not None:
+            leave_id, _, _ = self.leave
+            if leave_id == request_id and response.error:
+                self.leave = None
         group_id = self.first_joins.pop((broker, request_id), None)
         if group_id is not None and JOINS.fails_if(response.error is Error.INCONSISTENT_GROUP_PROTOCOL):
             self.run.report(JOINS.violated(f"its first member gets {response.error.name}", Place(group=group_id)))
@@ -65,8 +67,8 @@ class Membership(Check):
         _, coordinator, request = self.leave
         self.leave = None
         group = group_of(coordinator, request.group_id)
-        if isinstance(group, Generations) and LEAVES.fails_if(
-            request.member_id in group.members or waits_for_nobody(group)
-        ):
+        if not isinstance(group, Generations):
+            return
+        if LEAVES.fails_if(request.member_id in group.members or waits_for_nobody(group)):
             problem = f"member {request.member_id} has left, and it is {group.state.name} with {sorted(group.members)}"
             self.run.report(LEAVES.violated(problem, Place(group=request.group_id)))

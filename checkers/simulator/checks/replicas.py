@@ -40,7 +40,7 @@ class Replicas(Check):
             self.check_members(partition)
 
     def hear_broker(self, _controller: int, _epoch: int, broker: int | None, _now: int) -> None:
-        if broker is None:
+        if broker is None:  # the controller checks the sessions
             for number in self.run.cluster.metadata.partitions:
                 self.check_all(self.run.cluster.partitions[number])
 

@@ -57,7 +57,7 @@ class Rules(Check):
             return
         if replica.log.intact_offset or replica.log.failure or replica.producers.switches.state_kept_on_truncation:
             return
-        last = dict[int, tuple[int, list[int]]]()
+        last = dict[int, tuple[int, list[int]]]()  # by producer id: its last epoch, and the offsets of its batches
         for header in (batch.header for batch in replica.log.batches if batch.header.producer_id >= 0):
             epoch, offsets = last.get(header.producer_id, (header.producer_epoch, []))
             if epoch != header.producer_epoch:
@@ -81,8 +81,7 @@ class Rules(Check):
     def truncate_position(self, position: Position) -> None:
         """The epoch of the position must have begun before it."""
         start = self.epoch_starts.get((position.partition, position.offset_epoch), -1)
-        if not self.run.ledger.topics[position.partition].removes_records and POSITION.fails_if(
-            start >= position.offset
-        ):
+        topic = self.run.ledger.topics[position.partition]
+        if not topic.removes_records and POSITION.fails_if(start >= position.offset):
             problem = f"the position {position.offset} has epoch {position.offset_epoch}, which begins at {start}"
             self.run.report(POSITION.violated(problem, self.run.ledger.places[position.partition]))

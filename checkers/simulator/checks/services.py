@@ -32,7 +32,8 @@ class Services(Check):
         """Note a violation at the node and the partition that are being checked."""
         run = self.run
         node, partition = self.where
-        partition = self.rules.records.partition if partition is None else partition
+        if partition is None:
+            partition = self.rules.records.partition
         place = NOWHERE if partition is None else run.ledger.places[partition]
         place = replace(place, member=None if node is None else run.name_of(node))
         run.report(rule.violated(problem, place))

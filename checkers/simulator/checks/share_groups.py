@@ -47,8 +47,10 @@ class ShareGroups(Check):
         """Each leader must know that each group is done with all records."""
         cluster = self.run.cluster
         ledger = self.run.ledger
-        topics = self.run.system.cluster.share.topics if self.run.system.cluster.share and not stalled else ()
-        partitions = (partition for name in topics for partition in cluster.metadata.topics.get(name, ()))
+        settings = self.run.system.cluster.share
+        if not settings or stalled:
+            return None
+        partitions = (partition for name in settings.topics for partition in cluster.metadata.topics.get(name, ()))
         for partition in partitions:
             if ledger.is_lost(partition):
                 continue
@@ -64,9 +66,9 @@ class ShareGroups(Check):
         return find_violations(self.run.deployment.shared, self.run.ledger, is_drained=is_drained)
 
 
-def violation_at(ledger: Ledger, broken: Property, key: Key, offset: int, problem: str) -> Violation:
+def violation_at(ledger: Ledger, rule: Property, key: Key, offset: int, problem: str) -> Violation:
     group_id, partition = key
-    return broken.violated(f"offset {offset} {problem}", replace(ledger.places[partition], group=group_id))
+    return rule.violated(f"offset {offset} {problem}", replace(ledger.places[partition], group=group_id))
 
 
 def find_violations(reported: Sequence[Shared], ledger: Ledger, *, is_drained: bool) -> Iterator[Violation]:
@@ -76,8 +78,9 @@ def find_violations(reported: Sequence[Shared], ledger: Ledger, *, is_drained: b
         (partition, record.offset): record.value for partition in ledger.topics for record in ledger.records(partition)
     }
     accepted = set[tuple[Key, int]]()
+    # For each record and each of its confirmations: the index in `reported`, and the leader epoch.
     confirmed = dict[tuple[Key, int], list[tuple[int, int]]]()
-    for place, (what, request, response, records, since) in enumerate(reported):
+    for index, (what, request, response, records, since) in enumerate(reported):
         key = (request.group_id, request.partition)
         epoch = response.current_leader.epoch
         if ledger.is_lost(request.partition):
@@ -86,20 +89,20 @@ def find_violations(reported: Sequence[Shared], ledger: Ledger, *, is_drained: b
             if what == "accepted":
                 accepted.add((key, record.offset))
             elif what == "confirmed":
-                confirmed.setdefault((key, record.offset), []).append((place, epoch))
+                confirmed.setdefault((key, record.offset), []).append((index, epoch))
             elif request.partition in ledger.topics and COMMITTED.fails_if(
                 values.get((request.partition, record.offset)) != record.value
             ):
                 yield violated(COMMITTED, key, record.offset, "was delivered with a record that is not committed there")
-            elif FINAL.fails_if(
-                any(
-                    confirmed_at < since and confirming_epoch <= epoch
-                    for confirmed_at, confirming_epoch in confirmed.get((key, record.offset), ())
-                )
-            ):
+            elif FINAL.fails_if(was_confirmed(confirmed.get((key, record.offset), ()), since, epoch)):
                 yield violated(FINAL, key, record.offset, "was delivered again after its acknowledgement was confirmed")
     if is_drained:
         yield from find_skipped(reported, ledger, accepted)
+
+
+def was_confirmed(confirmations: Sequence[tuple[int, int]], before_index: int, epoch: int) -> bool:
+    """Whether the leader of this epoch, or an earlier one, has confirmed a record before an index of the reports."""
+    return any(index < before_index and confirming_epoch <= epoch for index, confirming_epoch in confirmations)
 
 
 def find_skipped(reported: Sequence[Shared], ledger: Ledger, accepted: set[tuple[Key, int]]) -> Iterator[Violation]:

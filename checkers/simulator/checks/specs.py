@@ -95,11 +95,12 @@ class WatchedQuorum(QuorumStates):
                 self.run.report(CHECK_QUORUM.violated(problem, Place(member=f"controller {leader}")))
 
     def write(self, action: str, arguments: tuple[int, ...], *parts: tuple[int, ...]) -> None:
-        """Append a step, after which a leader may be none any more."""
+        """Append a step, after which a leader may have lost its role."""
         super().write(action, arguments, *parts)
         quorum = self.quorum
-        if action in ("leader_add_voter", "leader_remove_voter"):  # its time begins anew
-            self.contacts.pop(quorum.nodes[CONTROLLER + arguments[0]].epoch, None)
+        if action in ("leader_add_voter", "leader_remove_voter"):  # the leader's time begins anew
+            leader = quorum.nodes[CONTROLLER + arguments[0]]
+            self.contacts.pop(leader.epoch, None)
         for follower in [number for number, fetch in self.waiting.items() if not quorum.nodes[fetch.receiver].leads]:
             fetch = self.waiting.pop(follower)
             refusal = RefuseFetch(follower)
@@ -153,7 +154,7 @@ class GroupSpecs(Check):
         self.shown: GroupFollower | None = None
         """The group without a journal whose request is being handled."""
         self.partitions: list[str] = []
-        run.ledger.on_commit.append(self.commit_first)
+        run.ledger.on_commit.append(self.note_commit)
 
     @classmethod
     def applies_to(cls, run: Run) -> bool:
@@ -162,7 +163,7 @@ class GroupSpecs(Check):
     def begin(self) -> None:
         for name, group in self.groups.items():
             group.begin(self.run.deployment)
-            self.spec_checkers.append(SpecChecker("group", group.journal, 1, Place(group=name)))
+            self.spec_checkers.append(SpecChecker("group", group.journal, readings_once_in=1, place=Place(group=name)))
             self.spec_checkers[-1].ids = {"partition": self.partitions}
 
     def observe_group(self, group_id: str) -> GroupObserver:
@@ -170,7 +171,7 @@ class GroupSpecs(Check):
         return self.groups[group_id].observers if group_id in self.groups else GroupObserver()
 
     def create_partition(self, partition: Partition) -> None:
-        """A journal has room for some partitions."""
+        """End the journals that have no room for the new partition."""
         self.partitions.append(str(self.run.ledger.places[partition.id]))
         if partition.id < PARTITIONS:
             return
@@ -190,7 +191,7 @@ class GroupSpecs(Check):
         """Groups may lose the end of their log."""
         self.delete_partition(partition)
 
-    def commit_first(self, partition: Partition, batch: EncodedBatch) -> None:
+    def note_commit(self, partition: Partition, batch: EncodedBatch) -> None:
         """Report to each group's journal how far its log is committed."""
         if partition.state.topic.name != OFFSETS_TOPIC:
             return
@@ -228,7 +229,8 @@ class ShareSpecs(Check):
         self.journals: dict[bytes | None, ShareStates] = {}
         """Keyed by the keys of their records in `__share_group_state`."""
         self.stopped = ""
-        run.ledger.on_commit.append(self.commit_first)
+        """Why the journals have ended, if they have."""
+        run.ledger.on_commit.append(self.note_commit)
 
     @classmethod
     def applies_to(cls, run: Run) -> bool:
@@ -237,9 +239,8 @@ class ShareSpecs(Check):
     def observe_share(self, group_id: str, partition: int) -> ShareObserver:
         """Begin the journal of a share group in a partition."""
         run = self.run
-        states = self.journals[f"{group_id}:{partition}".encode()] = ShareStates(
-            run.cluster.partitions[partition], run.events
-        )
+        states = ShareStates(run.cluster.partitions[partition], run.events)
+        self.journals[f"{group_id}:{partition}".encode()] = states
         states.stopped = self.stopped
         self.spec_checkers.append(
             SpecChecker("share group", states, place=replace(run.ledger.places[partition], group=group_id))
@@ -247,7 +248,7 @@ class ShareSpecs(Check):
         self.spec_checkers[-1].ids = {"replica": states.brokers}
         return states
 
-    def commit_first(self, partition: Partition, batch: EncodedBatch) -> None:
+    def note_commit(self, partition: Partition, batch: EncodedBatch) -> None:
         """Report the committed states to their journals."""
         if partition.state.topic.name == SHARE_STATE_TOPIC:
             for record in records(batch.data):
@@ -287,5 +288,6 @@ class ClientSpecs(Check):
                     SpecChecker("producer", ProducerStates(client.producer.records, run.events), place=place)
                 )
             if isinstance(client, Consumer):
-                client.fetcher.observer = states = ConsumerStates(run.events)
+                states = ConsumerStates(run.events)
+                client.fetcher.observer = states
                 self.spec_checkers.append(SpecChecker("consumer", states, place=place))

@@ -75,8 +75,9 @@ class TransactionRules(TransactionObserver):
         self.bases: dict[tuple[int, int, int], TransactionMetadata] = {}
         """What each record of a coordinator was made from, by partition, offset and leader epoch."""
         self.epochs: dict[tuple[int, int], int] = {}
+        """The last producer epoch, by partition and producer id."""
         self.open: dict[tuple[int, int], Stretch] = {}
-        """Both by partition and producer id."""
+        """The stretches without a marker, by partition and producer id."""
         self.stretches = defaultdict[int, list[Stretch]](list)
         self.outcomes: dict[int, bool] = {}
         """Whether each attempt is committed, according to its first marker."""
@@ -95,9 +96,9 @@ class TransactionRules(TransactionObserver):
         """Whether a partition of inputs has all that was committed."""
         return partition in self.run.ledger.exact and partition not in self.run.ledger.deleted
 
-    def report(self, broken: Property, problem: str, partition: int | None = None) -> None:
+    def report(self, rule: Property, problem: str, partition: int | None = None) -> None:
         """Note that a rule is broken."""
-        self.run.report(broken.violated(problem, NOWHERE if partition is None else self.run.ledger.places[partition]))
+        self.run.report(rule.violated(problem, NOWHERE if partition is None else self.run.ledger.places[partition]))
 
     # -- coordinators
 
@@ -180,7 +181,7 @@ class TransactionRules(TransactionObserver):
             starts = (
                 stretch.first_offset
                 for stretch in self.stretches[partition.id]
-                if (stretch.marker_offset or end) >= end
+                if stretch.marker_offset is None or stretch.marker_offset >= end
             )
             expected = min((end, *starts))
             if STABLE.fails_if(leader.last_stable_offset != expected):
@@ -193,11 +194,10 @@ class TransactionRules(TransactionObserver):
         """The outcome that a processor has requested, and the one that it has got, must agree with the markers."""
         commits = self.outcomes.get(attempt.number)
         transaction = attempt.transaction
+        wrong_outcome = SendOutcome.FAILED if commits else SendOutcome.ACKNOWLEDGED
         if commits and REQUESTED.fails_if(not transaction.commits):
             self.report(REQUESTED, f"transaction {attempt.number} is committed, and its producer has aborted it")
-        elif commits is not None and REPORTED.fails_if(
-            transaction.outcome is (SendOutcome.FAILED if commits else SendOutcome.ACKNOWLEDGED)
-        ):
+        elif commits is not None and REPORTED.fails_if(transaction.outcome is wrong_outcome):
             reported, real = ("failed", "committed") if commits else ("is committed", "aborted")
             self.report(REPORTED, f"its producer hears that transaction {attempt.number} {reported}, and it is {real}")
         if commits or transaction.outcome is SendOutcome.ACKNOWLEDGED:
@@ -244,12 +244,10 @@ class TransactionRules(TransactionObserver):
         group = self.settings.group
         still_open = [partition for partition, _ in self.open if not ledger.is_lost(partition)]
         if ENDS.fails_if(still_open or any(metadata.partitions for metadata in self.metadata.values())):
-            return ENDS.violated(
-                "a transaction stays open", *(ledger.places[partition] for partition in still_open[:1])
-            )
+            return ENDS.violated("a transaction stays open", ledger.places[still_open[0]] if still_open else NOWHERE)
         if OUTPUT_TOPIC not in cluster.metadata.topics:
             return None
-        are_known = not any(
+        are_outputs_known = not any(
             ledger.is_lost(partition) for partition, place in ledger.places.items() if partition not in ledger.topics
         )
         coordinator = cluster.active_coordinator(group.group_id)
@@ -260,7 +258,7 @@ class TransactionRules(TransactionObserver):
                 continue
             due = [record.offset for record in ledger.due(source)]
             unprocessed = [offset for offset in due if (source, offset) not in self.processed]
-            if are_known and PROCESSED.fails_if(unprocessed):
+            if are_outputs_known and PROCESSED.fails_if(unprocessed):
                 return PROCESSED.violated(
                     f"the input at offset {unprocessed[0]} has no committed output", ledger.places[source]
                 )

@@ -27,17 +27,17 @@ PROMPT: Final = Property("QUE-2", "nothing_due_waits", "a broker commits and res
 PATIENT: Final = Property("QUE-2", "requests_get_their_time", "a broker gives a request up only when its time is over")
 REGULAR: Final = Property("REP-8", "regular_work_goes_on", "a node has a timer for its regular work", "convergence")
 
-
+LONG_AGO: Final = -NEVER
 MAY_WAIT: Final = protocol.FetchRequest, protocol.ProduceRequest, protocol.DeleteRecordsRequest
 
 
 class LastFetch(NamedTuple):
     """What a leader has heard of a follower."""
 
-    now: int = -NEVER
+    now: int = LONG_AGO
     offset: int = 0
     leader_end: int = NEVER
-    caught_up_ms: int = -NEVER
+    caught_up_ms: int = LONG_AGO
     """The last time at which the leader had nothing that the follower lacks now."""
 
 
@@ -47,7 +47,7 @@ class Waits(Check):
     def __init__(self, run: Run) -> None:
         super().__init__(run)
         self.fetches: dict[tuple[int, int], tuple[int, LastFetch]] = {}
-        """For each partition and follower, the leader epoch of its last fetch, and that."""
+        """For each partition and follower, the leader epoch of its last fetch, and the fetch."""
         self.calls: dict[tuple[int, RequestId], tuple[Request, int]] = {}
         """The requests without a response, and when they have arrived."""
 
@@ -87,8 +87,12 @@ class Waits(Check):
         """A follower is caught up when it has all, and was so at its last fetch if it has all that there was then."""
         last = self.last_fetch(leader, request.follower) or LastFetch()
         end = leader.log.end_offset
-        earlier_ms = max(last.caught_up_ms, last.now if request.offset >= last.leader_end else -NEVER)
-        fetch = LastFetch(now, request.offset, end, now if request.offset >= end else earlier_ms)
+        caught_up_ms = last.caught_up_ms
+        if request.offset >= end:
+            caught_up_ms = now
+        elif request.offset >= last.leader_end:
+            caught_up_ms = max(caught_up_ms, last.now)
+        fetch = LastFetch(now, request.offset, end, caught_up_ms)
         self.fetches[leader.partition, request.follower] = leader.state.leader_epoch, fetch
 
     def check_isr(self, leader: Replica, now: int) -> None:
@@ -108,6 +112,7 @@ class Waits(Check):
 
     def receive_request(self, broker: int, request_id: RequestId, request: Request, now: int) -> None:
         """Note a request that may wait."""
+        # A write with acks=0 gets no response. The other requests have no `acks`.
         if type(request) in MAY_WAIT and getattr(request, "acks", 1):  # type: ignore[arg-type]
             self.calls[broker, request_id] = request, now
 
@@ -122,7 +127,7 @@ class Waits(Check):
         elif isinstance(request, protocol.FetchRequest) and isinstance(response, protocol.FetchResponse):
             replicas = self.run.cluster.brokers[broker].replicas
             parts = zip(request.partitions, response.partitions, strict=True)
-            is_idle = all(is_at_the_end(replicas, request, *part) for part in parts)
+            is_idle = all(is_at_the_end(replicas, request, part, result) for part, result in parts)
             limit_ms = request.max_wait_ms
         else:
             return

@@ -23,7 +23,7 @@ from logproof.model.protocol import (
     WriteTxnMarkerRequest,
 )
 
-OF_TRANSACTIONS = (
+TRANSACTION_REQUESTS = (
     TransactionalProduceRequest, TxnOffsetCommitRequest, EndTxnRequest, WriteTxnMarkerRequest, InitTransactionsRequest,
 )  # fmt: skip
 """The requests of transactions that are worth delivering long after they were lost."""
@@ -44,7 +44,7 @@ class CloseConsumer(Action):
 
 @dataclass(frozen=True)
 class Stall(Action):
-    """Let an application hang while its heartbeats go on. With `phase`, only a processor in that of its transaction."""
+    """Let an application hang while its heartbeats go on. With `phase`, only a processor in this phase."""
 
     target: Target
     duration_ms: Amount
@@ -105,7 +105,7 @@ class DeliverLate(Action):
                 if exchange.done is not None:
                     continue
                 request = exchange.request
-                if isinstance(request, OF_TRANSACTIONS):
+                if isinstance(request, TRANSACTION_REQUESTS):
                     if self.at_any_time or harms_a_transaction(run, client, request):
                         yield events.HandleRequest(client.number, number, exchange.broker)
                 elif isinstance(client, Consumer) and is_of_a_former_generation(client, request):
@@ -115,8 +115,8 @@ class DeliverLate(Action):
 def is_of_a_former_generation(consumer: Consumer, request: Request) -> bool:
     """Whether a member that owns partitions has committed or joined in an earlier generation."""
     member = consumer.member
-    is_fenced = isinstance(request, OffsetCommitRequest | JoinGroupRequest)
-    return is_fenced and member is not None and bool(member.owned) and request.generation < member.generation  # type: ignore[attr-defined]
+    has_generation = isinstance(request, OffsetCommitRequest | JoinGroupRequest)
+    return has_generation and member is not None and bool(member.owned) and request.generation < member.generation  # type: ignore[attr-defined]
 
 
 def harms_a_transaction(run: Run, sender: NetworkClient, request: Request) -> bool:

@@ -44,13 +44,14 @@ class Network(Action):
 
     def apply(self, run: Run) -> bool:
         slow, lost, repeated = map(count_fates, (self.slow, self.lost, self.repeated))
-        odd = [
+        # Each message draws a fate: its latency, LOST or REPEATED. The latencies are spread evenly.
+        unusual = [
             *(LATENCY_MS_MAX * (number + 1) // slow for number in range(slow)),
             *[LOST] * lost,
             *[REPEATED] * repeated,
         ]
-        usual = (1 + number * self.latency_ms // max(FATES - len(odd), 1) for number in range(FATES))
-        run.scheduler.fates = (*odd, *usual)[:FATES]
+        usual = (1 + number * self.latency_ms // max(FATES - len(unusual), 1) for number in range(FATES))
+        run.scheduler.fates = (*unusual, *usual)[:FATES]
         run.scheduler.timeout_ms = self.timeout_ms
         return True
 

@@ -51,7 +51,7 @@ class Stop(Action):
         return take_down(run, self.target, self.duration_ms, "stopped", partial(restart_after, run, None))
 
 
-def take_down(run: Run, target: Target, duration_ms: Amount | None, did: str, restart: Callable[[int], Event]) -> bool:
+def take_down(run: Run, target: Target, duration_ms: Amount | None, verb: str, restart: Callable[[int], Event]) -> bool:
     """Crash the nodes of a target that run. Raises ValueError for one that can't come back."""
     nodes = list(dict.fromkeys(filter(run.scheduler.is_running, nodes_of(run, target))))
     for node in nodes:
@@ -62,7 +62,8 @@ def take_down(run: Run, target: Target, duration_ms: Amount | None, did: str, re
             )
         run.scheduler.crash(node)
         comes_back = partial(run.scheduler.restart, node, restart(node))
-        run.begin_fault(f"{did} {name_nodes(run, target, [node])}" if node < CLIENT else None, duration_ms, comes_back)
+        text = f"{verb} {name_nodes(run, target, [node])}" if node < CLIENT else None
+        run.begin_fault(text, duration_ms, comes_back)
     return bool(nodes)
 
 

@@ -60,9 +60,10 @@ class Reassign(Action):
 
     def apply(self, run: Run) -> bool:
         partition = self.target.partition(run)
-        return partition is not None and run.scheduler.perform(
-            events.Readd(partition.id, run.choices.pick(partition.state.replicas, "broker"))
-        )
+        if partition is None:
+            return False
+        broker = run.choices.pick(partition.state.replicas, "broker")
+        return run.scheduler.perform(events.Readd(partition.id, broker))
 
 
 @dataclass(frozen=True)
@@ -103,9 +104,11 @@ class CleanLog(Action):
         logs = cluster.metadata.topics.get(self.topic, ())
         replicas = [(broker, log) for log in logs for broker in cluster.partitions[log].replicas]
         if self.while_loading and logs:
-            contexts = ((broker.number, *item) for broker in cluster.brokers for item in broker.groups.contexts.items())
             replicas = [
-                (broker, logs[index]) for broker, index, context in contexts if not context.coordinator.is_loaded
+                (broker.number, logs[index])
+                for broker in cluster.brokers
+                for index, context in broker.groups.contexts.items()
+                if not context.coordinator.is_loaded
             ]
         return bool(replicas) and run.scheduler.perform(events.CleanLog(*run.choices.pick(replicas, "replica")))
 

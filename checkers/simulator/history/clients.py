@@ -22,7 +22,7 @@ from logproof.model.deployment import Deployment
 
 Seen = Sent | Delivered | Polled
 NEXT_READER = 1 << 30
-"""A consumer reads each partition as another process, since its requests overlap."""
+"""The distance between the processes of a consumer. It has one for each partition, since its requests overlap."""
 NEXT_PROCESS = 1000
 """The distance between the numbers of an application's processes."""
 
@@ -91,7 +91,8 @@ def client_entries(
                 continue
             process += NEXT_READER * item.partition
             records: list[Json] = [[record.offset, int(record.value or b"")] for record in item.records]
-            yield item.since - 0.5, item.since_ms, Event("invoke", process, "poll", [["poll"]])
+            request_place = item.since - 0.5  # before the first item that was seen after the request
+            yield request_place, item.since_ms, Event("invoke", process, "poll", [["poll"]])
             yield place, item.now, Event("ok", process, "poll", [["poll", {keys[item.partition]: records}]])
         elif isinstance(item, Sent):
             partitions = {ticket: homes.get(ticket, default_home) for ticket in item.tickets}

@@ -38,6 +38,7 @@ from logproof.model.protocol import (
 )
 
 PRODUCER = 0
+"""The process that sends all records. Assignments and revocations are those of the process `-client`."""
 COORDINATOR = -1
 """The client of the processes that remove offsets."""
 
@@ -199,9 +200,11 @@ class GroupHistory(GroupObserver):
             if isinstance(response, OffsetFetchResponse) and end == "ok":
                 commits = (commit for commit in response.offsets if commit.partition in self.exact)
                 value = {
-                    self.keys[commit.partition]: self.absent.get(commit.partition)
-                    if commit.offset == NO_OFFSET
-                    else commit.offset
+                    self.keys[commit.partition]: self.recorded_offset(commit.partition, commit.offset)
                     for commit in commits
                 }
             self.add(Event(end, invocation.process, invocation.function, value, None, invocation.fields))
+
+    def recorded_offset(self, partition: int, offset: int) -> int | None:
+        """A fetched offset as the history has it."""
+        return self.absent.get(partition) if offset == NO_OFFSET else offset

@@ -18,8 +18,8 @@ from logproof.model.client.processor import Attempt, Supervisor
 from logproof.model.client.producer_batch import SendOutcome
 from logproof.model.deployment import Deployment
 
-TYPES: Mapping[SendOutcome | None, Completion] = {SendOutcome.ACKNOWLEDGED: "ok", SendOutcome.FAILED: "fail"}
-COMMITTED: Mapping[str, Json] = {"isolation": "read_committed"}
+COMPLETIONS: Mapping[SendOutcome | None, Completion] = {SendOutcome.ACKNOWLEDGED: "ok", SendOutcome.FAILED: "fail"}
+READ_COMMITTED: Mapping[str, Json] = {"isolation": "read_committed"}
 
 
 def event_of(attempt: Attempt, process: int, keys: Mapping[int, str], *, is_end: bool) -> Event:
@@ -36,11 +36,11 @@ def event_of(attempt: Attempt, process: int, keys: Mapping[int, str], *, is_end:
         *(["send", keys[partition], output.decode()] for partition, output in transaction.records),
         ["commit", {keys[partition]: offset for partition, offset, _ in offsets.offsets}],
     ]
-    fields = {"group": offsets.group_id, "transactional_id": attempt.transactional_id, **COMMITTED}
+    fields = {"group": offsets.group_id, "transactional_id": attempt.transactional_id, **READ_COMMITTED}
     fields |= dict(zip(("producer_id", "producer_epoch"), transaction.producer, strict=True))
     if not is_end:
         return Event("invoke", process, "txn", value, None, fields)
-    type_ = TYPES.get(transaction.outcome, "info")
+    type_ = COMPLETIONS.get(transaction.outcome, "info")
     if type_ == "ok":
         error = None
     elif transaction.is_fenced:
@@ -50,7 +50,7 @@ def event_of(attempt: Attempt, process: int, keys: Mapping[int, str], *, is_end:
     return Event(type_, process, "txn", value, error, fields)
 
 
-def place_reports(supervisor: Supervisor, keys: Mapping[int, str], inputs: list[Json]) -> Iterator[Entry]:
+def report_entries(supervisor: Supervisor, keys: Mapping[int, str], inputs: list[Json]) -> Iterator[Entry]:
     """The events of the processors and of the reader."""
     processes = dict[int, int]()
     subscribed = set[int]()
@@ -59,8 +59,10 @@ def place_reports(supervisor: Supervisor, keys: Mapping[int, str], inputs: list[
         events = list[Event]()
         if isinstance(item, Polled):
             records: Json = [[record.offset, (record.value or b"").decode()] for record in item.records]
-            events.append(Event("invoke", process, "poll", [["poll"]], fields=COMMITTED))
-            events.append(Event("ok", process, "poll", [["poll", {keys[item.partition]: records}]], fields=COMMITTED))
+            events.append(Event("invoke", process, "poll", [["poll"]], fields=READ_COMMITTED))
+            events.append(
+                Event("ok", process, "poll", [["poll", {keys[item.partition]: records}]], fields=READ_COMMITTED)
+            )
         elif item is not None:
             if process not in subscribed:
                 subscribed.add(process)
@@ -68,8 +70,9 @@ def place_reports(supervisor: Supervisor, keys: Mapping[int, str], inputs: list[
             events.append(event_of(item, process, keys, is_end=what == "end"))
         elif what != "fenced":
             events.append(Event("info", process, what))
-        if not events or events[-1].type == "info":
+        if not events or events[-1].type == "info":  # fenced, crashed, or the outcome is unknown
             processes[client] += NEXT_PROCESS
+        # The report came before the item that clients have seen at `place`.
         yield from ((place - 0.25, now, event) for event in events)
 
 
@@ -84,4 +87,4 @@ def transaction_entries(system: Deployment, ledger: Ledger, keys: Mapping[int, s
     inputs = (records for attempt in supervisor.attempts for records in attempt.inputs)
     yield from client_entries([*system.seen, *read_all(system, ledger, last)], keys, others=inputs)
     names = {number: str(place) for number, place in ledger.places.items()}
-    yield from place_reports(supervisor, names, list(keys.values()))
+    yield from report_entries(supervisor, names, list(keys.values()))

@@ -28,7 +28,7 @@ from logproof.model.protocol import ACKS_ALL
 
 DEFAULTS: Final = RunOptions()
 SCENARIO_SEEDS: Final = 1 << 65
-"""The choices of a scenario are apart from those of its run."""
+"""Is added to a seed, so that the choices of a scenario differ from those of its run."""
 TRANSACTION_FACTOR: Final = 3
 """A transaction takes some hundred events, so runs that are about them have so many times as many as others."""
 
@@ -48,6 +48,7 @@ def draw_scenario(seed: int, options: RunOptions = DEFAULTS, checks: Checks = AL
         )
     system = draw_system(choices, options)
     brokers = tuple(range(system.cluster.brokers))
+    # Groups read their topics from the last broker, which has no faults.
     exposed, protected = (brokers[:-1], brokers[-1:]) if options.profile == "groups" else (brokers, ())
     workload = draw_workload(choices, system, options.profile)
     faults = (
@@ -72,7 +73,7 @@ def draw_recording(seed: int, bugs: Bugs = NO_BUGS, acks: int = ACKS_ALL) -> Sce
         system, consumers=tuple(replace(consumer, auto_offset_reset="earliest") for consumer in system.consumers)
     )
     faults = draw_faults(choices, system, tuple(range(cluster.brokers)))
-    return Scenario(system, draw_workload(choices, system, "cluster"), faults, (), is_drawn=True)
+    return Scenario(system, draw_workload(choices, system, "cluster"), faults, checks=(), is_drawn=True)
 
 
 def simulate(seed: int, options: RunOptions = DEFAULTS, checks: Checks = ALL_CHECKS) -> Simulation:

@@ -37,9 +37,11 @@ QUORUM_SIZES: Final = (1, 1), (3, 3), (4, 2), (4, 3), (4, 4), (5, 5)
 """How many nodes a quorum without brokers may have, and how many of them are voters from the start."""
 ODDS: Final = {"groups": 2, "transactions": 4, "share_groups": 4}
 """For each feature, n such that one in n large systems of the profile `cluster` has it."""
-MANY: Final = 60
+AMPLE_GROUP_SIZE: Final = 60
 """More members than any group here has."""
 SEQUENCES: Final = 1 << 31
+"""How many sequence numbers there are."""
+RETRIES_MAX: Final = (1 << 31) - 1
 RESETS: Final[tuple[Literal["earliest", "latest"], ...]] = "earliest", "earliest", "earliest", "latest"
 ISOLATION_LEVELS: Final = "read_uncommitted", "read_committed"
 FETCH_MARGIN_MS: Final = 10
@@ -84,9 +86,10 @@ def draw_compacted(choices: Choices, topic: Topic) -> Topic:
 def draw_cluster(choices: Choices, bugs: Bugs, brokers: int, *, has_clients: bool = True) -> Settings:
     """A cluster with one partition. One with clients has more patience, and less often a quorum of controllers."""
     patience = 2 if has_clients else 1
-    quorum = draw_quorum(choices, bugs, 4 if has_clients else 1)
+    quorum = draw_quorum(choices, bugs, patience=4 if has_clients else 1)
     quorum = replace(quorum, nodes=3, voters=3, fetch_wait_max_ms=max(quorum.fetch_timeout_ms // 3, 25))
-    has_quorum = choices.happens("the rarer kind of controllers", once_in=4) == has_clients
+    is_rarer_kind = choices.happens("the rarer kind of controllers", once_in=4)
+    has_quorum = is_rarer_kind if has_clients else not is_rarer_kind
     session_timeout_ms = patience * choices.between(50, 300, "session timeout in ms")
     return Settings(
         brokers,
@@ -145,7 +148,7 @@ def draw_producer(choices: Choices, bugs: Bugs, acks: int | None = None) -> Prod
         max_in_flight_requests=choices.pick((5, 5, 5, 5, 5, 5, 2, 1), "requests in flight"),
         request_timeout_ms=timeout_ms,
         delivery_timeout_ms=timeout_ms * choices.between(1, 8, "request timeouts until delivery") + linger_ms,
-        retries=choices.pick((SEQUENCES - 1,) * 6 + (0, 2), "retries"),
+        retries=choices.pick((RETRIES_MAX,) * 6 + (0, 2), "retries"),
         retry_backoff_ms=choices.between(1, 20, "backoff in ms"),
         retry_backoff_max_ms=choices.pick((100, 100, 20), "longest backoff in ms"),
         metadata_max_age_ms=choices.between(50, 1000, "age of metadata in ms"),
@@ -194,7 +197,7 @@ def draw_group(choices: Choices, group_id: str, topics: tuple[str, ...], bugs: B
         choices.pick(assignors_of(protocol), "assignor"),
         group_id,
         topics,
-        group_max_size=MANY,
+        group_max_size=AMPLE_GROUP_SIZE,
         session_timeout_ms=heartbeat_interval_ms * choices.between(3, 10, "heartbeats in a session timeout"),
         heartbeat_interval_ms=heartbeat_interval_ms,
         processing_ms=choices.between(10, 40, "time between polls in ms"),
@@ -221,17 +224,23 @@ def add_group(choices: Choices, system: System, bugs: Bugs, members_max: int) ->
     name = f"g{len(cluster.groups) + 1}" if cluster.groups else "g"
     group = draw_group(choices, name, tuple(topic.name for topic in cluster.topics), bugs)
     members = choices.between(2, members_max, "members")
-    is_modern = group.protocol is Protocol.CONSUMER
+    is_kip_848 = group.protocol is Protocol.CONSUMER
     is_static = choices.flag("static members")
-    has_rivals = is_modern and choices.flag("two consumers with the same instance id")
+    has_rivals = is_kip_848 and choices.flag("two consumers with the same instance id")
     first_instance = 1 if has_rivals else 0  # consumers 0 and 1 then share the id 1
     if members_max > 3 and choices.flag("no room for more members"):
-        group = replace(group, group_max_size=members if is_modern else max(2, members - 1))
+        group = replace(group, group_max_size=members if is_kip_848 else max(2, members - 1))
     if choices.happens("an empty group is removed", once_in=12):
         group = replace(group, is_removed_when_empty=True, offsets_retention_ms=choices.between(20, 200, "retention"))
     reset = choices.pick(RESETS, "auto.offset.reset")
     consumer = ConsumerSettings(
-        reset, None, group.request_timeout_ms, 10, 1000, 300, group_id=name, switches=bugs.consumer
+        auto_offset_reset=reset,
+        request_timeout_ms=group.request_timeout_ms,
+        retry_backoff_ms=10,
+        metadata_max_age_ms=1000,
+        fetch_max_wait_ms=300,
+        group_id=name,
+        switches=bugs.consumer,
     )
     consumers = [
         replace(consumer, group_instance_id=max(number, first_instance) if is_static else None)
@@ -312,10 +321,10 @@ def add_groups(choices: Choices, system: System, bugs: Bugs, count: int, members
     """Add groups. In some runs, their requests arrive after they were given up."""
     for _ in range(count):
         system = add_group(choices, system, bugs, members_max)
-    others = replace(draw_group(choices, "", (), bugs), protocol=Protocol.EAGER, assignor="range")
-    system = replace(system, cluster=replace(system.cluster, group_defaults=others))
+    defaults = replace(draw_group(choices, "", (), bugs), protocol=Protocol.EAGER, assignor="range")
+    system = replace(system, cluster=replace(system.cluster, group_defaults=defaults))
     has_kip_848 = any(group.protocol is Protocol.CONSUMER for group in system.cluster.groups)
-    odds = 24 if has_kip_848 else 6  # see `GroupRules.void`
+    odds = 24 if has_kip_848 else 6  # after a late heartbeat of KIP-848, the history may go unchecked
     return replace(system, delivers_abandoned=bool(count) and choices.happens("abandoned requests", once_in=odds))
 
 
@@ -340,7 +349,7 @@ def draw_system(choices: Choices, options: RunOptions) -> System:
 
 
 def draw_group_system(choices: Choices, options: RunOptions, brokers: int) -> System:
-    """Groups whose topics are on one more broker."""
+    """Groups whose topics are on an extra broker. The other brokers have the log of the groups."""
     size = options.size
     cluster = draw_cluster(choices, options.bugs, brokers)
     count = size.topics or choices.between(1, 2, "topics")
@@ -350,7 +359,7 @@ def draw_group_system(choices: Choices, options: RunOptions, brokers: int) -> Sy
     )
     log = draw_compacted(choices, replace(topic_of(OFFSETS_TOPIC, 1, brokers), replicas=tuple(range(brokers))))
     system = System(replace(cluster, brokers=brokers + 1, topics=tuple(topics), offsets_topic=log))
-    return add_groups(choices, system, options.bugs, 1 if size.groups is None else size.groups, 5)
+    return add_groups(choices, system, options.bugs, 1 if size.groups is None else size.groups, members_max=5)
 
 
 def draw_large_system(choices: Choices, options: RunOptions, brokers: int) -> System:
@@ -368,8 +377,8 @@ def draw_large_system(choices: Choices, options: RunOptions, brokers: int) -> Sy
         is_drawn = profile != "replication" and choices.happens(feature, once_in=8 if is_special else ODDS[feature])
         return choices.between(1, most, feature) if is_drawn else 0
 
-    transactions = count_of(size.transactions, "transactions", 1)
-    shares = count_of(size.share_groups, "share_groups", 2)
+    transactions = count_of(size.transactions, "transactions", most=1)
+    shares = count_of(size.share_groups, "share_groups", most=2)
     count = size.topics or (1 if transactions or shares else choices.between(1, 2, "topics"))
     partitions = size.partitions or (2 if transactions or shares else max(4 // count, 1))
     cluster = replace(
@@ -384,6 +393,7 @@ def draw_large_system(choices: Choices, options: RunOptions, brokers: int) -> Sy
         system = replace(
             system, producers=system.producers[:1], consumers=system.consumers[: choices.choose(2, "readers")]
         )
-    system = add_groups(choices, system, bugs, count_of(size.groups, "groups", 2), 3)
-    system = add_transactions(choices, system, options) if transactions else system
+    system = add_groups(choices, system, bugs, count_of(size.groups, "groups", most=2), members_max=3)
+    if transactions:
+        system = add_transactions(choices, system, options)
     return add_share_groups(choices, system, shares, bugs) if shares else system

@@ -84,11 +84,11 @@ def draw_administration(choices: Choices, system: System) -> Iterator[Action]:
     if not (system.producers or system.consumers):
         return
     for topic in cluster.first_topics:
-        anyone = Leader(topic.name, None)
+        any_leader = Leader(topic.name, index=None)
         when = Every(choices.between(50, 600, "interval of administration in ms"))
         if not topic.name.startswith("__") and choices.happens("settings change", once_in=6):
             yield AlterTopic(topic.name, when=when)
         if topic.replication_factor >= min(cluster.brokers, 3) and choices.happens("replicas move", once_in=6):
-            yield MoveReplicas(anyone, when=when)
+            yield MoveReplicas(any_leader, when=when)
         if topic.retention_ms is not None and choices.flag("records are deleted"):
-            yield DeleteRecords(anyone, when=when)
+            yield DeleteRecords(any_leader, when=when)

@@ -49,7 +49,7 @@ class Subject(NamedTuple):
 
 
 LARGEST_CLUSTER: Final = Settings(replica_fetch_wait_max_ms=1, fetch_size=FETCH_SIZE_MAX)
-OF_GROUPS: Final = {
+GROUP_BOUNDS_MAX: Final = {
     "members": consumer_oracle.MEMBERS, "max_size": consumer_oracle.MEMBERS, "instances": consumer_oracle.INSTANCES,
     "partitions": follower.PARTITIONS, "max_disturbances": 1_000_000,
 }  # fmt: skip
@@ -65,8 +65,12 @@ SUBJECTS: Final[Mapping[str, Subject]] = {
         Subject(producer.SPEC, (), {"partitions": producer_states.PARTITIONS}),
         Subject(consumer.SPEC, (), {"positions": consumer_states.POSITIONS}),
         Subject(share_partition.SPEC, share_partition.HISTORY, {"offsets": share_states.OFFSETS}),
-        Subject(changing_topics.CLASSIC, ("disturbances",), OF_GROUPS | {"max_generation": classic_oracle.GENERATIONS}),
-        Subject(changing_topics.CONSUMER, ("disturbances",), OF_GROUPS | {"max_epoch": consumer_oracle.EPOCHS}),
+        Subject(
+            changing_topics.CLASSIC,
+            ("disturbances",),
+            GROUP_BOUNDS_MAX | {"max_generation": classic_oracle.GENERATIONS},
+        ),
+        Subject(changing_topics.CONSUMER, ("disturbances",), GROUP_BOUNDS_MAX | {"max_epoch": consumer_oracle.EPOCHS}),
     )
 }
 
@@ -129,14 +133,14 @@ def check_saved_trace(node: Node) -> CheckedTrace:
         fields["subject"].refuse(f"must be one of {', '.join(SUBJECTS)}")
     subject = SUBJECTS[fields["subject"].text()]
     instance = read_instance(subject, fields["bounds"])
-    claim = TraceBuilder(node.file, instance)
-    initial = state = claim.initial(read_integers(fields["initial"]))
+    builder = TraceBuilder(node.file, instance)
+    initial = state = builder.initial(read_integers(fields["initial"]))
     steps = list[TraceStep]()
     problem = ""
     for place in fields["steps"].items():
         reported = read_step(place)
-        steps.append(claim.entry(place.place, reported))
-        after = take(instance, state, steps[-1].step)
+        steps.append(builder.entry(place.place, reported))
+        after = state_after(instance, state, steps[-1].step)
         if isinstance(after, str):
             problem = after
         else:
@@ -165,13 +169,13 @@ def read_instance(subject: Subject, node: Node) -> Instance:
                 given[bound.name].refuse(f"must be from {bound.low} to {high}")
     instance = Instance(subject.spec, bounds, variants(subject.spec)[FIXED])
     try:
-        _ = instance.packing, instance.actions
+        _ = instance.packing, instance.actions  # both are computed on first use, and may refuse the bounds
     except SpecError as error:
         raise UserError(f"{node.file}: {error}") from error
     return instance
 
 
-def take(instance: Instance, state: Record, step: Step) -> Record | str:
+def state_after(instance: Instance, state: Record, step: Step) -> Record | str:
     """The state after a step, or why there is none."""
     try:
         after = instance.take(state, step)

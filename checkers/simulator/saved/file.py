@@ -38,12 +38,12 @@ CLUSTER_VERSION: Final = 2
 """Raise it when saved settings or events would mean something else. Files of version 1 are of cluster version 1."""
 KIND: Final = "cluster"
 CHECKER_KINDS: Final = (*get_args(CheckKind), "quorum")
-COMMON: Final = "format", "version", "kind", "verdict", "judge", "property", "settings", "events"
+COMMON_FIELDS: Final = "format", "version", "kind", "verdict", "judge", "property", "settings", "events"
 FIELDS: Final = {
-    1: (*COMMON, "clients"),
-    2: (*COMMON, "cluster_version", "origin", "trace", "history"),
-    3: (*COMMON, "cluster_version", "origin", "trace", "history", "violation"),
-    4: (*COMMON, "cluster_version", "origin", "trace", "history", "violation", "checks"),
+    1: (*COMMON_FIELDS, "clients"),
+    2: (*COMMON_FIELDS, "cluster_version", "origin", "trace", "history"),
+    3: (*COMMON_FIELDS, "cluster_version", "origin", "trace", "history", "violation"),
+    4: (*COMMON_FIELDS, "cluster_version", "origin", "trace", "history", "violation", "checks"),
 }
 
 
@@ -158,20 +158,20 @@ def lay_out(value: object, indent: str = "") -> str:
 def read_run(node: Node) -> SavedRun:
     """A file of any version. Raises UserError, which shows the place, the value, and what is right."""
     fields = node.mapping()
-    is_first = "format" in fields and fields["format"].value == file_format.FORMAT
+    is_version_1 = "format" in fields and fields["format"].value == file_format.FORMAT
     if "version" in fields and fields["version"].integer() > VERSION:
         fields["version"].refuse(f"a newer logproof has written this file; this one reads versions up to {VERSION}")
-    version = 1 if is_first else VERSION
-    if not is_first and "version" in fields and fields["version"].value in (2, 3):
+    version = 1 if is_version_1 else VERSION
+    if not is_version_1 and "version" in fields and fields["version"].value in (2, 3):
         version = fields["version"].integer()
-    fields = node.fields(FIELDS[version], ("missing",) if is_first else ("missing", "clients"))
-    fields["format"].require(file_format.FORMAT if is_first else FORMAT)
+    fields = node.fields(FIELDS[version], ("missing",) if is_version_1 else ("missing", "clients"))
+    fields["format"].require(file_format.FORMAT if is_version_1 else FORMAT)
     fields["version"].require(version)
     fields["kind"].require(KIND)
     fields["verdict"].require("violated")
     if fields["judge"].value not in CHECKER_KINDS:
         fields["judge"].refuse(f"must be one of {', '.join(CHECKER_KINDS)}")
-    cluster_version = 1 if is_first else fields["cluster_version"].integer()
+    cluster_version = 1 if is_version_1 else fields["cluster_version"].integer()
     broken = fields["property"].text()
     if "checks" in fields and fields["checks"].value not in ("all", "brokers"):
         fields["checks"].refuse('must be "all" or "brokers"')
@@ -181,7 +181,7 @@ def read_run(node: Node) -> SavedRun:
     if not broken:
         fields["property"].refuse("must name a property")
     missing = tuple(number.integer() for number in fields["missing"].items()) if "missing" in fields else ()
-    origin = None if is_first else read_origin(fields["origin"])
+    origin = None if is_version_1 else read_origin(fields["origin"])
     return SavedRun(fields["judge"].text(), broken, missing, origin, cluster_version, fields)
 
 
@@ -194,5 +194,6 @@ def read_origin(node: Node) -> Origin | None:
     seed = fields["seed"].value  # seeds may have more than 64 bits
     subject = fields["subject"].text() if "subject" in fields else "cluster"
     sizes = tuple(text.text() for text in fields["set"].items()) if "set" in fields else ()
-    seed = seed if type(seed) is int else fields["seed"].integer()
+    if type(seed) is not int:
+        seed = fields["seed"].integer()
     return Origin(seed, fields["events"].integer(), bug, recipe, subject, sizes)

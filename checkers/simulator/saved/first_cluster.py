@@ -25,8 +25,12 @@ from logproof.model.deployment import System
 from logproof.model.events import CLIENT, Event
 from logproof.model.protocol import InitProducerIdRequest, MetadataRequest
 
-RENAMED: Final[Mapping[str, str]] = {"take_answer": "take_refusal", "restart_uncleanly": "restart"}
-OF_TOPICS: Final[Mapping[str, Any]] = {"replicas": 3, "min_insync_replicas": 2, "unclean_leader_election_enable": False}
+RENAMED_EVENTS: Final[Mapping[str, str]] = {"take_answer": "take_refusal", "restart_uncleanly": "restart"}
+TOPIC_SETTINGS: Final[Mapping[str, Any]] = {
+    "replicas": 3,
+    "min_insync_replicas": 2,
+    "unclean_leader_election_enable": False,
+}
 """The settings of the cluster that are now those of its topic, with their defaults."""
 
 
@@ -44,11 +48,12 @@ def translate(fields: Mapping[str, Node], *, is_quorum: bool) -> Plan:
         is_possible = False
         with suppress(LookupError, TypeError, AssertionError):
             if run.has_cluster and (numbers[0] >= CLIENT or name == "end_wait"):
-                now = numbers[-1] if name in CLOCKED_CLIENT_EVENTS else now
+                if name in CLOCKED_CLIENT_EVENTS:
+                    now = numbers[-1]
                 for event in client_event_of(run, name, numbers):
                     run.scheduler.perform_at(event, now)
                 is_possible = name in CLIENT_EVENTS
-            elif min(numbers) >= -1:
+            elif min(numbers) >= -1:  # -1 stands for None
                 event, now = event_of(run, name, numbers, now)
                 is_possible = run.scheduler.perform_at(event, now)
         if not is_possible and run.scheduler.error is None:
@@ -60,12 +65,12 @@ def system_of(settings: Node, clients: Node | None) -> System:
     """The description of the cluster and its clients."""
     given = settings.mapping()
     replicas, min_isr, is_unclean = (
-        read(given[name], type(value)) if name in given else value for name, value in OF_TOPICS.items()
+        read(given[name], type(value)) if name in given else value for name, value in TOPIC_SETTINGS.items()
     )
     if not 1 <= replicas <= REPLICAS_MAX:
         settings.refuse(f"replicas must be from 1 to {REPLICAS_MAX}")
     topic = {"replication_factor": replicas, "min_insync_replicas": min_isr, "replicas": list(range(replicas))}
-    cluster = {name: node.value for name, node in given.items() if name not in OF_TOPICS}
+    cluster = {name: node.value for name, node in given.items() if name not in TOPIC_SETTINGS}
     cluster |= {"brokers": replicas, "topics": [topic | {"unclean_leader_election_enable": is_unclean}]}
     parts = (
         {} if clients is None or clients.value is None else clients.fields((), ("producers", "consumers", "switches"))
@@ -77,17 +82,19 @@ def system_of(settings: Node, clients: Node | None) -> System:
 
 def event_of(run: Run, name: str, numbers: list[int], now: int) -> tuple[Event, int]:
     """An event of brokers or controllers, and its time. Only some events had one, as their last number."""
-    kind = kinds()[RENAMED.get(name, name)]
+    kind = kinds()[RENAMED_EVENTS.get(name, name)]
     names = kind.__struct_fields__
     fields = [0, *numbers] if names[0] == "partition" else list(numbers)
     if name == "restart_uncleanly" and len(fields) == 1:
-        fields.append(0)
+        fields.append(0)  # it loses nothing
     if len(fields) == len(names) + 1:
         now = fields.pop()
     if kind is events.ReadMetadata and run.has_cluster:
-        known = run.cluster.partitions[0].replicas[fields[0]].state.partition_epoch
-        fields[1] = batches_until(run.cluster, fields[0], known + fields[1])
-    if kind is events.Register and fields[2] < 0:
+        broker = fields[0]
+        partition_changes = fields[1]
+        known_epoch = run.cluster.partitions[0].replicas[broker].state.partition_epoch
+        fields[1] = batches_until(run.cluster, broker, known_epoch + partition_changes)
+    if kind is events.Register and fields[2] < 0:  # a loss of -1 means a clean shutdown
         return events.Register(fields[0], fields[1], None), now
     return kind(*fields), now
 
@@ -111,7 +118,10 @@ CLIENT_EVENTS: Final = {
 
 
 def client_event_of(run: Run, name: str, numbers: list[int]) -> Iterator[Event]:
-    """The events that do what one of a client did. The caller performs each before it asks for the next."""
+    """The events that stand for an old event of a client. The caller performs each before it asks for the next.
+
+    `numbers` are the arguments of the old event. The first is the client, or for "end_wait" the broker.
+    """
     if name == "end_wait":
         yield events.ExpireRequests(numbers[0])
         return
@@ -131,29 +141,38 @@ def client_event_of(run: Run, name: str, numbers: list[int]) -> Iterator[Event]:
         yield client_events.Wake(client.number)
         yield from respond_at_once(client, MetadataRequest, next(informed_brokers, 0))
     elif name not in {"ask_leader", "tell_leader"}:
-        yield from next_of_connection(client, numbers[1:3] if "produce" in name else [], has_arrived="take" in name)
-    yield from respond_at_once(client, InitProducerIdRequest, 0)
+        connection = numbers[1:3] if "produce" in name else []
+        yield from next_of_connection(client, connection, is_response="take" in name)
+    yield from respond_at_once(client, InitProducerIdRequest, broker=0)
 
 
 def respond_at_once(client: NetworkClient, kind: type, broker: int) -> Iterator[Event]:
     """Let a broker respond to a request that the first clients did not need to send."""
-    for number in [
+    waiting = [
         number
         for number, exchange in client.exchanges.items()
         if isinstance(exchange.request, kind) and exchange.done is not None
-    ]:
+    ]
+    for number in waiting:
         yield client_events.HandleRequest(client.number, number, broker)
         yield client_events.ReceiveResponse(client.number, number)
 
 
-def next_of_connection(client: NetworkClient, line: list[int], *, has_arrived: bool) -> Iterator[Event]:
-    """The arrival of the oldest request or response on a producer's connection, or of one about records."""
+def next_of_connection(client: NetworkClient, connection: list[int], *, is_response: bool) -> Iterator[Event]:
+    """The arrival of the oldest request or response on a connection, which is given as a broker and a number.
+
+    If `connection` is empty, any request about partitions counts.
+    """
     for number, exchange in client.exchanges.items():
-        is_meant = [exchange.broker, exchange.connection] == line if line else hasattr(exchange.request, "partitions")
-        if is_meant and (exchange.response is not None if has_arrived else not exchange.has_arrived):
-            yield (
-                client_events.ReceiveResponse(client.number, number)
-                if has_arrived
-                else client_events.HandleRequest(client.number, number, exchange.broker)
-            )
+        if connection:
+            matches = [exchange.broker, exchange.connection] == connection
+        else:
+            matches = hasattr(exchange.request, "partitions")
+        if not matches:
+            continue
+        if is_response and exchange.response is not None:
+            yield client_events.ReceiveResponse(client.number, number)
+            return
+        if not is_response and not exchange.has_arrived:
+            yield client_events.HandleRequest(client.number, number, exchange.broker)
             return

@@ -58,5 +58,5 @@ def current_property(text: str, *, has_brokers: bool) -> str:
     """The name of the property that a file of version 1 or 2 means."""
     if text == "there is no leader" and not has_brokers:
         return "controllers_converge"
-    first = text.partition("(")[0].partition(", ")[0]
+    first = text.partition("(")[0].partition(", ")[0]  # the action of a step, or the first anomaly of a list
     return next((name for name, beginnings in BEGINNINGS.items() if text.startswith(beginnings)), first)

@@ -58,6 +58,7 @@ def read_system(node: Node) -> System:
     cluster = system.cluster
     if cluster.quorum is not None:
         read_quorum(place.mapping()["quorum"])
+    # Runs of groups have an extra broker for their topics.
     refuse_beyond(place, cluster, {"brokers": REPLICAS_MAX + 1, "fetch_size": FETCH_SIZE_MAX})
     for topic in cluster.first_topics:
         replicas = min(len(topic.replicas) or topic.replication_factor, REPLICAS_MAX)
@@ -91,7 +92,7 @@ def read(node: Node, wanted: Any) -> Any:
     """A setting of a type. Raises UserError if it has another type."""
     origin = get_origin(wanted)
     choices = get_args(wanted)
-    if origin is UnionType:
+    if origin is UnionType:  # always `X | None`
         return None if node.value is None else read(node, choices[0])
     if origin is tuple:
         return tuple(read(item, choices[0]) for item in node.items())

@@ -117,7 +117,7 @@ class FailureRun:
         self.simulation.run_for(duration_ms)
 
     def until(self, is_reached: Callable[[], object]) -> None:
-        """Let time pass until something is so."""
+        """Let time pass until a condition holds."""
         self.simulation.run_until(is_reached, PATIENCE_MS)
 
     def isolate(self, brokers: Iterable[int]) -> None:
@@ -172,12 +172,14 @@ def outcome_of(promised: list[int], log: list[int]) -> FailureResult:
     """Compare the acknowledged messages with the log."""
     copies = Counter(log)
     known = set(promised)
-    first = [number for number in copies if number in known]
+    first_copies = [number for number in copies if number in known]
     harmed: dict[Harm, list[int]] = {
         "lost": [number for number in promised if not copies[number]],
         "repeated": [number for number in promised if copies[number] > 1],
         "reordered": sorted(
-            number for number, latest in zip(first, accumulate(first, max), strict=True) if number < latest
+            number
+            for number, latest in zip(first_copies, accumulate(first_copies, max), strict=True)
+            if number < latest
         ),
     }
     return FailureResult(len(promised), harmed)
@@ -255,11 +257,11 @@ def lost_response(run: FailureRun) -> None:
 
 def refused_request(run: FailureRun) -> None:
     """A fenced leader refuses one request. With a single replica, the same broker leads again at once."""
-    first, *later = run.hold_requests()
+    deliver_first, *later = run.hold_requests()
     run.report("the leader is fenced for a moment, and refuses the first of the requests that are under way")
     run.scheduler.perform(Fence(LEADER))
     run.until(lambda: run.knows_leader(LEADER))
-    first()
+    deliver_first()
     run.until(lambda: run.state.leader is not None and run.knows_leader(run.state.leader))
     if run.state.leader != LEADER:
         run.wait()

@@ -94,7 +94,7 @@ def restart_all(members: int) -> Sequence[Disturbance]:
 
 def lose_coordinator(_members: int) -> Sequence[Disturbance]:
     """The broker that coordinates the group dies. When its session ends after 9 s, another one takes its place."""
-    return (Disturbance(START_MS, "the coordinator dies", "kill", 0, 60 * SECOND),)
+    return (Disturbance(START_MS, "the coordinator dies", "kill", node=0, duration_ms=60 * SECOND),)
 
 
 SCENARIOS: Final[Mapping[str, GroupRecipe]] = {

@@ -22,7 +22,7 @@ from logproof.model.protocol import Error, OffsetCommitResponse, Request, Respon
 
 @dataclass(slots=True)
 class Span:
-    """A consumer has something from one time to another one. `end` is None while it goes on. All times are in ms."""
+    """A consumer owns a partition from one time to another one. `end` is None while it goes on. All times are in ms."""
 
     client: int
     start: int
@@ -58,7 +58,7 @@ class Reading:
     owners: list[Span] = field(default_factory=list)
     """Who owns it. If a consumer has not heard that it has lost the partition, there are two owners."""
     polls: list[tuple[int, int, int]] = field(default_factory=list)
-    """When a consumer began to poll that could read the partition, when it last did, and which one it was."""
+    """Each unbroken series of polls that could read the partition: its first time, its last time, and the client."""
     offset: int = 0
     """The offset up to which records have been read."""
     repetitions: list[Repetition] = field(default_factory=list)
@@ -77,20 +77,20 @@ class Reading:
             if until <= time_ms or since >= end:
                 continue
             if since - time_ms > poll_ms:
-                pieces += self.still(time_ms, since)
+                pieces += self.standstills(time_ms, since)
             elif pieces and since > time_ms:
                 pieces[-1] = pieces[-1]._replace(end=since)
             pieces.append(Stretch(pieces[-1].end if pieces else start, until, client, is_read=True))
         time_ms = pieces[-1].end if pieces else start
         if end - time_ms > poll_ms or not pieces:
-            pieces += self.still(time_ms, end)
+            pieces += self.standstills(time_ms, end)
         else:
             pieces[-1] = pieces[-1]._replace(end=end)
         for (client, is_read), same in groupby(pieces, lambda piece: (piece.client, piece.is_read)):
             adjacent = list(same)
             yield Stretch(adjacent[0].start, adjacent[-1].end, client, is_read)
 
-    def still(self, start: int, end: int) -> Iterator[Stretch]:
+    def standstills(self, start: int, end: int) -> Iterator[Stretch]:
         """Who owns the partition while nobody reads it."""
         changes = {
             time_ms

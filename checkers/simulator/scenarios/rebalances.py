@@ -33,7 +33,7 @@ from logproof.model.deployment import System
 from logproof.model.events import CLIENT
 from logproof.model.protocol import OFFSETS_TOPIC, Topic
 
-STORE: Final = 3
+TOPIC_BROKER: Final = 3
 """The broker that has the topic. Nothing happens to it."""
 GOLDEN_RATIO: Final = 0.618
 """Multiples of this ratio spread the heartbeats of consumers evenly, as in a group that has run for long."""
@@ -51,11 +51,11 @@ FAULTS: Final[Mapping[str, Callable[..., Action]]] = {
 
 def system_of(settings: Settings, brokers: ClusterSettings = KAFKA) -> System:
     """Three brokers with the log of a group, a fourth one with its topic, and its consumers."""
-    topic = Topic("t", settings.partitions, 1, 1, replicas=(STORE,))
-    log = Topic(OFFSETS_TOPIC, is_compacted=True, replicas=tuple(range(STORE)))
+    topic = Topic("t", settings.partitions, replication_factor=1, min_insync_replicas=1, replicas=(TOPIC_BROKER,))
+    log = Topic(OFFSETS_TOPIC, is_compacted=True, replicas=tuple(range(TOPIC_BROKER)))
     consumer = ConsumerSettings("earliest", fetch_max_wait_ms=500, group_id=settings.group_id)
     instances = (number if settings.static_members else None for number in range(settings.members))
-    cluster = replace(brokers, brokers=STORE + 1, topics=(topic,), groups=(settings,), offsets_topic=log)
+    cluster = replace(brokers, brokers=TOPIC_BROKER + 1, topics=(topic,), groups=(settings,), offsets_topic=log)
     return System(cluster, (), tuple(replace(consumer, group_instance_id=instance) for instance in instances))
 
 
@@ -86,7 +86,7 @@ def play(recipe: GroupRecipe, settings: Settings) -> RebalanceResult:
     starts |= {disturbance.node: disturbance.at_ms for disturbance in disturbances if disturbance.kind == "join"}
     faults = (
         Network(timeout_ms=SECOND),
-        *(Stop(client, max(at_ms, 1)) for client, at_ms in starts.items()),
+        *(Stop(client, max(at_ms, 1)) for client, at_ms in starts.items()),  # each is down until its start
         *(
             FAULTS[disturbance.kind](disturbance.node, disturbance.duration_ms, when=At(disturbance.at_ms))
             for disturbance in disturbances
@@ -94,7 +94,7 @@ def play(recipe: GroupRecipe, settings: Settings) -> RebalanceResult:
         ),
     )
     every = Every(RECORD_INTERVAL_MS, is_exact=True, from_ms=START_MS - WRITING_MS)
-    workload = [Write(Leader("t", index), 1, None, when=every) for index in range(settings.partitions)]
+    workload = [Write(Leader("t", index), acks=1, limit=None, when=every) for index in range(settings.partitions)]
     simulation = Simulation(Scenario(system_of(settings), workload, faults, (WatchedReaders,)))
     end_ms = max(disturbance.at_ms + disturbance.duration_ms for disturbance in disturbances) + 40 * SECOND
     simulation.run_for(end_ms)

@@ -58,8 +58,8 @@ class PauseLastReplica(Action):
         links = both_ways((nodes[0], other) for other in run.roles[Role.BROKERS] if other != nodes[0])
         run.cut(links)
         run.note(FAULT_BEGINS, "pause_last_replica")
-        connect = run.begin_fault(None, None, partial(run.connect, links))
-        run.noted_faults += 1
+        connect = run.begin_fault(text=None, duration_ms=None, end=partial(run.connect, links))
+        run.noted_faults += 1  # by hand, so that the history shows no healing between the cut and the pause
 
         def pause() -> None:
             connect()
@@ -80,7 +80,7 @@ class PauseLastReplica(Action):
 
 @dataclass(frozen=True)
 class OutliveTransaction(Action):
-    """The record of a processor that triggers this arrives only after its transaction is aborted and it has ended."""
+    """Hold back the request that triggers this until the first processor has aborted its transaction and is gone."""
 
     def apply(self, run: Run) -> bool:
         late = run.arriving
@@ -158,7 +158,7 @@ def record(scenario: Scenario, seed: int, is_done: Callable[[Simulation], bool],
     simulation = Simulation(scenario, seed)
     run = simulation.state
     planned = [fault for fault in scenario.faults if isinstance(fault.when, When) and fault.when.is_alone]
-    while not (is_done(simulation) and not (planned and run.noted_faults)) and len(run.events) < EVENTS_MAX:
+    while (not is_done(simulation) or (planned and run.noted_faults)) and len(run.events) < EVENTS_MAX:
         simulation.run_events(EVENTS_AT_ONCE)
     missing = describe_missing(len(planned), sum(fault not in simulation.unapplied for fault in planned))
     run.is_healed = True
@@ -169,8 +169,11 @@ def record(scenario: Scenario, seed: int, is_done: Callable[[Simulation], bool],
     is_complete = not simulation.violations and not run.expected_stalls
     if not planned:
         run.notes.entries.clear()
-    recorder = name_processes(simulation.check(RecordedGroup).history, run.notes) if run.system.cluster.groups else None
-    return Recording(recorder or number_processes(simulation.recorder), run.system, is_complete)
+    if run.system.cluster.groups:
+        recorder = name_processes(simulation.check(RecordedGroup).history, run.notes)
+    else:
+        recorder = number_processes(simulation.recorder)
+    return Recording(recorder, run.system, is_complete)
 
 
 def count_operations(simulation: Simulation) -> int:

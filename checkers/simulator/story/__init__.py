@@ -110,7 +110,12 @@ class Narrator:
         if node >= CONTROLLER or subject == self.focus or self.run.ledger.place_of(subject) is NOWHERE:
             return False
         is_reported = subject in self.lines[-1].text and not self.has_settled
-        return not is_reported and (subject.startswith("__") or not states[node][subject][0].startswith("leads"))
+        if is_reported:
+            return False
+        if subject.startswith("__"):
+            return True
+        role = states[node][subject][0]
+        return not role.startswith("leads")
 
 
 def build_story(failure: Failure) -> Story:

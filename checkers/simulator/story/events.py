@@ -126,18 +126,19 @@ WORDINGS: Final[Mapping[type[Event], Wording]] = {
         (quorum_events.LoseDisk, "node", "restarts with an empty disk"),
     )
 }
-OF_REQUESTS: Final = client_events.HandleRequest, client_events.ReceiveResponse, client_events.GiveUp
+REQUEST_EVENTS: Final = client_events.HandleRequest, client_events.ReceiveResponse, client_events.GiveUp
 ROUTINE_APIS: Final = frozenset({"Metadata", "FindCoordinator", "Fetch", "ListOffsets", "Heartbeat", "ShareFetch"})
 
 
 def describe_event(run: Run, event: Event) -> tuple[str, int | None, int | None]:
     """An event that is about to happen: its text, the node at which it does, and the sender if it is a message."""
-    if isinstance(event, OF_REQUESTS):
+    if isinstance(event, REQUEST_EVENTS):
         exchange = run.deployment.clients[event.client].exchanges.get(event.correlation_id)
         if exchange is None:
             return "", None, None
         if isinstance(event, client_events.HandleRequest):
-            is_given_up = exchange.done is None and getattr(exchange.request, "acks", 1) != 0
+            expects_response = getattr(exchange.request, "acks", None) != 0
+            is_given_up = exchange.done is None and expects_response
             late = ", which it has given up" if is_given_up else ""
             return describe_request(run, exchange.request) + late, event.broker, event.client
         if isinstance(event, client_events.GiveUp) or exchange.response is None:
@@ -209,8 +210,10 @@ def is_routine(run: Run, event: Event) -> bool:
     if not isinstance(event, client_events.HandleRequest | client_events.ReceiveResponse):
         return True
     exchange = run.deployment.clients[event.client].exchanges.get(event.correlation_id)
-    if exchange is None or api_of(exchange.request) not in ROUTINE_APIS:
-        return exchange is None
+    if exchange is None:
+        return True
+    if api_of(exchange.request) not in ROUTINE_APIS:
+        return False
     response = exchange.response if isinstance(event, client_events.ReceiveResponse) else None
     if isinstance(response, protocol.FetchResponse):
         return not any(part.records for part in response.partitions)

@@ -66,11 +66,11 @@ def has_arisen(failure: Failure, repetition: Simulation) -> bool:
         return failure.violation.property in repetition.state.violations
     position = failure.simulation.refused_position(original)
     same = (
-        oracle
-        for oracle in repetition.spec_checkers
-        if (oracle.system, oracle.place) == (original.system, original.place)
+        checker
+        for checker in repetition.spec_checkers
+        if (checker.system, checker.place) == (original.system, original.place)
     )
-    return any(len(oracle.states.journal) > position for oracle in same)
+    return any(len(checker.states.journal) > position for checker in same)
 
 
 def repeat(failure: Failure, before_last_event: Callable[[], None]) -> None:

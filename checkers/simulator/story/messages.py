@@ -18,13 +18,13 @@ from logproof.model.log.records.encoded_batch import EncodedBatch
 from logproof.model.log.validation import split_batches
 from logproof.model.protocol import Error, Request, Response
 
-SILENT: Final = frozenset({
+OMITTED_FIELDS: Final = frozenset({
     "timeout_ms", "timeouts_ms", "max_wait_ms", "partition_max_bytes", "spare", "user_data", "require_stable",
     "brokers", "current_leader", "max_records", "log_start_offset", "is_read_committed", "version",
     "log_append_time",
 })  # fmt: skip
 """The fields that a story leaves out."""
-SETS: Final = frozenset({"owned", "assignment", "partitions"})
+PARTITION_SET_FIELDS: Final = frozenset({"owned", "assignment", "partitions"})
 """The fields that are sets of partitions, if they are numbers."""
 LISTED_MAX: Final = 6
 NO_PRODUCER: Final = protocol.NO_PRODUCER_ID, protocol.NO_EPOCH
@@ -81,19 +81,22 @@ def partitions_in(request: Request) -> Iterable[int]:
 def fields_of(run: Run, message: Struct | Any) -> Iterator[str]:
     """The fields of a message, or of a part of one, that have a value."""
     for name, value in (asdict(message) if isinstance(message, Struct) else message._asdict()).items():
-        is_absent = value in (None, (), b"", "", Error.NONE if name == "error" else -1) or value is False
+        absent_number = Error.NONE if name == "error" else -1
+        is_absent = value in (None, (), b"", "", absent_number) or value is False
         if name == "acks":
             yield f"acks={'all' if value == protocol.ACKS_ALL else value}"
         elif name == "committed":
             yield "commit" if value else "abort"
-        elif name not in SILENT and not is_absent and value != NO_PRODUCER:
+        elif name not in OMITTED_FIELDS and not is_absent and value != NO_PRODUCER:
             yield describe_field(run, name, value)
 
 
 def describe_field(run: Run, name: str, value: Any) -> str:
     """One field."""
-    if name in ("partition", "error"):
-        return name_partition(run, value) if name == "partition" else value.name
+    if name == "partition":
+        return name_partition(run, value)
+    if name == "error":
+        return str(value.name)
     if isinstance(value, bytes):
         return describe_batches(value)
     if name == "batches":
@@ -120,7 +123,7 @@ def describe_value(run: Run, name: str, value: Any) -> str:
         return listed([describe_value(run, "", item) for item in items])
     if isinstance(value, protocol.Topic | Enum):
         return str(value.name)
-    return name_partitions(run, value) if name in SETS and isinstance(value, int) else str(value)
+    return name_partitions(run, value) if name in PARTITION_SET_FIELDS and isinstance(value, int) else str(value)
 
 
 def describe_batches(data: bytes) -> str:

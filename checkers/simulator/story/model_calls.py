@@ -34,12 +34,13 @@ class ModelCall:
 class ModelCalls:
     """Records the calls within the model, but not those that observers make to look at it."""
 
-    def __init__(self, is_over: Callable[[], bool] = bool) -> None:
+    def __init__(self, is_over: Callable[[], bool] = lambda: False) -> None:
         """Nothing more is recorded once `is_over` is true."""
         self.is_over = is_over
         self.calls: list[ModelCall] = []
         self._running: dict[FrameType, ModelCall] = {}
         self._observer: FrameType | None = None
+        """The frame of a checker that the model has called, until it returns."""
 
     @contextmanager
     def recording(self) -> Iterator[None]:

@@ -25,14 +25,14 @@ EPOCHS_SHOWN = 3
 def states_of(run: Run) -> States:
     """What all nodes know now."""
     if not run.has_cluster:
-        return {number: dict(of_controller(node)) for number, node in run.quorum.nodes.items()}
+        return {number: dict(controller_facts(node)) for number, node in run.quorum.nodes.items()}
     controllers = run.cluster.controllers
     nodes = controllers.quorum.nodes if isinstance(controllers, ControllerQuorum) else {}
-    states = {broker.number: dict(of_broker(run, broker)) for broker in run.cluster.brokers}
-    states |= {number: dict(of_controller(node)) for number, node in nodes.items()}
-    states.setdefault(controllers.newest, {}).update(of_metadata(run))
+    states = {broker.number: dict(broker_facts(run, broker)) for broker in run.cluster.brokers}
+    states |= {number: dict(controller_facts(node)) for number, node in nodes.items()}
+    states.setdefault(controllers.newest, {}).update(metadata_facts(run))
     consumers = (client for client in run.deployment.clients.values() if isinstance(client, Consumer))
-    return states | {consumer.number: dict(of_consumer(run, consumer)) for consumer in consumers}
+    return states | {consumer.number: dict(consumer_facts(run, consumer)) for consumer in consumers}
 
 
 def changes_between(before: States, after: States) -> Iterator[tuple[int, str, str]]:
@@ -47,7 +47,7 @@ def changes_between(before: States, after: States) -> Iterator[tuple[int, str, s
                 yield node, name, ", ".join(new_facts)
 
 
-def of_controller(node: Node) -> Iterator[Facts]:
+def controller_facts(node: Node) -> Iterator[Facts]:
     """A controller's part in the quorum."""
     role = f"{node.role.name.lower()} in epoch {node.epoch}"
     log = f"log ends at {node.log.end_offset}", f"high watermark {node.high_watermark}"
@@ -55,7 +55,7 @@ def of_controller(node: Node) -> Iterator[Facts]:
     yield "quorum", (role, vote, *log, f"voters {sorted(node.log.voters)}")
 
 
-def of_metadata(run: Run) -> Iterator[Facts]:
+def metadata_facts(run: Run) -> Iterator[Facts]:
     """What is committed in the metadata log."""
     metadata = run.cluster.metadata
     yield "metadata of brokers", (f"fenced {sorted(metadata.fenced)}",)
@@ -67,13 +67,13 @@ def of_metadata(run: Run) -> Iterator[Facts]:
         )
 
 
-def of_broker(run: Run, broker: Broker) -> Iterator[Facts]:
+def broker_facts(run: Run, broker: Broker) -> Iterator[Facts]:
     """A broker's replicas, and the groups and transactions that it coordinates."""
     for number, replica in broker.replicas.items():
-        yield name_partition(run, number), of_replica(replica)
+        yield name_partition(run, number), replica_facts(replica)
     for context in broker.groups.contexts.values():
         for name, hosted in context.coordinator.groups.items():
-            yield f"group {name}", of_group(run, hosted)
+            yield f"group {name}", group_facts(run, hosted)
     if broker.transactions:
         for coordinator in broker.transactions.coordinators.values():
             for name, entry in coordinator.entries.items():
@@ -90,7 +90,7 @@ def of_broker(run: Run, broker: Broker) -> Iterator[Facts]:
         yield f"share group {name} in {name_partition(run, number)}", offsets
 
 
-def of_replica(replica: Replica) -> tuple[str, ...]:
+def replica_facts(replica: Replica) -> tuple[str, ...]:
     """A replica's role and its log, by leader epochs."""
     state = replica.state
     stretches = list[str]()
@@ -116,7 +116,7 @@ def of_replica(replica: Replica) -> tuple[str, ...]:
     )
 
 
-def of_group(run: Run, hosted: HostedGroup) -> tuple[str, ...]:
+def group_facts(run: Run, hosted: HostedGroup) -> tuple[str, ...]:
     """A group as its coordinator knows it."""
     group = hosted.group
     if isinstance(group, ConsumerGroup):
@@ -132,7 +132,7 @@ def of_group(run: Run, hosted: HostedGroup) -> tuple[str, ...]:
     return phase, f"members {listed(members)}", f"committed offsets {listed(offsets)}"
 
 
-def of_consumer(run: Run, consumer: Consumer) -> Iterator[Facts]:
+def consumer_facts(run: Run, consumer: Consumer) -> Iterator[Facts]:
     """A consumer's membership and its positions."""
     if (member := consumer.member) is not None:
         identity = f"member {member.member_id} in generation {member.generation}" if member.generation > 0 else ""

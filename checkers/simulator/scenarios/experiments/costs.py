@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from math import log
 from typing import Final
 
+from logproof.checkers.environment.choices import Choices
 from logproof.checkers.simulator.actions import Action
 from logproof.checkers.simulator.run import Run
 from logproof.model import protocol
@@ -26,6 +27,12 @@ from logproof.model.events import Event, Message
 from logproof.model.theory.performance import Hardware
 
 DRAWS: Final = 1 << 20
+"""How many values a random fraction can have."""
+
+
+def draw_exponential(choices: Choices, what: str) -> float:
+    """A number from the exponential distribution with mean 1."""
+    return -log((1 + choices.choose(DRAWS, what)) / DRAWS)
 
 
 @dataclass(frozen=True)
@@ -61,7 +68,7 @@ class Transit:
             self.links_free[sender] = sent
         arrived = sent + hardware.latency
         if hardware.jitter:
-            arrived -= hardware.jitter * log((1 + self.run.choices.choose(DRAWS, "jitter")) / DRAWS)
+            arrived += hardware.jitter * draw_exponential(self.run.choices, "jitter")
         if size and not isinstance(message.delivery, ReceiveResponse):
             arrived = max(arrived, self.disks_free.get(receiver, 0)) + size / hardware.disk_rate
             self.disks_free[receiver] = arrived

@@ -45,7 +45,7 @@ from logproof.model.protocol import ACKS_ALL, Error, FetchResponse
 CUT_MS = 500
 HEAL_MS = 2_500
 INTERVAL_MS = 100
-READERS: Final = 1 << 20
+FIRST_READER: Final = 1 << 20
 """The processes that read the end of the log are numbered from here."""
 REPLICAS: Final = 3
 LEADER: Final = 0
@@ -142,7 +142,9 @@ def faults_of(partition: Partition, *, is_cut: bool) -> Iterator[Action]:
     """The cuts. One application of each kind is on the small side."""
     small = partition.alone, PRODUCERS[0], CONSUMERS[0]
     if partition.lagging:
-        yield Isolate(LEADER, CUT_MS - CUT_MS // 5 + 1, Role.BROKERS, when=At(CUT_MS // 5))
+        start_ms = CUT_MS // 5
+        duration_ms = CUT_MS - start_ms + 1  # until the cut has begun
+        yield Isolate(LEADER, duration_ms, Role.BROKERS, when=At(start_ms))
     if is_cut:
         yield Isolate(small, HEAL_MS - CUT_MS, tuple(Role), when=At(CUT_MS))
 
@@ -225,14 +227,16 @@ def outcomes_of(simulation: Simulation) -> Outcomes:
     cluster = simulation.deployment
     ends = simulation.check(EndReads).ends
     acknowledged = list(acknowledgements(cluster))
+    # highest[n] is the highest offset among the first n acknowledgements.
     highest = list(accumulate((offset for _, offset, _ in acknowledged), max, initial=-1))
+    highest_before_reads = [highest[bisect_left(acknowledged, (end.since,))] for end in ends]
     stored = {int(record.value or b"") for record in read_log(simulation.cluster.partitions[0])}
-    history = Recorder((*simulation.recorder.entries, *place_ends(ends))).build()
+    history = Recorder((*simulation.recorder.entries, *end_read_entries(ends))).build()
     return Outcomes(
         side_of(cluster, ends, PRODUCERS[0], CONSUMERS[0]),
         side_of(cluster, ends, PRODUCERS[1], CONSUMERS[1]),
         lost=sum(ticket not in stored for _, _, ticket in acknowledged),
-        outdated=sum(highest[bisect_left(acknowledged, (end.since,))] >= end.end_offset for end in ends),
+        outdated=sum(offset >= end.end_offset for offset, end in zip(highest_before_reads, ends, strict=True)),
         is_linearizable=check_history(history, CheckOptions(settings=HistorySettings(drained=True))).verdict == "holds",
     )
 
@@ -265,8 +269,9 @@ def served_share(responses_ms: Sequence[int]) -> float:
     return len(served) * INTERVAL_MS / (HEAL_MS - CUT_MS)
 
 
-def place_ends(ends: Sequence[EndRead]) -> Iterator[Entry]:
+def end_read_entries(ends: Sequence[EndRead]) -> Iterator[Entry]:
     """Each read of the end of the log as two events, as `client_entries` has them, and as a process of its own."""
-    for process, end in enumerate(ends, READERS):
+    for process, end in enumerate(ends, FIRST_READER):
+        # The fractions put each event before the item at its place, and an invocation before its completion.
         yield end.since - 0.75, end.since_ms, HistoryEvent("invoke", process, "end_offset", ["t-0"])
         yield end.place - 0.25, end.now, HistoryEvent("ok", process, "end_offset", {"t-0": end.end_offset})

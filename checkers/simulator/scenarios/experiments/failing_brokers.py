@@ -56,15 +56,15 @@ class InstantCluster:
             ),
         )
         self.partition = self.cluster.partitions[0]
-        self.last = b""
+        self.last_batch = b""
         self.down = set[int]()
-        self.lagging = set[int]()
+        self.wiped = set[int]()
         """The brokers that will have lost their records when they are back."""
         self.last_offset = -1
         """The offset of the last acknowledged record."""
         self.has_replaced = False
         """Whether an earlier acknowledged record was replaced."""
-        self.cluster.elect(0, 0)
+        self.cluster.elect(partition=0, leader=0)
         self.settle()
         self.write()
 
@@ -92,7 +92,7 @@ class InstantCluster:
     def fail(self, number: int, *, loses_records: bool) -> None:
         """Let a broker fail, and the controller notice it. The disk of one that is down can still break."""
         if loses_records:
-            self.lagging.add(number)
+            self.wiped.add(number)
             self.partition.replicas[number].log.truncate(0)
         if number not in self.down:
             self.down.add(number)
@@ -101,8 +101,8 @@ class InstantCluster:
 
     def repair(self, number: int) -> None:
         """Restart a broker. It stays away unless it can be elected, or there is a leader to copy from."""
-        if number in self.lagging:
-            self.lagging.remove(number)
+        if number in self.wiped:
+            self.wiped.remove(number)
             self.cluster.restart(number, WIPED)
         else:
             self.cluster.restart(number)
@@ -125,14 +125,14 @@ class InstantCluster:
             return False
         self.has_replaced = self.has_replaced or offset <= self.last_offset
         self.last_offset = offset
-        self.last = data
+        self.last_batch = data
         return True
 
     def has_lost(self) -> bool:
         """Whether an acknowledged record was replaced by another one, or the last one is on no replica."""
         offset = self.last_offset
         logs = [replica.log for replica in self.partition.replicas.values()]
-        is_there = (log.end_offset > offset and log.read(offset, 1)[0].data == self.last for log in logs)
+        is_there = (log.end_offset > offset and log.read(offset, 1)[0].data == self.last_batch for log in logs)
         return self.has_replaced or not any(is_there)
 
 
@@ -141,7 +141,8 @@ def observe(scheme: Scheme, failures: Failures, changes: int, seed: int, switche
     chance = np.random.default_rng(seed)
     cluster = InstantCluster(scheme, switches)
     is_writable = True
-    hours = unavailable = 0.0
+    hours = 0.0
+    unavailable = 0.0
     losses = 0
     failure_rate = 1 / failures.hours_between_failures
     repair_rate = 1 / failures.hours_to_repair
@@ -149,9 +150,10 @@ def observe(scheme: Scheme, failures: Failures, changes: int, seed: int, switche
         down = sorted(cluster.down)
         rates = [failure_rate] * scheme.replicas + [repair_rate] * len(down)
         elapsed_hours = chance.exponential(1 / sum(rates))
-        hours = hours + elapsed_hours
+        hours += elapsed_hours
         if not is_writable:
             unavailable += elapsed_hours
+        # Draw one of the failures and repairs, in proportion to their rates.
         number = bisect_right(list(accumulate(rates))[:-1], chance.random() * sum(rates))
         if number >= scheme.replicas:
             cluster.repair(down[number - scheme.replicas])
@@ -161,9 +163,9 @@ def observe(scheme: Scheme, failures: Failures, changes: int, seed: int, switche
         if cluster.has_lost():
             cluster = InstantCluster(scheme, switches)
             is_writable = True
-            losses = losses + 1
-            hours = hours + failures.hours_to_repair
-            unavailable = unavailable + failures.hours_to_repair
+            losses += 1
+            hours += failures.hours_to_repair
+            unavailable += failures.hours_to_repair
         elif not cluster.down and cluster.cluster.context.values > RECORDS_MAX:
             cluster = InstantCluster(scheme, switches)
     return Observed(hours, losses, unavailable)

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from dataclasses import replace
 from functools import partial
-from math import log
 from statistics import fmean
 from typing import Final, NamedTuple
 
 from logproof.checkers.environment.choices import Choices, choices_from_seed
+from logproof.checkers.simulator.scenarios.experiments.costs import DRAWS, draw_exponential
 from logproof.checkers.simulator.scenarios.experiments.timing import NEVER, producer_settings, start
 from logproof.checkers.simulator.simulation import Simulation
 from logproof.model.client.applications import Polled
@@ -29,11 +29,13 @@ from logproof.model.protocol import (
 from logproof.model.theory.latency import BACKOFF_GROWTH_MAX, Load, latency_of
 from logproof.model.theory.performance import Hardware
 
-DRAWS: Final = 1 << 20
 BATCHES = 400
+"""How many batches of one record give a fair mean. Larger batches need fewer."""
 BATCHES_MIN = 20
 REFUSALS = 40
+"""How many refused requests a run should have, if any are refused."""
 RESOLUTION = 10
+"""The lowest latency of a link that can be measured in whole µs."""
 WORK_MAX: Final = 200_000
 """The limit on the work of a run, in units of what one small record costs the simulation."""
 REFUSAL: Final = ProduceResponse(Error.NONE, (Produced(Error.NOT_ENOUGH_REPLICAS),))
@@ -106,14 +108,14 @@ def measure_latency(load: Load, hardware: Hardware, records: int, seed: int = 0)
     read_times = list[int]()
     sender = cluster.senders[0]
 
-    def send(at: float) -> None:
+    def send(due_us: float) -> None:
         sender.producer.send(0, len(send_times), Record(0, simulation.now, None, bytes(load.record_bytes)))
         send_times.append(simulation.now)
         sender.run(simulation.now)
         simulation.scheduler.schedule_effects()
         if len(send_times) < records:
-            at -= log((1 + choices.choose(DRAWS, "time until the next record")) / DRAWS) / load.rate
-            simulation.scheduler.after(round(at) - simulation.now, partial(send, at))
+            next_us = due_us + draw_exponential(choices, "time until the next record") / load.rate
+            simulation.scheduler.after(round(next_us) - simulation.now, partial(send, next_us))
 
     send(simulation.now)
     while len(read_times) < records:
@@ -123,7 +125,9 @@ def measure_latency(load: Load, hardware: Hardware, records: int, seed: int = 0)
     began = fmean(send_times)
     ended = fmean(read_times)
     sent, appended, committed = map(fmean, (watched.sent, watched.appended, watched.committed))
-    return Measured(sent - began, appended - sent + ended - committed, committed - appended)
+    return Measured(
+        producer=sent - began, network=appended - sent + ended - committed, replication=committed - appended
+    )
 
 
 def records_to_measure(load: Load, hardware: Hardware) -> int:
@@ -132,6 +136,7 @@ def records_to_measure(load: Load, hardware: Hardware) -> int:
     batches = max(BATCHES / latency.records_per_batch**0.5, BATCHES_MIN, REFUSALS / load.refused if load.refused else 0)
     records = round(batches * latency.records_per_batch)
     seconds = (records / load.rate + sum(latency.parts)) / 1e6
+    # Records cost by their size. Each replica adds a cost for each batch and for each simulated second.
     work = records * (1 + load.record_bytes / 2000) + (10 * batches + 20 * seconds) * load.replicas
-    is_fine = hardware.latency >= RESOLUTION and load.rate <= 1 and load.batch_bytes < NEVER / 1000
-    return records if is_fine and latency.busy < 1 and work <= WORK_MAX else 0
+    is_measurable = hardware.latency >= RESOLUTION and load.rate <= 1 and load.batch_bytes < NEVER / 1000
+    return records if is_measurable and latency.busy < 1 and work <= WORK_MAX else 0

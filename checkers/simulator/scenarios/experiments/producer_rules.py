@@ -27,6 +27,9 @@ MakeProducer = Callable[[ProducerSettings], Producer]
 Batches = list[tuple[int, int]]
 """For each batch, when it was sent first, and how many records it has."""
 RECORDS: Final = 40
+PARTITION: Final = 0
+FIXED_DRAW: Final = 0
+"""The random number that a producer gets where the jitter of its backoff does not matter."""
 
 
 def make_producer(settings: ProducerSettings) -> Producer:
@@ -52,7 +55,7 @@ def draw_settings(choices: Choices) -> ProducerSettings:
 def connect(make: MakeProducer, settings: ProducerSettings) -> Producer:
     """A producer that knows the leader."""
     producer = make(settings)
-    producer.update_leader(0, Leader(0, 0))
+    producer.update_leader(PARTITION, Leader(0, 0))
     return producer
 
 
@@ -62,7 +65,9 @@ def connect(make: MakeProducer, settings: ProducerSettings) -> Producer:
 def expected_batches(arrivals: list[tuple[int, int]], settings: ProducerSettings) -> Batches:
     """When batches of records that arrive at these times, with these sizes, must be sent if nothing hinders them."""
     batches: Batches = []
-    created = count = size = 0
+    created = 0
+    count = 0
+    size = 0
     for now, record_size in arrivals:
         if count and now >= created + settings.linger_ms:
             batches.append((created + settings.linger_ms, count))
@@ -73,8 +78,8 @@ def expected_batches(arrivals: list[tuple[int, int]], settings: ProducerSettings
         if not count:
             created = now
             size = HEADER_BYTES
-        count = count + 1
-        size = size + record_size
+        count += 1
+        size += record_size
         if size >= settings.batch_size or not settings.linger_ms:
             batches.append((now, count))
             count = 0
@@ -91,9 +96,9 @@ def wrong_batches(seed: int, make: MakeProducer = make_producer) -> str | None:
     arrivals = list[tuple[int, int]]()
 
     def poll() -> None:
-        for request in producer.poll(now, 0):
+        for request in producer.poll(now, FIXED_DRAW):
             sent.append((now, request.batch.header.record_count))
-            producer.handle_response(request.number, Produced(Error.NONE, 0), now, 0)
+            producer.handle_response(request.number, Produced(Error.NONE, 0), now, FIXED_DRAW)
 
     for ticket in range(RECORDS):
         arrival = now + choices.choose(12, "time until the next record")
@@ -103,11 +108,12 @@ def wrong_batches(seed: int, make: MakeProducer = make_producer) -> str | None:
         now = arrival
         value = bytes(choices.choose(120, "size"))
         arrivals.append((now, size_of(None, value)))
-        producer.send(0, ticket, Record(0, now, None, value))
+        producer.send(PARTITION, ticket, Record(0, now, None, value))
         poll()
-    now = producer.next_poll_ms(now) if len(sent) < len(expected_batches(arrivals, settings)) else now
-    poll()
     expected = expected_batches(arrivals, settings)
+    if len(sent) < len(expected):  # the last batch lingers
+        now = producer.next_poll_ms(now)
+    poll()
     if sent == expected:
         return None
     first_difference = next(
@@ -128,21 +134,23 @@ def wrong_retries(seed: int, make: MakeProducer = make_producer) -> str | None:
     producer = connect(make, settings)
     now = 0
     failures = 0
-    failed = 0
+    failed_ms = 0
     refusals = list[tuple[int, int]]()
-    producer.send(0, 0, Record(0, now, None, b""))
+    producer.send(PARTITION, 0, Record(0, now, None, b""))
     while True:
         for request in producer.poll(now, choices.choose(DRAWS, "jitter")):
             if failures:
                 usual = min(settings.retry_backoff_ms * 2 ** (failures - 1), settings.retry_backoff_max_ms)
                 # Jitter changes a backoff by up to a fifth.
-                if not usual * 4 // 5 <= now - failed <= min(usual * 6 // 5, settings.retry_backoff_max_ms):
-                    return f"seed {seed}: {now - failed} ms passed after failure {failures}; the backoff is {usual} ms"
+                if not usual * 4 // 5 <= now - failed_ms <= min(usual * 6 // 5, settings.retry_backoff_max_ms):
+                    return (
+                        f"seed {seed}: {now - failed_ms} ms passed after failure {failures}; the backoff is {usual} ms"
+                    )
             failures = failures + 1
-            failed = now + settings.request_timeout_ms
+            failed_ms = now + settings.request_timeout_ms
             if choices.flag("refuse"):
-                failed = now + choices.between(1, settings.request_timeout_ms - 1, "latency")
-                refusals = [(failed, request.number)]
+                failed_ms = now + choices.between(1, settings.request_timeout_ms - 1, "latency")
+                refusals = [(failed_ms, request.number)]
         if producer.deliveries:
             late = now - settings.delivery_timeout_ms
             return f"seed {seed}: the outcome is {late} ms late" if late > 0 else None
@@ -160,18 +168,18 @@ def wrong_backpressure(seed: int, make: MakeProducer = make_producer) -> str | N
     producer = connect(make, settings)
     now = 0
     blocked_since = 0
-    held = dict[int, int]()
+    held = dict[int, int]()  # the size of each record that has no outcome yet
     outcomes = list[int]()
-    due = list[tuple[int, int]]()
+    due = list[tuple[int, int]]()  # the time of each response, and the number of its request
     while len(outcomes) < RECORDS:
         ticket = len(held) + len(outcomes)
         size = choices.choose(300, "size")
-        if ticket < RECORDS and producer.send(0, ticket, Record(0, now, None, bytes(size))):
+        if ticket < RECORDS and producer.send(PARTITION, ticket, Record(0, now, None, bytes(size))):
             held[ticket] = size
             blocked_since = now
         elif ticket < RECORDS and now - blocked_since > settings.max_block_ms:
             return f"seed {seed}: the application was blocked for {now - blocked_since} ms"
-        for request in producer.poll(now, 0):
+        for request in producer.poll(now, FIXED_DRAW):
             due.append((now + choices.between(1, settings.request_timeout_ms, "latency"), request.number))
         for delivery in producer.deliveries:
             for done in delivery.tickets:
@@ -179,12 +187,13 @@ def wrong_backpressure(seed: int, make: MakeProducer = make_producer) -> str | N
                     return f"seed {seed}: record {done} has two outcomes"
                 outcomes.append(done)
         producer.deliveries.clear()
-        if sum(held.values()) - held.get(max(held, default=0), 0) > settings.buffer_memory:
+        newest_size = held[max(held)] if held else 0
+        if sum(held.values()) - newest_size > settings.buffer_memory:
             return f"seed {seed}: {sum(held.values())} bytes are held; buffer.memory is {settings.buffer_memory}"
         now = min(
             producer.next_poll_ms(now), now + choices.between(1, 9, "time"), *(time for time, _ in due if time > now)
         )
         for time, number in [(time, number) for time, number in due if time <= now]:
             due.remove((time, number))
-            producer.handle_response(number, Produced(Error.NONE, 0), now, 0)
+            producer.handle_response(number, Produced(Error.NONE, 0), now, FIXED_DRAW)
     return None

@@ -105,7 +105,7 @@ def measure_producer(
 
 def measure_consumer(hardware: Hardware, producer: ProducerSettings, batches: int, seed: int) -> tuple[float, float]:
     """Let a consumer read a log that is there already. Returns its bytes per µs, and the bytes of a full response."""
-    simulation = start(hardware, producer, 1, seed)
+    simulation = start(hardware, producer, replicas=1, seed=seed)
     cluster = simulation.deployment
     simulation.apply(Pause(CONSUMER, PAUSE_US))
     simulation.perform(Send(PRODUCER, batches * (producer.batch_size // SMALLEST_RECORD)))

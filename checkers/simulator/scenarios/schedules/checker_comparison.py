@@ -50,11 +50,13 @@ def check_by_clients(seed: int, switches: Switches) -> str:
     simulation = simulate(seed, RunOptions("replication", Bugs(switches), EVENTS), (Writes,))
     plan = simulation.plan
     seen = [violation.property for violation in simulation.violations if violation.check == "clients"]
-    violations = [] if seen else repeat(plan, SPECS).violations
-    stopped = (
-        replace(plan, steps=plan.steps[: violation.event + later])
-        for violation in violations[:1]
-        for later in EVENTS_LATER
-    )
-    problem = next(filter(None, map(problem_after, stopped)), None)
-    return ", ".join(seen if problem is None else problem.anomalies)
+    if seen:
+        return ", ".join(seen)
+    wrong_steps = repeat(plan, SPECS).violations
+    if not wrong_steps:
+        return ""
+    for later in EVENTS_LATER:
+        shortened = replace(plan, steps=plan.steps[: wrong_steps[0].event + later])
+        if problem := problem_after(shortened):
+            return ", ".join(problem.anomalies)
+    return ""

@@ -41,7 +41,8 @@ def follow(instance: Instance, trace: Trace, switches: Switches) -> Followed:
     run = begin(instance.bounds, switches)
     refused = first_refused_step(instance, trace)
     violation = None
-    for number, step in enumerate(planned_steps((entry.step for entry in trace.steps), run.spec_checkers[0].oracle), 1):
+    steps = planned_steps((entry.step for entry in trace.steps), run.spec_checkers[0].oracle)
+    for number, step in enumerate(steps, 1):
         if not step.perform(run) and number < refused:
             violation = replace(FOLLOWS.violated("the cluster does not take it"), event=number, step=str(step))
             break

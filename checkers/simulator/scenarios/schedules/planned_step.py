@@ -40,9 +40,13 @@ class PlannedStep:
         journal = run.spec_checkers[0].states.journal
         before = len(journal)
         if self.is_refusal:
-            is_done = any(run.scheduler.perform_at(kind(0, self.arguments[0]), 0) for kind in (*DELIVERIES, LoseFetch))
+            partition = 0
+            follower = self.arguments[0]
+            is_done = any(
+                run.scheduler.perform_at(kind(partition, follower), now=0) for kind in (*DELIVERIES, LoseFetch)
+            )
         else:
-            is_done = run.scheduler.perform_at(event_of(run.cluster, self.action, self.arguments), 0)
+            is_done = run.scheduler.perform_at(event_of(run.cluster, self.action, self.arguments), now=0)
         return is_done and journal[before : before + len(self.journal)] == self.journal
 
 

@@ -40,7 +40,7 @@ SMALL: Mapping[str, int] = {
 }  # fmt: skip
 """Bounds at which every action occurs, except those of parked fetches and of producers with acks=1."""
 LOST = "fetch_is_lost"
-FOLLOWER_AT: Mapping[str, int] = {
+FOLLOWER_ARGUMENT: Mapping[str, int] = {
     "leader_handle_fetch": 1, "leader_answer_parked_fetch": 1, "follower_take_response": 0
 }  # fmt: skip
 """The steps that deliver a message of a fetch, with the position of the follower among their arguments."""
@@ -125,44 +125,48 @@ class Offers:
     def __init__(self, steps: Sequence[PlannedStep]) -> None:
         """Collect the events of some steps."""
         self.steps = np.zeros((len(steps), max(len(step.journal) for step in steps)), np.int64)
-        members: dict[Event, list[int]] = {}
+        steps_of_event: dict[Event, list[int]] = {}
         for number, step in enumerate(steps):
             self.steps[number, : len(step.journal)] = step.journal
             for event in offers_of(step.action, step.arguments):
-                members.setdefault(event, []).append(number)
-        self.events = tuple(members)
-        self.members = np.zeros((len(members), len(steps)), np.bool_)
-        for row, numbers in zip(self.members, members.values(), strict=True):
+                steps_of_event.setdefault(event, []).append(number)
+        self.events = tuple(steps_of_event)
+        self.leads_to = np.zeros((len(steps_of_event), len(steps)), np.bool_)
+        """Whether the event of a row may lead to the step of a column."""
+        for row, numbers in zip(self.leads_to, steps_of_event.values(), strict=True):
             row[numbers] = True
 
     def offer(self, run: Simulation) -> int:
         """Offer a cluster all events for which the spec allows no step. Returns how many there were."""
         allowed_steps = run.spec_checkers[0].trace_check.allowed(self.steps)
-        has_allowed_step = (self.members & allowed_steps).any(axis=1)
+        has_allowed_step = (self.leads_to & allowed_steps).any(axis=1)
         refused = np.flatnonzero(~has_allowed_step).tolist()
         for number in refused:
-            run.scheduler.perform_at(self.events[number], 0)
+            run.scheduler.perform_at(self.events[number], now=0)
         return len(refused)
 
 
 def add_refusals(graph: Graph, steps: Sequence[PlannedStep]) -> tuple[Graph, Sequence[PlannedStep]]:
     """Wherever a fetch can be lost, but its message can't be accepted, add an edge on which the receiver refuses it."""
     followers = 1 + max(step.arguments[0] for step in steps if step.action == LOST)
+    # For each label: the follower whose message the step delivers, or loses; -1 if it does not.
     accepts = np.array(
-        [step.arguments[FOLLOWER_AT[step.action]] if step.action in FOLLOWER_AT else -1 for step in steps]
+        [step.arguments[FOLLOWER_ARGUMENT[step.action]] if step.action in FOLLOWER_ARGUMENT else -1 for step in steps]
     )
     loses = np.array([step.arguments[0] if step.action == LOST else -1 for step in steps])
+    # For each edge: the state that it leaves, and the same two followers.
     sources = np.repeat(np.arange(graph.nodes), np.diff(graph.indptr))
     accepted = accepts[graph.labels]
     lost = loses[graph.labels]
     can_accept = np.zeros((graph.nodes, followers), np.bool_)
     can_accept[sources[accepted >= 0], accepted[accepted >= 0]] = True
     refused = (lost >= 0) & ~can_accept[sources, lost]
-    tails = np.concatenate([sources, sources[refused]])
-    order = np.argsort(tails, kind="stable")
+    # Copy each of the refused edges with a new label, and sort all edges by their sources again.
+    all_sources = np.concatenate([sources, sources[refused]])
+    order = np.argsort(all_sources, kind="stable")
     targets = np.concatenate([graph.targets, graph.targets[refused]])[order]
     labels = np.concatenate([graph.labels, graph.label_count + lost[refused]])[order]
-    indptr = np.concatenate([[0], np.cumsum(np.bincount(tails, minlength=graph.nodes))])
+    indptr = np.concatenate([[0], np.cumsum(np.bincount(all_sources, minlength=graph.nodes))])
     number = next(step.journal[0] for step in steps if step.action == LOST)
     refusals = [PlannedStep(LOST, (follower,), [number, follower], is_refusal=True) for follower in range(followers)]
     return Graph(indptr, targets, labels, graph.initial, graph.label_count + followers), [*steps, *refusals]
