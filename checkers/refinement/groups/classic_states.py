@@ -155,8 +155,8 @@ class ClassicGroupStates(GroupStates):
         """The leader has assigned the partitions of the subscribed topics that it knows, one after the other."""
         assigned = dict.fromkeys(group.members, 0)
         leaders = (consumer for consumer in self.consumers_now() if id_of(consumer) == group.leader)
-        bases = (leader.assigned for leader in leaders if isinstance(leader, ClassicMember) and leader.assigned)
-        topics = next((known_topics for _, known_topics in bases), {})
+        assignments = (leader.assigned for leader in leaders if isinstance(leader, ClassicMember) and leader.assigned)
+        topics = next((assignment.topics for assignment in assignments), {})
         names = {name for member in group.members.values() for name in member.topics or topics}
         known = set_of(partition for name in names for partition in topics.get(name, ()))
         if known != self.all_partitions:
