@@ -27,20 +27,20 @@ def remainders() -> np.ndarray[Any, np.dtype[np.int64]]:
     """What each byte adds to a CRC."""
     table = np.arange(256, dtype=np.int64)
     for _ in range(8):
-        table = (table >> 1) ^ (POLYNOMIAL * (table & 1))
+        table = (table >> 1) ^ np.where(table & 1, POLYNOMIAL, 0)
     return table
 
 
 REMAINDERS = remainders()
 STRIPE = 256
-"""The instruction takes three cycles, but one can start in each.
+"""The CRC instruction takes three cycles, but one can start in each.
 
 So three stripes of this many bytes go side by side.
 """
 
 
 def shifts() -> np.ndarray[Any, np.dtype[np.int64]]:
-    """What each value of each of its four bytes adds to a CRC that goes over a stripe of zeros."""
+    """The table of `skip_stripe`: for each byte of a CRC, what each value of it becomes after a stripe of zeros."""
     table = np.concatenate([np.arange(256, dtype=np.int64) << 8 * place for place in range(4)])
     for _ in range(STRIPE):
         table = REMAINDERS[table & 0xFF] ^ (table >> 8)

@@ -16,7 +16,7 @@ import llvmlite.binding as llvm
 import numpy as np
 
 from logproof.checkers.compiler.llvm import ir, memory
-from logproof.checkers.compiler.llvm.faults import ERRORS
+from logproof.checkers.compiler.llvm.faults import ERRORS, NO_FAULT
 from logproof.checkers.compiler.llvm.function import write_function
 from logproof.checkers.compiler.llvm.ir import I32, I64, POINTER
 from logproof.checkers.compiler.llvm.kinds import (
@@ -61,7 +61,7 @@ class Entry:
         self._loaded: dict[tuple[object, ...], tuple[Callable[[int, int], int], Kind | None]] = {}
 
     def __call__(self, *arguments: Any) -> Any:
-        """Run the function. Raises the errors listed in `machine_code.faults`."""
+        """Run the function. Raises the errors listed in `faults.ERRORS`."""
         function, returns = self.machine_code_for(arguments)
         words: list[int] = []
         for argument in arguments:
@@ -75,13 +75,14 @@ class Entry:
 
     def prepare(self, *arguments: Any) -> Call:
         """A call that can be made again and again at little cost, from Python or from other machine code."""
-        return Call(self.machine_code_for(arguments)[0], arguments)
+        function, _ = self.machine_code_for(arguments)
+        return Call(function, arguments)
 
     def machine_code_for(self, arguments: Sequence[Any]) -> tuple[Callable[[int, int], int], Kind | None]:
         """The machine code for arguments of these types, and the kind of its result."""
         key = tuple(
             [
-                (argument.dtype, argument.ndim) if isinstance(argument, np.ndarray) else shape_of(argument)
+                (argument.dtype, argument.ndim) if isinstance(argument, np.ndarray) else type_key_of(argument)
                 for argument in arguments
             ]
         )
@@ -93,7 +94,7 @@ class Entry:
 
     def load(self, kinds: tuple[Kind, ...]) -> tuple[Callable[[int, int], int], Kind | None]:
         """Load the machine code from the disk, or compile it."""
-        address, returns = self.keep(kinds, lambda unit: write_entry(unit, self.find(), kinds))
+        address, returns = self.link_cached(kinds, lambda unit: write_entry(unit, self.find(), kinds))
         return ctypes.CFUNCTYPE(ctypes.c_int32, ctypes.c_void_p, ctypes.c_void_p)(address), returns
 
     def address(self, kinds: tuple[Kind, ...], fault: int) -> int:
@@ -102,10 +103,11 @@ class Entry:
         It takes pointers and returns a number, which is `fault` if it fails.
         """
         with _lock:
-            return self.keep(kinds, lambda unit: write_c_function(unit, self.find(), kinds, fault))[0]
+            address, _ = self.link_cached(kinds, lambda unit: write_c_function(unit, self.find(), kinds, fault))
+        return address
 
-    def keep(self, kinds: tuple[Kind, ...], write: Callable[[Unit], Kind | None]) -> tuple[int, Kind | None]:
-        """The address of the machine code, which is compiled only if it is not on the disk."""
+    def link_cached(self, kinds: tuple[Kind, ...], write: Callable[[Unit], Kind | None]) -> tuple[int, Kind | None]:
+        """The address of the machine code, and the kind of its result. It is compiled only if it is not on the disk."""
 
         def compile_now() -> bytes:
             unit = Unit(write_function, is_thorough=self.optimisation == "thorough")
@@ -147,17 +149,19 @@ class Call:
         return ctypes.cast(cast("Any", self._function), ctypes.c_void_p).value or 0
 
     def __call__(self) -> int:
-        """Run the function. Raises the errors listed in `machine_code.faults`."""
+        """Run the function. Raises the errors listed in `faults.ERRORS`."""
         status = self._function(*self._addresses)
         if status:
             raise ERRORS[status - 1]
         return int(self._result[0])
 
 
-def shape_of(argument: object) -> object:
-    """A key for the type of an argument that is not an array."""
+def type_key_of(argument: object) -> object:
+    """A key for the type of an argument that is not an array. For a number, it is whether that is unsigned."""
     if isinstance(argument, tuple):
-        return tuple((item.dtype, item.ndim) if isinstance(item, np.ndarray) else shape_of(item) for item in argument)
+        return tuple(
+            (item.dtype, item.ndim) if isinstance(item, np.ndarray) else type_key_of(item) for item in argument
+        )
     return isinstance(argument, np.uint64)
 
 
@@ -198,7 +202,7 @@ def from_words(kind: Kind, words: Any) -> Any:
 
 
 def describe_result(returns: Kind | None) -> str:
-    """Encode the kind of a result: one letter for each number, with a letter before them for a tuple."""
+    """Encode the kind of a result: "s" for each signed number and "u" for each unsigned one, after "t" for a tuple."""
     if returns is None:
         return ""
     parts = returns.parts if isinstance(returns, TupleOf) else (returns,)
@@ -239,7 +243,7 @@ def write_c_function(unit: Unit, source: Source, kinds: Sequence[Kind], fault: i
     builder = ir.Builder(function)
     result = builder.alloca(I64)
     status = builder.call(callee.function.name, I32, [result, *function.args])
-    failed = builder.icmp_unsigned("!=", status, I32(0))
+    failed = builder.icmp_unsigned("!=", status, NO_FAULT)
     builder.ret(builder.select(failed, I64(fault), builder.load(result, typ=I64)))
     return callee.returns
 
@@ -247,16 +251,16 @@ def write_c_function(unit: Unit, source: Source, kinds: Sequence[Kind], fault: i
 # ---------------------------------------------------------------------------------------------------- LLVM
 
 
-PROCESSOR = "LOGPROOF_CPU"
+PROCESSOR_VARIABLE = "LOGPROOF_CPU"
 """The environment variable for a shared cache: `generic` makes code that all processors of the architecture can run."""
 
 
 @cache
 def processor() -> tuple[str, str]:
     """The name and the features of the processor that code is made for. Raises UserError."""
-    chosen = os.environ.get(PROCESSOR)
+    chosen = os.environ.get(PROCESSOR_VARIABLE)
     if chosen not in {None, "", "generic"}:
-        raise UserError(f"{PROCESSOR}={chosen}: must be generic, or not set, which means this processor")
+        raise UserError(f"{PROCESSOR_VARIABLE}={chosen}: must be generic, or not set, which means this processor")
     return (chosen, "") if chosen else (llvm.get_host_cpu_name(), llvm.get_host_cpu_features().flatten())
 
 
@@ -280,7 +284,7 @@ def target_machine(level: int = 2) -> Any:
 
 def object_code(text: str, optimisation: Optimisation) -> bytes:
     """Compile an LLVM module to optimised machine code."""
-    machine = target_machine(0) if optimisation == "quick" else target_machine()
+    machine = target_machine(level=0) if optimisation == "quick" else target_machine()
     module = llvm.parse_assembly(text)
     module.triple = machine.triple
     module.data_layout = str(machine.target_data)

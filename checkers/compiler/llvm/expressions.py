@@ -45,7 +45,7 @@ WRITERS: dict[type[ast.expr], str] = {
     ast.Call: "call",
     ast.BinOp: "binary",
     ast.UnaryOp: "unary",
-    ast.Tuple: "several",
+    ast.Tuple: "tuple_value",
     ast.IfExp: "conditional",
     ast.BoolOp: "first_that_decides",
     ast.Compare: "truth",
@@ -92,7 +92,7 @@ class Expressions:
         minuend = literal(-1 if isinstance(node.op, ast.Invert) else 0)
         return self.code.operation(ast.Sub(), minuend, self.value(node.operand))
 
-    def several(self, node: ast.Tuple) -> Value:
+    def tuple_value(self, node: ast.Tuple) -> Value:
         """A tuple."""
         return tuple_of(tuple(map(self.value, node.elts)))
 
@@ -155,7 +155,8 @@ class Expressions:
 
         A negative literal counts from the end.
         """
-        if indexes[0].kind == LITERAL and (constant_in(indexes[0]) or 0) < 0:
+        is_from_end = indexes[0].kind == LITERAL and (constant_in(indexes[0]) or 0) < 0
+        if is_from_end:
             indexes = [self.code.operation(ast.Add(), length_of(self.code, holder), indexes[0]), *indexes[1:]]
         if memory.is_sequence(holder.kind):
             count = memory.load(self.code.builder, *memory.field(self.code.builder, holder, "count"))
@@ -219,7 +220,9 @@ class Expressions:
 
     def all_or_any(self, node: ast.BoolOp) -> Any:
         """`and` and `or` of conditions."""
-        return self.code.decide([partial(self.condition, part) for part in node.values], isinstance(node.op, ast.And))
+        return self.code.decide(
+            [partial(self.condition, part) for part in node.values], is_all=isinstance(node.op, ast.And)
+        )
 
     def first_that_decides(self, node: ast.BoolOp) -> Value:
         """`and` and `or` with Python's result, which is the operand that decides."""
@@ -227,7 +230,7 @@ class Expressions:
         for part in node.values[1:]:
             bit = self.code.builder.icmp_unsigned("!=", result.only, I64(0))
             rest = partial(self.operand, part)
-            before = itself(result)
+            before = already_computed(result)
             if_true, if_false = (rest, before) if isinstance(node.op, ast.And) else (before, rest)
             result = self.code.choice(bit, if_true, if_false)
         return result
@@ -246,6 +249,6 @@ class Expressions:
         return self.code.decide([partial(compare, position) for position in range(len(node.ops))], is_all=True)
 
 
-def itself(value: Value) -> Callable[[], Value]:
+def already_computed(value: Value) -> Callable[[], Value]:
     """Wrap a value that is already computed in a function."""
     return lambda: value

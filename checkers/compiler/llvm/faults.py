@@ -9,6 +9,7 @@ from logproof.checkers.compiler.llvm.ir import I32
 
 ERRORS: tuple[type[Exception], ...] = (AssertionError, IndexError, OverflowError, ZeroDivisionError)
 """The number of a fault is the position of its error in this tuple, plus one."""
+NO_FAULT = I32(0)
 
 
 class Faults:
@@ -44,7 +45,7 @@ class Faults:
 
     def pass_on(self, builder: Any, status: Any) -> None:
         """Return the fault of a called function, if it had one."""
-        self._branch(builder, builder.icmp_unsigned("!=", status, I32(0)), status)
+        self._branch(builder, builder.icmp_unsigned("!=", status, NO_FAULT), status)
 
     def _branch(self, builder: Any, bit: Any, status: Any) -> None:
         end = self.exit()

@@ -9,8 +9,9 @@ from typing import Any, cast
 
 from logproof.checkers.compiler.llvm import memory
 from logproof.checkers.compiler.llvm.expressions import Expressions
+from logproof.checkers.compiler.llvm.faults import NO_FAULT
 from logproof.checkers.compiler.llvm.instructions import Instructions
-from logproof.checkers.compiler.llvm.ir import I32, I64, POINTER
+from logproof.checkers.compiler.llvm.ir import I64, POINTER
 from logproof.checkers.compiler.llvm.kinds import (
     LITERAL,
     SIGNED,
@@ -31,19 +32,19 @@ from logproof.checkers.compiler.llvm.unit import Compiled, Unit
 Write = Callable[[], Any]
 """Writes some instructions, and may return a value."""
 WRITERS: dict[type[ast.stmt], str] = {
-    ast.Pass: "do_nothing",
-    ast.Expr: "compute",
-    ast.Assign: "give",
-    ast.AnnAssign: "declare",
-    ast.AugAssign: "change",
-    ast.If: "branch",
-    ast.While: "repeat",
-    ast.For: "count",
-    ast.Break: "leave_loop",
-    ast.Continue: "leave_loop",
-    ast.Return: "give_back",
-    ast.Raise: "fail",
-    ast.Assert: "demand",
+    ast.Pass: "write_pass",
+    ast.Expr: "write_expression",
+    ast.Assign: "write_assignment",
+    ast.AnnAssign: "write_annotated_assignment",
+    ast.AugAssign: "write_augmented_assignment",
+    ast.If: "write_if",
+    ast.While: "write_while",
+    ast.For: "write_for",
+    ast.Break: "write_break_or_continue",
+    ast.Continue: "write_break_or_continue",
+    ast.Return: "write_return",
+    ast.Raise: "write_raise",
+    ast.Assert: "write_assert",
 }
 """The method for each kind of statement."""
 
@@ -73,10 +74,10 @@ class FunctionCompiler:
         """Compile the whole function. Returns how many bytes it needs from its caller."""
         self.block(self.code.source.body)
         if not self.code.builder.block.is_terminated:
-            self.code.builder.ret(I32(0))
+            self.code.builder.ret(NO_FAULT)
         returns_reference = self.returns is not None and POINTER in part_types(self.returns)
         caller_bytes = self.code.records.provide(returns_reference=returns_reference)
-        self.code.entry.branch(self.code.builder.function.blocks[1])
+        self.code.entry.branch(self.code.builder.function.blocks[1])  # from the allocations to the body
         return caller_bytes
 
     def block(self, statements: Sequence[ast.stmt]) -> None:
@@ -100,41 +101,41 @@ class FunctionCompiler:
             raise CompileError("this statement can't be compiled")
         getattr(self, writer)(node)
 
-    def do_nothing(self, node: ast.Pass) -> None:
+    def write_pass(self, node: ast.Pass) -> None:
         """`pass`."""
 
-    def compute(self, node: ast.Expr) -> None:
+    def write_expression(self, node: ast.Expr) -> None:
         """An expression without a use for its value, such as a call. Docstrings are skipped."""
         if not isinstance(node.value, ast.Constant):
             self.expressions.value(node.value)
 
-    def leave_loop(self, node: ast.Break | ast.Continue) -> None:
+    def write_break_or_continue(self, node: ast.Break | ast.Continue) -> None:
         """`break` and `continue`."""
         continue_target, break_target = self.loops[-1]
         self.code.builder.branch(break_target if isinstance(node, ast.Break) else continue_target)
 
-    def fail(self, node: ast.Raise) -> None:
+    def write_raise(self, node: ast.Raise) -> None:
         """`raise` with one of the errors that are faults."""
         assert isinstance(node.exc, ast.Name)
         self.code.faults.leave(self.code.builder, cast("type[Exception]", self.code.source.resolve(node.exc.id)))
 
-    def demand(self, node: ast.Assert) -> None:
+    def write_assert(self, node: ast.Assert) -> None:
         """`assert`."""
         self.code.fail_if(self.code.builder.not_(self.expressions.condition(node.test)), AssertionError)
 
-    def repeat(self, node: ast.While) -> None:
+    def write_while(self, node: ast.While) -> None:
         """`while`."""
-        self.loop(partial(self.expressions.condition, node.test), nothing, node.body, nothing)
+        self.loop(partial(self.expressions.condition, node.test), begin=nothing, body=node.body, step=nothing)
 
     # -- assignments
 
-    def give(self, node: ast.Assign) -> None:
+    def write_assignment(self, node: ast.Assign) -> None:
         """An assignment to one or several targets."""
         value = self.expressions.value(node.value)
         for target in node.targets:
             self.store(target, value)
 
-    def declare(self, node: ast.AnnAssign) -> None:
+    def write_annotated_assignment(self, node: ast.AnnAssign) -> None:
         """An assignment with a type annotation, which is ignored."""
         if node.value is not None:
             self.store(node.target, self.expressions.value(node.value))
@@ -172,7 +173,7 @@ class FunctionCompiler:
             raise CompileError("nothing can be assigned to this")
         return self.expressions.element(self.expressions.value(target.value), self.expressions.indexes(target.slice))
 
-    def change(self, node: ast.AugAssign) -> None:
+    def write_augmented_assignment(self, node: ast.AugAssign) -> None:
         """`x += y`. The address of `x` is computed once."""
         if isinstance(node.target, ast.Name):
             self.assign(
@@ -188,14 +189,14 @@ class FunctionCompiler:
 
     # -- control flow
 
-    def branch(self, node: ast.If) -> None:
+    def write_if(self, node: ast.If) -> None:
         """`if` and `else`."""
         function = self.code.builder.function
-        names = ("then", "else") if node.orelse else ("then",)
-        blocks = [function.append_basic_block() for _ in names]
+        branches = (node.body, node.orelse) if node.orelse else (node.body,)
+        blocks = [function.append_basic_block() for _ in branches]
         end = function.append_basic_block()
         self.code.builder.cbranch(self.expressions.condition(node.test), blocks[0], blocks[1] if node.orelse else end)
-        for block, statements in zip(blocks, (node.body, node.orelse), strict=False):
+        for block, statements in zip(blocks, branches, strict=True):
             self.code.builder.position_at_end(block)
             self.block(statements)
             if not self.code.builder.block.is_terminated:
@@ -226,7 +227,7 @@ class FunctionCompiler:
         self.code.builder.branch(head)
         self.code.builder.position_at_end(end)
 
-    def count(self, node: ast.For) -> None:
+    def write_for(self, node: ast.For) -> None:
         """A loop over a range. Its ends are computed once, and the body may change the variable, as in Python."""
         span = node.iter
         if not (isinstance(span, ast.Call) and isinstance(span.func, ast.Name) and span.func.id == "range"):
@@ -240,26 +241,26 @@ class FunctionCompiler:
         counter = self.code.local(I64)
         self.code.builder.store(first.only, counter)
 
-        def now() -> Any:
+        def load_counter() -> Any:
             return self.code.builder.load(counter, typ=I64)
 
         self.loop(
-            lambda: self.is_before(now(), last.only, step),
-            lambda: self.store(node.target, Value(SIGNED, (now(),))),
-            node.body,
-            lambda: self.code.builder.store(self.code.builder.add(now(), step.only), counter),
+            test=lambda: self.is_before(load_counter(), last.only, step),
+            begin=lambda: self.store(node.target, Value(SIGNED, (load_counter(),))),
+            body=node.body,
+            step=lambda: self.code.builder.store(self.code.builder.add(load_counter(), step.only), counter),
         )
 
-    def is_before(self, now: Any, last: Any, step: Value) -> Any:
+    def is_before(self, counter: Any, last: Any, step: Value) -> Any:
         """Whether a range has further numbers."""
         known = constant_in(step)
         if known is not None:
-            return self.code.builder.icmp_signed("<" if known > 0 else ">", now, last)
+            return self.code.builder.icmp_signed("<" if known > 0 else ">", counter, last)
         is_up = self.code.builder.icmp_signed(">", step.only, I64(0))
-        above, below = (self.code.builder.icmp_signed(operator, now, last) for operator in (">", "<"))
+        above, below = (self.code.builder.icmp_signed(operator, counter, last) for operator in (">", "<"))
         return self.code.builder.select(is_up, below, above)
 
-    def give_back(self, node: ast.Return) -> None:
+    def write_return(self, node: ast.Return) -> None:
         """Store the result, and leave the function."""
         if node.value is not None and not (isinstance(node.value, ast.Constant) and node.value.value is None):
             value = self.expressions.value(node.value)
@@ -268,7 +269,7 @@ class FunctionCompiler:
             places = memory.words(self.code.builder, self.result, len(value.parts))
             for place, part in zip(places, value.parts, strict=True):
                 self.code.builder.store(part, place)
-        self.code.builder.ret(I32(0))
+        self.code.builder.ret(NO_FAULT)
 
 
 def without_literals(kind: Kind) -> Kind:

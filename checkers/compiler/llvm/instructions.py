@@ -32,11 +32,15 @@ from logproof.checkers.compiler.llvm.local_memory import LocalMemory
 from logproof.checkers.compiler.llvm.source import Source, source_of_function
 from logproof.checkers.compiler.llvm.unit import Unit
 
-BITWISE: dict[type[ast.operator], str] = {
+SIGNLESS_INSTRUCTIONS: dict[type[ast.operator], str] = {
     ast.Add: "add", ast.Sub: "sub", ast.Mult: "mul", ast.BitAnd: "and", ast.BitOr: "or", ast.BitXor: "xor",
     ast.LShift: "shl",
 }  # fmt: skip
-"""Operators for which the sign makes no difference."""
+"""The instruction of each operator for which the sign makes no difference."""
+NONE = -1
+"""The number that stands for an absent record, as in the spec language."""
+RECORD_SLOT, BLANK_SLOT = range(2)
+"""An optional record is a sequence of at most one. Like any sequence, it has a last slot that is always blank."""
 
 
 class Instructions:
@@ -70,7 +74,7 @@ class Instructions:
         kinds = tuple(SIGNED if argument.kind == LITERAL else argument.kind for argument in arguments)
         callee = self.unit.compile_function(source, kinds)
         returns = part_types(callee.returns) if callee.returns is not None else ()
-        if callee.caller_bytes:
+        if callee.caller_bytes:  # the callee keeps its records just before its result
             start = self.records.allocate(callee.caller_bytes + 8 * len(returns))
             result_address = self.builder.gep(start, I64(callee.caller_bytes))
         else:
@@ -92,8 +96,8 @@ class Instructions:
 
     def field(self, holder: Value, name: str) -> tuple[Any, DType]:
         """The address and type of a field, which may be one of an optional record."""
-        is_inside = memory.is_optional(holder.kind) and name not in memory.COUNTED
-        return memory.field(self.builder, self.content(holder) if is_inside else holder, name)
+        is_field_of_content = memory.is_optional(holder.kind) and name not in memory.COUNTED
+        return memory.field(self.builder, self.content(holder) if is_field_of_content else holder, name)
 
     def slot(self, holder: Value, index: int) -> Value:
         """A record in a sequence, whatever its count is."""
@@ -107,43 +111,44 @@ class Instructions:
     def content(self, optional: Value) -> Value:
         """An optional record itself. It is a fault if it is not there."""
         self.fail_if(self.is_absent(optional), IndexError)
-        return self.slot(optional, 0)
+        return self.slot(optional, RECORD_SLOT)
 
     def store(self, pointer: Any, dtype: DType, value: Value) -> None:
-        """Like `memory.store`. An optional record also takes a record or -1, and can be stored as a record."""
+        """Like `memory.store`. An optional record also takes a record or NONE, and can be stored as a record."""
         place = reference(pointer, dtype)
         if memory.is_optional(place.kind) and value.kind != place.kind:
-            is_number = isinstance(value.kind, Number)
-            if is_number:
-                self.fail_if(self.compare("!=", value, literal(-1)), OverflowError)
-            first = self.slot(place, 0)
-            self.store(first.only, cast("RecordOf", first.kind).dtype, self.slot(place, 1) if is_number else value)
-            memory.store(self.builder, *self.field(place, "count"), literal(int(not is_number)))
+            is_none = isinstance(value.kind, Number)
+            if is_none:  # any other number is a fault
+                self.fail_if(self.compare("!=", value, literal(NONE)), OverflowError)
+            target = self.slot(place, RECORD_SLOT)
+            record = self.slot(place, BLANK_SLOT) if is_none else value
+            self.store(target.only, cast("RecordOf", target.kind).dtype, record)
+            memory.store(self.builder, *self.field(place, "count"), literal(0 if is_none else 1))
         else:
-            is_inside = memory.is_optional(value.kind) and value.kind != place.kind
-            memory.store(self.builder, pointer, dtype, self.content(value) if is_inside else value)
+            needs_content = memory.is_optional(value.kind) and value.kind != place.kind
+            memory.store(self.builder, pointer, dtype, self.content(value) if needs_content else value)
 
     def operation(self, operator: ast.operator, left: Value, right: Value) -> Value:
         """Arithmetic that wraps at 64 bits. `//` and `%` round as in Python."""
         kind = merge_kinds(left.kind, right.kind)
         if not isinstance(kind, Number):
             raise CompileError("only numbers can be computed with")
-        if type(operator) in BITWISE:
-            return Value(kind, (self.builder.binary(BITWISE[type(operator)], left.only, right.only),))
+        if type(operator) in SIGNLESS_INSTRUCTIONS:
+            return Value(kind, (self.builder.binary(SIGNLESS_INSTRUCTIONS[type(operator)], left.only, right.only),))
         if isinstance(operator, ast.RShift):
             return Value(kind, (self.builder.binary("ashr" if kind.signed else "lshr", left.only, right.only),))
         if not isinstance(operator, ast.FloorDiv | ast.Mod):
             raise CompileError(f"{type(operator).__name__} can't be compiled")
-        return self.division(left, right, kind, wants_rest=isinstance(operator, ast.Mod))
+        return self.division(left, right, kind, wants_remainder=isinstance(operator, ast.Mod))
 
-    def division(self, left: Value, right: Value, kind: Number, *, wants_rest: bool) -> Value:
+    def division(self, left: Value, right: Value, kind: Number, *, wants_remainder: bool) -> Value:
         """The quotient, rounded down, or the remainder, which has the sign of the divisor."""
         builder = self.builder
         divisor = right.only
-        if not constant_in(right):
+        if constant_in(right) in (None, 0):
             self.fail_if(builder.icmp_unsigned("==", divisor, I64(0)), ZeroDivisionError)
         if not kind.signed:
-            return Value(kind, (builder.binary("urem" if wants_rest else "udiv", left.only, divisor),))
+            return Value(kind, (builder.binary("urem" if wants_remainder else "udiv", left.only, divisor),))
         if constant_in(right) is None:
             # The lowest number divided by -1 overflows, and some processors trap even for the remainder.
             is_minus_one = builder.icmp_signed("==", divisor, I64(-1))
@@ -152,12 +157,12 @@ class Instructions:
             remainder = builder.binary("srem", left.only, divisor)
         signs_differ = builder.icmp_signed("<", builder.xor(remainder, divisor), I64(0))
         must_round_down = builder.and_(builder.icmp_signed("!=", remainder, I64(0)), signs_differ)
-        if wants_rest:
+        if wants_remainder:
             return Value(kind, (builder.select(must_round_down, builder.add(remainder, divisor), remainder),))
         exact = builder.binary("sdiv", builder.sub(left.only, remainder), divisor)
         return Value(kind, (builder.select(must_round_down, builder.sub(exact, I64(1)), exact),))
 
-    def decide(self, bits: Sequence[Callable[[], Any]], is_all: bool) -> Any:  # noqa: FBT001 - an LLVM value
+    def decide(self, bits: Sequence[Callable[[], Any]], *, is_all: bool) -> Any:
         """Whether all or any of the conditions hold. Conditions after the decisive one are not computed."""
         end = self.builder.function.append_basic_block()
         deciding_blocks = []
@@ -203,7 +208,10 @@ class Instructions:
         return Value(kind, tuple(parts))
 
     def compare(self, operator: str, left: Value, right: Value) -> Any:
-        """Compare two values. Numbers and tuples have an order; other values can only be equal or not."""
+        """Compare two values. Numbers and tuples have an order; other values can only be equal or not.
+
+        `operator` is empty for a comparison that can't be compiled, such as `is`.
+        """
         if isinstance(left.kind, Number) and isinstance(right.kind, Number) and operator:
             kind = merge_kinds(left.kind, right.kind)
             assert isinstance(kind, Number)
@@ -230,11 +238,11 @@ class Instructions:
         """Whether two arrays, sequences, records or tuples are equal; slots past the end of a sequence don't count."""
         if left.kind != right.kind and any(memory.is_optional(operand.kind) for operand in (left, right)):
             optional, other = (left, right) if memory.is_optional(left.kind) else (right, left)
-            return self.stands_for(optional, other)
+            return self.optional_equals(optional, other)
         if left.kind != right.kind and not (isinstance(left.kind, TupleOf) and isinstance(right.kind, TupleOf)):
             raise CompileError("values of different types are compared")
         if isinstance(left.kind, ArrayOf):
-            return self.have_equal_elements(left, right, Value(literal(0).kind, (memory.dimensions(left)[0],)))
+            return self.have_equal_elements(left, right, Value(LITERAL, (memory.dimensions(left)[0],)))
         if isinstance(left.kind, TupleOf):
             pairs = list(zip(elements_of(left), elements_of(right), strict=True))
             return self.decide([partial(self.compare, "==", a, b) for a, b in pairs], is_all=True)
@@ -247,14 +255,16 @@ class Instructions:
                 return self.have_equal_elements(a, b, count)
             return self.compare("==", a, b)
 
-        names = [name for name in left.kind.dtype.names or () if name != "removed" or not memory.is_sequence(left.kind)]
+        names = list(left.kind.dtype.names or ())
+        if memory.is_sequence(left.kind):  # the element that was taken out last is no part of it
+            names = [name for name in names if name != "removed"]
         return self.decide([partial(has_same, name) for name in names], is_all=True)
 
-    def stands_for(self, optional: Value, other: Value) -> Any:
+    def optional_equals(self, optional: Value, other: Value) -> Any:
         """Whether an optional record equals a record, or a number."""
         if isinstance(other.kind, Number):
-            return self.builder.and_(self.is_absent(optional), self.compare("==", other, literal(-1)))
-        is_equal = self.is_equal(self.slot(optional, 0), other)
+            return self.builder.and_(self.is_absent(optional), self.compare("==", other, literal(NONE)))
+        is_equal = self.is_equal(self.slot(optional, RECORD_SLOT), other)
         return self.builder.and_(self.builder.not_(self.is_absent(optional)), is_equal)
 
     def have_equal_elements(self, left: Value, right: Value, count: Value) -> Any:

@@ -135,22 +135,22 @@ def as_bool(code: Instructions, value: Value) -> Value:
 
 def least(code: Instructions, first: Value, *others: Value) -> Value:
     """Python's `min`."""
-    return best(code, "<", first, *others)
+    return extreme(code, "<", first, *others)
 
 
 def greatest(code: Instructions, first: Value, *others: Value) -> Value:
     """Python's `max`."""
-    return best(code, ">", first, *others)
+    return extreme(code, ">", first, *others)
 
 
-def best(code: Instructions, operator: str, first: Value, *others: Value) -> Value:
-    """The first number that no other one beats."""
+def extreme(code: Instructions, operator: str, first: Value, *others: Value) -> Value:
+    """The smallest number for the operator "<", and the largest for ">"."""
+    best = first
     for other in others:
-        is_better = code.compare(operator, other, first)
-        first = Value(
-            merge_kinds(first.kind, other.kind), (code.builder.select(is_better, number(other), number(first)),)
-        )
-    return first
+        is_better = code.compare(operator, other, best)
+        kind = merge_kinds(best.kind, other.kind)
+        best = Value(kind, (code.builder.select(is_better, number(other), number(best)),))
+    return best
 
 
 class Checked:
@@ -176,8 +176,8 @@ class Fits:
     def __call__(self, code: Instructions, value: Value) -> Value:
         """Emit the check, and return the value."""
         if isinstance(value.kind, Number) and self.bits < 64:
-            half = 1 << self.bits - 1
-            shifted = code.builder.add(value.only, I64(half))
+            half = 1 << (self.bits - 1)
+            shifted = code.builder.add(value.only, I64(half))  # so one unsigned comparison checks both ends
             code.fail_if(code.builder.icmp_unsigned(">=", shifted, I64(2 * half)), OverflowError)
         return value
 
@@ -216,7 +216,7 @@ def copy(code: Instructions, value: Value) -> Value:
     return Value(value.kind, (room,))
 
 
-def ask_for(code: Instructions, array: Value, index: Value) -> Value:
+def emit_prefetch(code: Instructions, array: Value, index: Value) -> Value:
     """Emit the code of `prefetch`."""
     address = memory.address(code.builder, array, [index])
     # The constants mean: for reading, with the highest locality, into the data cache.
@@ -226,7 +226,7 @@ def ask_for(code: Instructions, array: Value, index: Value) -> Value:
 
 def bytes_of(code: Instructions, array: Value) -> Any:
     """The size of an array."""
-    return memory.row_size(code.builder, array, -1)
+    return memory.row_size(code.builder, array, depth=-1)  # before the first dimension, a row is the whole array
 
 
 def copy_bytes(code: Instructions, target: Value, source: Value) -> Value:
@@ -265,12 +265,14 @@ def compare_eight(code: Instructions, array: Value, index: Value, word: Value) -
     words = builder.load(memory.address(builder, array, [index]), typ=kind, align=8)
     wanted = builder.splat(word.only, 8)
     equal = builder.zext(builder.bitcast(builder.icmp_unsigned("==", words, wanted), ir.integer(8)), I64)
-    return Value(SIGNED, (builder.call_external("llvm.cttz.i64", I64, builder.or_(equal, I64(1 << 8)), ir.I1(1)),))
+    with_sentinel = builder.or_(equal, I64(1 << 8))  # so the result is 8 if no word is equal
+    return count_trailing_zeros(code, Value(SIGNED, (with_sentinel,)))
 
 
 def count_trailing_zeros(code: Instructions, bits: Value) -> Value:
     """Emit the code of `lowest_bit`."""
-    return Value(SIGNED, (code.builder.call_external("llvm.cttz.i64", I64, number(bits), ir.I1(1)),))
+    is_never_zero = ir.I1(1)
+    return Value(SIGNED, (code.builder.call_external("llvm.cttz.i64", I64, number(bits), is_never_zero),))
 
 
 def address(code: Instructions, array: Value) -> Value:
@@ -297,7 +299,7 @@ INTRINSICS: Mapping[object, object] = {
     plus: Checked("sadd"),
     minus: Checked("ssub"),
     times: Checked("smul"),
-    prefetch: ask_for,
+    prefetch: emit_prefetch,
     copy_array: copy_bytes,
     begins_with: compare_bytes,
     load_shared: load_atomically,

@@ -14,7 +14,7 @@ from itertools import count
 from typing import Any
 
 PREDICATES = {"==": "eq", "!=": "ne", "<": "lt", "<=": "le", ">": "gt", ">=": "ge"}
-RARELY = '!0 = !{!"branch_weights", i32 1, i32 2000}'
+RARE_BRANCH_WEIGHTS = '!0 = !{!"branch_weights", i32 1, i32 2000}'
 
 
 class Type(str):
@@ -77,7 +77,7 @@ def lanes(element: Type, values: Sequence[int]) -> Operand:
 
 
 class Phi(Operand):
-    """A value that depends on the block from which the current one was entered. It has a line at the start of that."""
+    """A value that depends on the block from which its own was entered. Its line is rewritten for each of them."""
 
     __slots__ = ("_incoming", "_line", "block")
 
@@ -89,9 +89,9 @@ class Phi(Operand):
         block.lines.append("")
 
     def add_incoming(self, value: Operand, block: Block) -> None:
-        """Say what it is after a block."""
+        """Set the value for the case that control comes from `block`."""
         self._incoming += f", [{value.name}, %{block.name}]"
-        self.block.lines[self._line] = f"{self.name} = phi {self.type}{self._incoming[1:]}"
+        self.block.lines[self._line] = f"{self.name} = phi {self.type}{self._incoming.removeprefix(',')}"
 
 
 class Block:
@@ -146,12 +146,13 @@ class Module:
     def constant_bytes(self, data: bytes) -> Operand:
         """The address of constant bytes, which is a multiple of 8."""
         name = f"@table.{len(self.globals)}"
+        # LLVM writes each byte as a backslash and two hexadecimal digits.
         escaped = f" {data.hex(' ')}".rstrip().replace(" ", "\\")
         self.globals[name] = f'{name} = internal constant {array(I8, len(data))} c"{escaped}", align 8'
         return Operand(POINTER, name)
 
     def __str__(self) -> str:
-        return "\n".join((*self.globals.values(), *map(str, self.functions), RARELY))
+        return "\n".join((*self.globals.values(), *map(str, self.functions), RARE_BRANCH_WEIGHTS))
 
 
 def quote(name: str) -> str:

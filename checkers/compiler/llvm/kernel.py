@@ -76,7 +76,7 @@ def text_of(marked: Marked) -> str:
     """The code of a function and of everything that it calls, with the constants that they read."""
     lines: list[str] = []
     functions = [marked]
-    for function in functions:
+    for function in functions:  # the list grows as callees are found
         code = function.function.__code__
         lines += describe_code(code)
         for name in code.co_names:

@@ -41,9 +41,10 @@ class LocalMemory:
     def allocate(self, size_bytes: int) -> ir.Operand:
         """The address of memory to which nothing refers."""
         function = self.builder.function
-        blocks = function.append_basic_block(), function.append_basic_block()
+        block = function.append_basic_block()
+        next_block = function.append_basic_block()
         padded_bytes = (size_bytes + 7) // 8 * 8
-        request = Request(padded_bytes, self.loop_depth > 0, self.entry.alloca(POINTER), *blocks)
+        request = Request(padded_bytes, self.loop_depth > 0, self.entry.alloca(POINTER), block, next_block)
         self._requests.append(request)
         self.builder.branch(request.block)
         self.builder.position_at_end(request.next_block)
@@ -57,14 +58,15 @@ class LocalMemory:
     def provide(self, *, returns_reference: bool) -> int:
         """Complete all requests. Returns how many bytes the caller must have in front of the result."""
         if any(request.is_in_loop for request in self._requests):
-            for local in self._references.values():
+            for local in self._references.values():  # `_free_slot` may read them before they are assigned
                 self.entry.store(ir.Operand(POINTER, "null"), local)
         caller_bytes = 0
         for request in self._requests:
             slots = len(self._references) + 1 if request.is_in_loop else 1
             if returns_reference:
                 caller_bytes += slots * request.size_bytes
-                first = self.entry.gep(self.entry.function.args[0], I64(-caller_bytes))
+                result_address = self.entry.function.args[0]
+                first = self.entry.gep(result_address, I64(-caller_bytes))
             else:
                 first = self.entry.alloca(ir.array(I64, slots * request.size_bytes // 8))
             self.builder.position_at_end(request.block)

@@ -26,9 +26,9 @@ from logproof.checkers.compiler.llvm.kinds import (
 )
 
 COUNTED = ("count", "items", "removed")
-"""The fields of a sequence or a bag: the number of elements, and the slots that contain them."""
+"""The fields of a sequence or a bag: the number of elements, their slots, and the element that was taken out last."""
 OPTIONAL = "is present"
-"""The title of the count of a sequence that stands for its only record, or for -1 if it is empty."""
+"""An optional record is a sequence of at most one. Its count has this title, which is a second name in numpy."""
 
 
 def offset(builder: Any, pointer: Any, distance: Any) -> Any:
@@ -74,7 +74,8 @@ def store(builder: Any, pointer: Any, dtype: DType, value: Value) -> None:
 def copy(builder: Any, pointer: Any, value: Value) -> None:
     """Copy the record or array to which a value refers."""
     assert isinstance(value.kind, RecordOf | ArrayOf)
-    builder.call_external("llvm.memmove.p0.p0.i64", ir.VOID, pointer, value.only, I64(size_of(value.kind)), ir.I1(0))
+    is_volatile = ir.I1(0)
+    builder.call_external("llvm.memmove.p0.p0.i64", ir.VOID, pointer, value.only, I64(size_of(value.kind)), is_volatile)
 
 
 def field(builder: Any, holder: Value, name: str) -> tuple[Any, DType]:
@@ -93,7 +94,7 @@ def is_sequence(kind: Kind) -> bool:
 
 
 def is_optional(kind: Kind) -> bool:
-    """Whether a record is a sequence that stands for its only record, or for -1."""
+    """Whether this is an optional record: a sequence that stands for its only record, or for NONE if it is empty."""
     return isinstance(kind, RecordOf) and OPTIONAL in (kind.dtype.fields or ())
 
 
@@ -154,6 +155,6 @@ def part(builder: Any, holder: Value, first: Value, last: Value | None) -> Value
         raise CompileError("only an array has parts")
     lengths = dimensions(holder)
     length = builder.sub(lengths[0] if last is None else last.only, first.only)
-    pointer = offset(builder, holder.only, builder.mul(first.only, row_size(builder, holder, 0)))
+    pointer = offset(builder, holder.only, builder.mul(first.only, row_size(builder, holder, depth=0)))
     rest = [size for size, known in zip(lengths[1:], holder.kind.dimensions[1:], strict=True) if known is None]
     return Value(ArrayOf(holder.kind.element, (None, *holder.kind.dimensions[1:])), (pointer, length, *rest))

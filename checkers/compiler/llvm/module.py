@@ -10,7 +10,7 @@ from logproof.checkers.compiler.llvm.source import GeneratedModule, Source
 
 
 class CompiledModule:
-    """The functions are attributes. Each is compiled when it is first called."""
+    """A generated module with its functions as attributes. Each is compiled when it is first called."""
 
     def __init__(self, name: str, text: str, names: Mapping[str, object]) -> None:
         """`names` has the values of the names that the text uses but does not define."""
@@ -33,7 +33,7 @@ class CompiledModule:
         """A function with a certain optimisation."""
         if (function, optimisation) not in self._entries:
             entry = Entry(self.name, function, self.text, lambda: self.source(function), optimisation)
-            self._entries.setdefault((function, optimisation), entry)
+            self._entries.setdefault((function, optimisation), entry)  # another thread may have been first
         return self._entries[function, optimisation]
 
     def source(self, function: str) -> Source:

@@ -23,8 +23,11 @@ from logproof.specs.language.encoding import Slot
 from logproof.specs.language.schema import Path, Scalar, Shape, Vector
 
 CHUNK_BYTES = 8
-Layout = tuple[tuple[int, int, int, int, tuple[tuple[int, int, int], ...]], ...]
-"""For each chunk: storage bits, offset in bytes, word, shift, and the lane, lowest value and span of each field."""
+Lane = tuple[int, int, int]
+"""A field in a chunk: the index of its lane, its lowest value, and its span (the highest value minus the lowest)."""
+ChunkRow = tuple[int, int, int, int, tuple[Lane, ...]]
+"""A chunk: the bits of a lane, its offset in bytes, its word and shift in the packed form, and its fields."""
+Layout = tuple[ChunkRow, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,7 +74,7 @@ def fits(chunk: Sequence[Field], field: Field, bits: int) -> bool:
     return near and field.slot.word == last.slot.word and field.slot.shift == last.slot.shift + last.slot.scalar.bits
 
 
-def chunk_row(chunk: Sequence[Field], bits: int) -> tuple[int, int, int, int, tuple[tuple[int, int, int], ...]]:
+def chunk_row(chunk: Sequence[Field], bits: int) -> ChunkRow:
     """A chunk as plain numbers, which generated source can hold."""
     first = chunk[0]
     lanes = tuple(
@@ -90,19 +93,21 @@ def gatherer(layout: Layout, words: int) -> Callable[[Instructions, Value], Valu
 
     def gather(code: Instructions, record: Value) -> Value:
         builder = code.builder
-        values = [I64(0)] * (words + 1)
+        any_out_of_range = I64(0)
+        packed = [I64(0)] * words
         for bits, offset, word, shift, lanes in layout:
             vector = lanes_type(bits)
             chunk = builder.load(memory.offset(builder, record.only, I64(offset)), typ=I64, align=1)
-            lows = constant_lanes(bits, {lane: low for lane, low, _ in lanes}, 0)
+            lows = constant_lanes(bits, {lane: low for lane, low, _ in lanes}, default=0)
             coded = builder.sub(builder.bitcast(chunk, vector), lows)
-            spans = constant_lanes(bits, {lane: span for lane, _, span in lanes}, -1)
+            # A lane without a field gets the largest unsigned span, so it is never out of range.
+            spans = constant_lanes(bits, {lane: span for lane, _, span in lanes}, default=-1)
             out_of_range = builder.icmp_unsigned(">", coded, spans)
             out_of_range = builder.zext(builder.bitcast(out_of_range, ir.integer(64 // bits)), I64)
-            values[0] = builder.or_(values[0], out_of_range)
+            any_out_of_range = builder.or_(any_out_of_range, out_of_range)
             gathered = extract_bits(code, builder.bitcast(coded, I64), bits, lanes)
-            values[word + 1] = builder.or_(values[word + 1], builder.shl(gathered, I64(shift)))
-        return tuple_of(tuple(Value(UNSIGNED, (value,)) for value in values))
+            packed[word] = builder.or_(packed[word], builder.shl(gathered, I64(shift)))
+        return tuple_of(tuple(Value(UNSIGNED, (value,)) for value in (any_out_of_range, *packed)))
 
     return gather
 
@@ -116,12 +121,12 @@ def scatterer(layout: Layout) -> Callable[[Instructions, Value, Value], Value]:
             vector = lanes_type(bits)
             gathered = builder.lshr(words.parts[word], I64(shift))
             spread_out = builder.bitcast(deposit_bits(code, gathered, bits, lanes), vector)
-            lows = constant_lanes(bits, {lane: low for lane, low, _ in lanes}, 0)
+            lows = constant_lanes(bits, {lane: low for lane, low, _ in lanes}, default=0)
             fresh = builder.bitcast(builder.add(spread_out, lows), I64)
             lane_mask = sum(((1 << bits) - 1) << (lane * bits) for lane, _, _ in lanes)
             target = memory.offset(builder, record.only, I64(offset))
-            others = builder.and_(builder.load(target, typ=I64, align=1), I64(~lane_mask & (1 << 64) - 1))
-            builder.store(builder.or_(others, builder.and_(fresh, I64(lane_mask))), target, align=1)
+            other_lanes = builder.and_(builder.load(target, typ=I64, align=1), I64(~lane_mask & (1 << 64) - 1))
+            builder.store(builder.or_(other_lanes, builder.and_(fresh, I64(lane_mask))), target, align=1)
         return tuple_of(())
 
     return scatter
@@ -137,14 +142,15 @@ def constant_lanes(bits: int, values: dict[int, int], default: int) -> Any:
     return ir.lanes(ir.integer(bits), [values.get(k, default) for k in range(64 // bits)])
 
 
-def value_mask(bits: int, lanes: Sequence[tuple[int, int, int]]) -> int:
+def value_mask(bits: int, lanes: Sequence[Lane]) -> int:
     """The bits of a chunk that carry values."""
     return sum(((1 << span.bit_length()) - 1) << (lane * bits) for lane, _, span in lanes)
 
 
 def has_bit_instructions() -> bool:
     """Whether the processor that code is made for has fast PEXT and PDEP. AMD's took up to 300 cycles before Zen 3."""
-    return has_feature("bmi2") and processor()[0] not in ("bdver4", "znver1", "znver2")
+    name, _ = processor()
+    return has_feature("bmi2") and name not in ("bdver4", "znver1", "znver2")
 
 
 def instruction(code: Instructions, name: str, value: Any, mask: int) -> Any:
@@ -152,7 +158,7 @@ def instruction(code: Instructions, name: str, value: Any, mask: int) -> Any:
     return code.builder.call_external(f"llvm.x86.bmi.{name}.64", I64, value, I64(mask))
 
 
-def extract_bits(code: Instructions, chunk: Any, bits: int, lanes: Sequence[tuple[int, int, int]]) -> Any:
+def extract_bits(code: Instructions, chunk: Any, bits: int, lanes: Sequence[Lane]) -> Any:
     """Pull the bits that carry values together."""
     if has_bit_instructions():
         return instruction(code, "pext", chunk, value_mask(bits, lanes))
@@ -168,7 +174,7 @@ def extract_bits(code: Instructions, chunk: Any, bits: int, lanes: Sequence[tupl
     return gathered
 
 
-def deposit_bits(code: Instructions, gathered: Any, bits: int, lanes: Sequence[tuple[int, int, int]]) -> Any:
+def deposit_bits(code: Instructions, gathered: Any, bits: int, lanes: Sequence[Lane]) -> Any:
     """Spread gathered bits over their lanes, which undoes `extract_bits`."""
     if has_bit_instructions():
         return instruction(code, "pdep", gathered, value_mask(bits, lanes))

@@ -32,7 +32,7 @@ ABLATIONS: Final = "ablations"
 INITIAL: Final = "code of `initial`"
 LIVENESS: Final = "liveness properties"
 WITHOUT_MEANING: Final = frozenset({"annotation", "returns", "decorator_list", "type_comment", "ctx", "kind"})
-"""Fields of syntax trees. What a decorator does is in the function that it returns."""
+"""The fields of syntax trees that a key leaves out. What a decorator does is in the function that it returns."""
 
 Reader = Callable[[FunctionType], tuple[str, tuple[str, ...]]]
 """Gives a text that identifies the code of a function, and the names that it may read from outside."""
@@ -126,7 +126,7 @@ class _Code:
         elif isinstance(value, FunctionType) and not is_from_python(value):
             yield from self.describe_function(value)
         else:
-            yield re.sub(r" at 0x[0-9a-f]+", "", repr(value))
+            yield re.sub(r" at 0x[0-9a-f]+", "", repr(value))  # an address differs from run to run
 
     def describe_function(self, function: FunctionType) -> Iterator[str]:
         is_new = function not in self.numbers
@@ -178,6 +178,7 @@ def text_and_names(function: FunctionType) -> tuple[str, tuple[str, ...]]:
 def describe_tree(node: object, names: set[str]) -> str:
     """A syntax tree as text. The names in it are added to `names`."""
     if isinstance(node, list):
+        # Docstrings are left out.
         kept = (child for child in node if not (isinstance(child, ast.Expr) and isinstance(child.value, ast.Constant)))
         return f"[{','.join(describe_tree(child, names) for child in kept)}]"
     if not isinstance(node, ast.AST):

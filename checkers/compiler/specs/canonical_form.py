@@ -104,21 +104,22 @@ class CanonicalSource(PackSource):
 
     def rename_leaf(self, scalar: Scalar, place: str, presence: str) -> Iterator[str]:
         """Rename what a leaf holds, if it holds ids and is there. An id that does not exist is an IndexError."""
-        indent = f"    if {presence}: " if presence else "    "
+        line_start = f"    if {presence}: " if presence else "    "
         if holds_ids(scalar, self.kinds):
             table = self.renaming_tables()[self.table_type(scalar)]
             is_set_of_sets = scalar.element is not None and scalar.element.element is not None
+            # The columns of a table begin with that of NONE, which is -1.
             renamed = (
                 f"rename_set_of_sets({place}, {table}, g)" if is_set_of_sets else f"{table}[g, uint64({place} + 1)]"
             )
-            yield f"{indent}{place} = {renamed}"
+            yield f"{line_start}{place} = {renamed}"
 
     def canonical(self) -> str:
         """The least packed form over the renamings that sort the colours of what they move. Overwrites `spare`."""
         lines = [f"def {self.prefix}canonical(s, spare, scratch):"]
         if self.packing.needs_tidying:
             lines.append(f"    {self.prefix}make_blank(s)")
-        base = 0
+        base = 0  # where the next colours go in `scratch`
         conditions: list[str] = []
         for kind, members in self.symmetry.kinds:
             if self.coloured_array(kind) is None:
@@ -165,7 +166,7 @@ class CanonicalSource(PackSource):
         used_bits = 0
         for path, scalar in fixed_leaves(vector.element):
             if not scalar.is_id and scalar.element is None and used_bits + scalar.bits <= COLOUR_BITS:
-                slots.append(Slot(path, scalar, 0, used_bits))
+                slots.append(Slot(path, scalar, word=0, shift=used_bits))
                 used_bits += scalar.bits
         layout = layout_of(vector.element, slots, self.storage_bits)
         yield f"colour_{self.kinds[kind]} = gatherer({layout}, 1)"
@@ -179,15 +180,16 @@ class CanonicalSource(PackSource):
         if isinstance(shape.element, Scalar):
             return f"uint64({place})" if not shape.element.is_id and shape.element.element is None else "uint64(0)"
         own = [
-            f"uint64({place}{steps(path)} == {i})"
+            f"uint64({place}{path_suffix(path)} == {i})"
             for path, scalar in fixed_leaves(shape.element)
             if scalar.is_id and scalar.kind == kind
         ]
         own += [
-            f"uint64(({place}{steps(path)} >> {i}) & 1)"
+            f"uint64(({place}{path_suffix(path)} >> {i}) & 1)"
             for path, scalar in fixed_leaves(shape.element)
             if scalar.element is not None and scalar.element.is_id and scalar.element.kind == kind
         ]
+        # A gatherer returns whether a field is out of range, and then the packed word.
         mixed = f"colour_{self.kinds[kind]}({place})[1]" if isinstance(shape.element, Struct) else "uint64(0)"
         for bit in own:
             mixed = f"({mixed} * uint64(2) + {bit})"
@@ -224,7 +226,9 @@ def fixed_leaves(shape: Shape, path: Path = ()) -> Iterator[tuple[Path, Scalar]]
             for index in range(shape.length):
                 yield from fixed_leaves(shape.element, (*path, index))
     elif shape.is_counted:
-        for index in range(0 if shape.is_bag else shape.slots.length - 1):
+        if shape.is_bag:
+            return
+        for index in range(shape.slots.length - 1):  # the last slot is always blank
             leaves = fixed_leaves(shape.slots.element, (*path, "items", index))
             yield from ((leaf, scalar) for leaf, scalar in leaves if not scalar.is_id)
     else:
@@ -232,7 +236,7 @@ def fixed_leaves(shape: Shape, path: Path = ()) -> Iterator[tuple[Path, Scalar]]
             yield from fixed_leaves(inner, (*path, name))
 
 
-def steps(path: Path) -> str:
+def path_suffix(path: Path) -> str:
     """A path as it follows the name of a value."""
     return "".join(f"[{step}]" if isinstance(step, int) else f".{step}" for step in path)
 

@@ -54,7 +54,10 @@ def number_in(numbers: Any, block: int) -> int:
 
 @machine_code
 def restore_state(rows: Any, n: int, first: int, blocks: Any, state: Any) -> None:
-    """Write the packed state for which the row `n` stands. Unless it is the first, `state` has the one before it."""
+    """Write the packed state for which the row `n` stands.
+
+    Unless `n` is `first`, `state` must have the state of the row before, and only the blocks that differ are written.
+    """
     for k in range(block_count(state)):
         if n == first or number_in(rows[n], k) != number_in(rows[n - 1], k):
             copy_array(block_in(state, k), blocks[number_in(rows[n], k)][:BLOCK_WORDS])

@@ -15,7 +15,15 @@ from logproof.checkers.compiler.llvm.module import CompiledModule
 from logproof.checkers.compiler.specs.cache_key import ABLATIONS, INITIAL, local_cache_key_of
 from logproof.checkers.compiler.specs.dtypes import dtype_of, fill_defaults, pad_dtype
 from logproof.checkers.compiler.specs.runtime import NAMES
-from logproof.checkers.compiler.specs.successors import AFTER, BLANK, END_OF_PACKING, Generator, Options, ablation_names
+from logproof.checkers.compiler.specs.successors import (
+    AFTER,
+    BLANK,
+    END_OF_PACKING,
+    UPPER_BLANK,
+    Generator,
+    Options,
+    ablation_names,
+)
 from logproof.checkers.host.cache_folder import cached_result
 from logproof.checkers.host.cache_key import digest_of, digest_of_modules
 from logproof.specs import language
@@ -76,13 +84,12 @@ class CompiledSpec:
         """What one task needs besides its output: records to work on, and scratch words."""
         states = np.zeros(AFTER + self.generator.successors_max() + 1, self.dtype)
         fill_defaults(states[BLANK], self.instance.struct)
-        # The upper records are: the state before a step, the state after it, an attempt, and one at its defaults.
         uppers = [
-            np.zeros(4, pad_dtype(dtype_of(upper.instance.struct, self.generator.storage_bits)))
+            np.zeros(UPPER_BLANK + 1, pad_dtype(dtype_of(upper.instance.struct, self.generator.storage_bits)))
             for upper in self.generator.uppers
         ]
         for source, records in zip(self.generator.uppers, uppers, strict=True):
-            fill_defaults(records[3], source.instance.struct)
+            fill_defaults(records[UPPER_BLANK], source.instance.struct)
         scratch = np.zeros(self.generator.scratch_size(), np.uint64)
         return (states, tuple(uppers), scratch) if uppers else (states, scratch)
 
@@ -167,8 +174,8 @@ def load_packing(text: str) -> CompiledModule:
 def compiled_module(name: str, text: str, names: Mapping[str, object]) -> CompiledModule:
     """A generated module that uses other names than `NAMES`. Its cache folder is named after `name`."""
     text = f"{text}# names of version {runtime_version()}\n"
-    plain = re.sub(r"\W", "_", name, flags=re.ASCII)[:40]
-    return CompiledModule(f"{plain}_{digest_of([text])}", text, names)
+    folder_name = re.sub(r"\W", "_", name, flags=re.ASCII)[:40]
+    return CompiledModule(f"{folder_name}_{digest_of([text])}", text, names)
 
 
 @cache

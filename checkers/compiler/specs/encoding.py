@@ -9,8 +9,6 @@ from logproof.specs.language.encoding import BagSlots
 from logproof.specs.language.instance import Instance
 from logproof.specs.language.schema import Scalar, Shape, Struct, Vector, inner_shape, needs_tidying, show_path
 
-COLOUR_BITS = 64
-
 
 class PackSource:
     """Writes pack and unpack; names start with `prefix`."""
@@ -153,6 +151,7 @@ def settle_lines(instance: Instance) -> Iterator[str]:
     yield from blank_lines(instance.struct, "s", "    ")
     for number, bag in enumerate(instance.packing.bags):
         holder = f"s.{show_path(bag.path)}"
+        # A template for the fields of a message, the most significant first. The 0 after it allows for no fields.
         key = "".join(f"{{0}}.{show_path(leaf.path)}, " for leaf in reversed(bag.leaves))
         message = f"message{number}"
         before = f"{holder}[j - 1]"
@@ -168,7 +167,7 @@ def blank_lines(shape: Shape, place: str, indent: str) -> Iterator[str]:
     """Make the slots past the end of every sequence in a place blank, merge equal records of sets, and check gaps."""
     if not needs_tidying(shape):
         return
-    index = f"i{len(indent)}"
+    index = f"i{len(indent)}"  # another variable at each depth of loops
     if isinstance(shape, Scalar):
         if shape.element is None:
             yield f"{indent}if {' and '.join(f'{place} != {value}' for value in shape.values)}:"
@@ -179,7 +178,7 @@ def blank_lines(shape: Shape, place: str, indent: str) -> Iterator[str]:
         yield f"{indent}for {index} in range({shape.length}):"
         yield from blank_lines(shape.element, f"{place}[{index}]", f"{indent}    ")
     elif shape.is_counted:
-        size = shape.slots.length - 1
+        size = shape.slots.length - 1  # the slot at `size` is always blank
         if shape.is_set:
             yield from merge_lines(place, size, indent)
         if shape.is_set or not shape.is_bag:

@@ -39,7 +39,7 @@ def have_same_rows(rows: Any, others: Any, end: int, width: int) -> bool:
             position += width
         if position == end:
             return False
-        if position != first:
+        if position != first:  # the matched row is used up, so the unmatched one at `first` takes its place
             copy_array(others[position:], others[first : first + width])
     return True
 

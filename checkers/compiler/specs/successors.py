@@ -44,6 +44,8 @@ END_OF_PACKING = "# The text up to here depends only on the state and the symmet
 
 CURRENT, BLANK, SPARE, AFTER = range(4)
 """The records that a task works on, by position: the state, one at its defaults, one to rename in, successors."""
+UPPER_BEFORE, UPPER_AFTER, UPPER_ATTEMPT, UPPER_BLANK = range(4)
+"""Its records of an upper spec: the images of a step's two states, one to try an action in, one at its defaults."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,7 +55,7 @@ class Options:
     symmetry: Symmetry = NO_SYMMETRY
     refinements: bool = False
     coverage: bool = False
-    """Whether the code notes which lines have run, in words at the end of `control`. That is its `_flags` then."""
+    """Whether the code notes which lines have run, at the end of `control`. `_flags` is then that whole array."""
     doubted: tuple[str, ...] = ()
     """The names of the functions that must be shown to treat ids alike in each state. See `twins`."""
 
@@ -81,7 +83,10 @@ class Generator:
         self.may_collapse = instance.packing.words > WHOLE_WORDS_MAX
         self.repacks = self.is_wide and not instance.packing.bags and not options.symmetry.kinds
         """Whether states are packed and unpacked by their changes."""
-        self.uppers = [UpperSource(self, k, *pair) for k, pair in enumerate(zip(refinements, uppers, strict=True))]
+        self.uppers = [
+            UpperSource(self, k, refinement, upper)
+            for k, (refinement, upper) in enumerate(zip(refinements, uppers, strict=True))
+        ]
         self.twins = TwinSource(self.pack, options.doubted, len(uppers))
 
     # A module whose text is cached needs no translation, so what does that is imported on demand.
@@ -181,12 +186,13 @@ class Generator:
             yield from (f"hashed = mix(hashed, {word})" for word in words)
 
     def pack_successor(self) -> Iterator[str]:
-        """Get the words and the hash of `t`, and return whether it differs from the state `i` before the step."""
+        """Get the words and the hash of `t`, and set `is_changed` to whether it may differ from the state `i`."""
         if self.repacks:
             before, after = (f"(numbers_of({s}, 64), numbers_of({s}, {self.storage_bits}))" for s in "st")
             if self.pack.packing.needs_tidying:
                 yield "make_blank(t)"
-            changed = f"0, {self.pack.packing.words}" if self.uppers else "low, high"  # they use `scratch`, too
+            # The checks of refinements overwrite `scratch`, so with them all its words count as changed.
+            changed = f"0, {self.pack.packing.words}" if self.uppers else "low, high"
             yield f"added, low, high = repack({before}, {after}, fields, (source[row], scratch), ({changed}))"
             yield "is_changed = low < high"
             yield "hashed = mix(shares + added, uint64(0))"
@@ -217,17 +223,18 @@ class Generator:
     def buffer_sizes(self) -> Iterator[str]:
         """The words of a state in `out`, and how many rows it has for each partition."""
         words = self.pack.packing.words
-        yield "    is_collapsed = pool[1].shape[0] > 0"
+        yield "    is_collapsed = pool[1].shape[0] > 0"  # NO_POOL has no room for blocks
         if self.may_collapse:
             yield f"    width = {collapsed_words(words)} if is_collapsed else {words}"
         else:
             yield f"    width = {words}"
-        yield f"    capacity = out.shape[0] // ({PARTITIONS} * (width + 2))"
+        yield f"    capacity = out.shape[0] // ({PARTITIONS} * (width + 2))"  # 2 for the hash and the parent
 
-    def emit(self, parent: str, counts: str, *collapse: str) -> Iterator[str]:
+    def emit(self, parent: str, is_kept: str, *collapse: str) -> Iterator[str]:
         """Put the packed state, with its hash and its parent, where its partition collects them.
 
-        It stays there only if `counts` is 1. That is cheaper than a branch, which the processor could not predict.
+        It stays there only if `is_kept` is 1. That is cheaper than a branch, which the processor could not predict.
+        `collapse` has the statements that write a collapsed state.
         """
         whole = f"copy_array(out[at:], scratch[:{self.pack.packing.words}])"
         yield f"p = int64(hashed >> uint64({WORD_BITS - PARTITION_BITS}))"
@@ -241,7 +248,7 @@ class Generator:
             yield from (f"out[at + {k}] = {word}" for k, word in enumerate(self.pack.word_names()))
         yield "out[at + width] = hashed"
         yield f"out[at + width + 1] = {parent}"
-        yield f"filled[p] = used + {counts}"
+        yield f"filled[p] = used + {is_kept}"
 
     def canonicalise(self) -> str:
         """Emit the states `0..count-1` of `rows` themselves, in canonical form: to insert them, or to look them up."""
@@ -283,16 +290,16 @@ class Generator:
                 f"    wanted = control[{WANTED}]",
                 *self.buffer_sizes(),
                 f"    room = capacity - {self.successors_max()}",
-                "    slack = -1",
+                "    slack = -1",  # how many more successors surely fit; it is computed again when it is negative
                 *hash_variables,
                 "    for i in range(lo, hi):",
                 f"        report[{POSITION}] = i",
                 "        if slack < 0:",
                 f"            slack = room - max({', '.join(f'filled[{index}]' for index in range(PARTITIONS))})",
                 "            if slack < 0:",
-                *self.stop("                ", FULL, 0),
+                *self.stop("                ", FULL, which=0),
                 *self.load_state(),
-                *self.checks(),
+                *self.invariant_checks(),
                 *self.twin_check("predicates_agree", is_needed=bool(self.twins.predicates)),
                 *self.outside("        ", f"report[{COUNTS + len(self.actions)}] += 1", "continue"),
                 *self.reachable_checks(),
@@ -302,7 +309,7 @@ class Generator:
                 f"        after[0] = states[{CURRENT}]",
                 *(line for k, action in enumerate(self.actions) for line in self.steps(k, action)),
                 f"        if n == 0 and control[{FIND_DEADLOCK}] != 0:",
-                *self.stop("            ", DEADLOCK, 0),
+                *self.stop("            ", DEADLOCK, which=0),
                 "        slack -= n",
                 *self.emit_successors(),
                 *self.twin_check("steps_agree", is_needed=bool(self.twins.actions)),
@@ -345,7 +352,7 @@ class Generator:
             yield f"            {line}"
         yield from self.step_checks()
 
-    def checks(self) -> Iterator[str]:
+    def invariant_checks(self) -> Iterator[str]:
         """The invariants."""
         for k, invariant in enumerate(self.spec.invariants):
             name = self.translator.predicate_name(invariant)
@@ -377,7 +384,7 @@ class Generator:
         yield from loops.lines
         yield f"{indent}if {name}(after[n], {loops.arguments}_flags):"
         yield f"{indent}    n += 1"
-        if self.effects.clean(action.source):
+        if self.effects.clean(action.source):  # it writes nothing unless it is taken
             yield f"{indent}    after[n] = states[{CURRENT}]"
         else:
             yield f"{indent}after[n] = states[{CURRENT}]"
@@ -401,7 +408,7 @@ class Generator:
 
     @staticmethod
     def stop(indent: str, reason: int, which: int) -> Iterator[str]:
-        """Leave `expand` because a property is broken."""
+        """Leave `expand` early. `which` is the index of the broken property, if that is the reason."""
         yield f"{indent}report[{REASON}] = {reason}"
         yield f"{indent}report[{PROPERTY}] = {which}"
         yield f"{indent}return i"
@@ -439,18 +446,19 @@ class UpperSource:
             for line in self.attempts(translator.name_of(action.source), action)
         ]
         yield from (*translator.texts, *mapper.texts)
-        # `up` has the state before the step, the state after it, an attempt, and a record at its defaults.
+        before = f"up[{UPPER_BEFORE}]"
+        after = f"up[{UPPER_AFTER}]"
         yield "\n".join(
             [
                 f"def refines_{self.index}(s, t, up, scratch, _flags):",
-                "    for k in range(3):",
-                "        up[k] = up[3]",
-                f"    {mapping}(s, up[0], _flags)",
-                f"    {mapping}(t, up[1], _flags)",
-                f"    wanted = {self.pack.call_pack('up[1]')}",
-                f"    if {self.pack.call_pack('up[0]')} == wanted:",
+                f"    for k in range({UPPER_BLANK}):",
+                f"        up[k] = up[{UPPER_BLANK}]",
+                f"    {mapping}(s, {before}, _flags)",
+                f"    {mapping}(t, {after}, _flags)",
+                f"    wanted = {self.pack.call_pack(after)}",
+                f"    if {self.pack.call_pack(before)} == wanted:",
                 "        return True",
-                *(f"    {line}" for line in self.pack.order_messages("up[0]")),
+                *(f"    {line}" for line in self.pack.order_messages(before)),
                 *loops,
                 "    return False",
             ]
@@ -461,6 +469,8 @@ class UpperSource:
         loops = binding_loops(action.parameters, "    ")
         indent = loops.inside
         yield from loops.lines
-        yield f"{indent}up[2] = up[0]"
-        yield f"{indent}if {name}(up[2], {loops.arguments}0) and {self.pack.call_pack('up[2]')} == wanted:"
+        attempt = f"up[{UPPER_ATTEMPT}]"
+        yield f"{indent}{attempt} = up[{UPPER_BEFORE}]"
+        # The last argument, 0, stands for the flags: the upper spec has no active ablations.
+        yield f"{indent}if {name}({attempt}, {loops.arguments}0) and {self.pack.call_pack(attempt)} == wanted:"
         yield f"{indent}    return True"

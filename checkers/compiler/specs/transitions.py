@@ -24,6 +24,7 @@ from logproof.specs.language.instance import Instance, Step
 from logproof.specs.language.predicates import Member
 
 # What `walk` reports, by position: why it stopped, in which walk, after how many steps of it, and which property broke.
+# STEPS counts the steps of all walks.
 REASON, WALK, LENGTH, PROPERTY, STEPS = range(5)
 DONE, BROKEN_INVARIANT, BROKEN_STEP = range(3)
 GAMMA = 0x9E3779B97F4A7C15
@@ -45,7 +46,7 @@ def compile_graph(instance: Instance, predicates: tuple[Member, ...] = ()) -> Co
 def compile_walk(instance: Instance) -> CompiledSpec:
     """A module with `walk`."""
     source = _Source(instance)
-    return source.compile_module("walk", "", lambda: (source.walk(),))
+    return source.compile_module("walk", key_parts="", functions=lambda: (source.walk(),))
 
 
 class _Source:
@@ -55,7 +56,7 @@ class _Source:
         self.generator = Generator(instance, Options())
         self.words = self.generator.pack.word_names()
         comma = "," if len(self.words) == 1 else ""
-        self.unpacked = f"{', '.join(self.words)}{comma}"
+        self.word_targets = f"{', '.join(self.words)}{comma}"
 
     def name_of(self, function: Callable[..., bool]) -> str:
         return self.generator.translator.name_of(function)
@@ -109,12 +110,12 @@ class _Source:
             "    return hi",
         ])  # fmt: skip
 
-    def edge(self, name: str, arguments: str, indent: str, k: int) -> Iterator[str]:  # noqa: ARG002
+    def edge(self, name: str, arguments: str, indent: str, _action_index: int) -> Iterator[str]:
         """One binding of one action."""
         same = " and ".join(f"{word} == rows[i, {j}]" for j, word in enumerate(self.words))
         yield f"{indent}nxt[0] = cur[0]"
         yield f"{indent}if {name}(t, {arguments}_flags):"
-        yield f"{indent}    {self.unpacked} = pack(t, scratch)"
+        yield f"{indent}    {self.word_targets} = pack(t, scratch)"
         yield f"{indent}    if stutters or not ({same}):"
         yield from (f"{indent}        out[n, {j}] = {word}" for j, word in enumerate(self.words))
         yield f"{indent}        labels[n] = number"
@@ -178,7 +179,7 @@ class _Source:
             f"            report[{LENGTH}] = length",
             f"            cur[0] = states[{BLANK}]",
             "            unpack(row, 0, s)",
-            *self.checks("            "),
+            *self.invariant_checks("            "),
             *self.generator.outside("            ", "break"),
             "            if length == depth:",
             "                break",
@@ -190,12 +191,12 @@ class _Source:
             f"    report[{REASON}] = {DONE}",
         ])  # fmt: skip
 
-    def candidate(self, name: str, arguments: str, indent: str, k: int) -> Iterator[str]:
+    def candidate(self, name: str, arguments: str, indent: str, action_index: int) -> Iterator[str]:
         """One binding of one action: its effect stays in `after[n]` if it is enabled."""
         yield f"{indent}after[n] = cur[0]"
         yield f"{indent}if {name}(after[n], {arguments}_flags):"
         yield f"{indent}    enabled[n, 0] = number"
-        yield f"{indent}    enabled[n, 1] = {k}"
+        yield f"{indent}    enabled[n, 1] = {action_index}"
         yield f"{indent}    n += 1"
 
     def choice(self, indent: str) -> Iterator[str]:
@@ -205,8 +206,8 @@ class _Source:
         yield f"{indent}z = (chance ^ (chance >> uint64(30))) * uint64({0xBF58476D1CE4E5B9})"
         yield f"{indent}z = (z ^ (z >> uint64(27))) * uint64({0x94D049BB133111EB})"
         yield f"{indent}z = z ^ (z >> uint64(31))"
-        yield f"{indent}j = int64((z >> uint64(32)) * uint64(n) >> uint64(32))"
-        yield f"{indent}{self.unpacked} = pack(after[j], scratch)"
+        yield f"{indent}j = int64((z >> uint64(32)) * uint64(n) >> uint64(32))"  # from 0 to n - 1
+        yield f"{indent}{self.word_targets} = pack(after[j], scratch)"
         yield from (f"{indent}row[0, {k}] = {word}" for k, word in enumerate(self.words))
         if self.generator.spec.step_properties:
             yield from (f"{indent}{line}" for line in self.generator.pack.order_messages("after[j]"))
@@ -219,7 +220,7 @@ class _Source:
             yield f"{indent}    report[{LENGTH}] = length + 1"
             yield from stop(f"{indent}    ", BROKEN_STEP, k)
 
-    def checks(self, indent: str) -> Iterator[str]:
+    def invariant_checks(self, indent: str) -> Iterator[str]:
         """The invariants."""
         for k, invariant in enumerate(self.generator.spec.invariants):
             yield f"{indent}if control[{INVARIANTS}] & {1 << k} and not {self.predicate_name(invariant)}(s, _flags):"

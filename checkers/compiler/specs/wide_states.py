@@ -140,22 +140,25 @@ def repack(before: Any, after: Any, fields: Any, rows: Any, changed: Any) -> tup
     shares, and the range in which they differ then. It is empty if the state has not changed.
     """
     packed, row = rows
-    if changed[0] < changed[1]:
-        copy_array(row[changed[0] :], packed[changed[0] : changed[1]])
+    words_before, numbers_before = before
+    words_after, numbers_after = after
+    stale_low, stale_high = changed
+    if stale_low < stale_high:  # undo the changes of the successor that was written last
+        copy_array(row[stale_low:], packed[stale_low:stale_high])
     sum_change = uint64(0)
     low = packed.shape[0]
     high = 0
-    numbers_per_word = before[1].shape[0] // before[0].shape[0]
-    block = next_difference(before[0], after[0], 0)
+    numbers_per_word = numbers_before.shape[0] // words_before.shape[0]
+    block = next_difference(words_before, words_after, 0)
     while block >= 0:
         for word in range(block * BLOCK_WORDS, (block + 1) * BLOCK_WORDS):
-            if before[0][word] != after[0][word]:
+            if words_before[word] != words_after[word]:
                 for k in range(word * numbers_per_word, min((word + 1) * numbers_per_word, fields.shape[0])):
-                    if before[1][k] != after[1][k] and fields[k, WORD] >= 0:
-                        sum_change += put_field(row, fields[k], after[1][k])
+                    if numbers_before[k] != numbers_after[k] and fields[k, WORD] >= 0:
+                        sum_change += put_field(row, fields[k], numbers_after[k])
                         low = min(low, fields[k, WORD])
                         high = max(high, fields[k, WORD] + 1)
-        block = next_difference(before[0], after[0], block + 1)
+        block = next_difference(words_before, words_after, block + 1)
     return sum_change, low, high
 
 

@@ -42,9 +42,11 @@ def binding_loops(parameters: Parameters, indent: str) -> BindingLoops:
 def value_text(scalar: Scalar, position: str) -> str:
     """An expression for the value that has a position among those of a scalar."""
     if scalar.has_gaps and scalar.element is not None:
+        # NONE comes first, if it is allowed. After it, bit k of the position stands for the k-th possible member.
         place = f"({position} - {int(scalar.optional)})"
         members = " | ".join(f"({place} >> {k} & 1) << {member}" for k, member in enumerate(scalar.element.values))
         return f"(-1 if {place} < 0 else {members})"
+    # Count up from the lowest value, and add the width of each gap that lies before the position.
     neighbours = enumerate(pairwise(scalar.values if scalar.has_gaps else ()))
     gaps = (f" + {above - below - 1} * ({position} > {k})" for k, (below, above) in neighbours if above - below > 1)
     return f"{scalar.low} + {position}{''.join(gaps)}"

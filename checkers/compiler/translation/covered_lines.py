@@ -41,7 +41,7 @@ class CoveredLines:
         """The word for each line of a function that counts, by the number of the line."""
         if source.function.__module__ in (operators.__name__, elements.__name__):
             return {}
-        function_lines = dict(self.walk(source, source.body, None))
+        function_lines = dict(self.walk(source, source.body, before=None))
         self.lines |= {line: before for line, before in function_lines.items() if line not in self.lines}
         words = {line: word for word, line in enumerate(self.lines, self.first_word)}
         return {line.number: words[line] for line in function_lines}
@@ -49,7 +49,7 @@ class CoveredLines:
     def walk(
         self, source: Source, block: Sequence[ast.stmt], before: Line | None
     ) -> Iterator[tuple[Line, Line | None]]:
-        """The lines of some statements that count."""
+        """The lines of some statements that count, each with the line that always runs before it."""
         for node in block:
             if not hasattr(node, "lineno") or self.is_exempt(node):
                 continue

@@ -14,7 +14,7 @@ from typing import Any, Protocol, cast
 from logproof.checkers.compiler.translation.bindings import binding_loops
 from logproof.checkers.compiler.translation.covered_lines import CoveredLines
 from logproof.checkers.compiler.translation.flow import ENDED, check_flow
-from logproof.checkers.compiler.translation.loops import LOOPS, Head, generator_in, head_of, loop_over
+from logproof.checkers.compiler.translation.loops import LOOP_REFUSAL, Head, generator_in, head_of, loop_over
 from logproof.checkers.compiler.translation.purity import unused_results
 from logproof.checkers.compiler.translation.records import copy_text
 from logproof.checkers.compiler.translation.refusals import instead_of, instead_of_method
@@ -53,7 +53,7 @@ OPERATORS = (
     ast.boolop, ast.unaryop, ast.Eq, ast.NotEq, ast.Lt, ast.LtE, ast.Gt, ast.GtE, ast.expr_context, ast.Add, ast.Sub,
     ast.Mult, ast.FloorDiv, ast.Mod, ast.LShift, ast.RShift, ast.BitAnd, ast.BitOr, ast.BitXor,
 )  # fmt: skip
-CHECKED: dict[type[ast.operator], str] = {
+CHECKED_OPERATORS: dict[type[ast.operator], str] = {
     ast.Add: "_plus", ast.Sub: "_minus", ast.Mult: "_times", ast.FloorDiv: "_quotient",
     ast.LShift: "_shift_left", ast.RShift: "_shift_right",
 }  # fmt: skip
@@ -66,12 +66,12 @@ DEFAULT = "_default"
 VALUE = "_value"
 FOUND = "_found"
 """The locals of a function that computes a sum, a minimum or a maximum."""
-BETTER = {"max": ">", "min": "<"}
+COMPARISON_OF_EXTREME = {"max": ">", "min": "<"}
 BUILTINS = {abs: (1, 1), bool: (1, 1), int: (1, 1), len: (1, 1), max: (2, 99), min: (2, 99)}
 """The builtins that spec code may call, each with its minimum and maximum number of arguments."""
 RESERVED = frozenset(
     {FLAGS, "_copy", "_end", "_int64", "_is_among", "_magnitude", "_same", "_scalar", "_step", "_uint64"}
-    | {*CHECKED.values(), "_from_end", "_member_end", RESULT, DEFAULT, FOUND}
+    | {*CHECKED_OPERATORS.values(), "_from_end", "_member_end", RESULT, DEFAULT, FOUND}
 )
 """Names that translated functions use themselves, in addition to those that begin with RESERVED_PREFIXES."""
 RESERVED_PREFIXES = (PREFIX, "_fit", "_value")
@@ -91,7 +91,9 @@ class Collection(Protocol):
     trees: list[tuple[str, ast.stmt]]
     refusals: list[str]
     returned_values: dict[str, int]
+    """The length of the tuple that each translated function returns; 0 if it returns no tuple."""
     accepting: set[FunctionType]
+    """The functions in which some paths may return nothing, as in `initial`."""
     covered: CoveredLines | None
 
     def translate(self, source: Source) -> str:
@@ -117,7 +119,7 @@ class FunctionTranslator(ast.NodeTransformer):
         self.translator = translator
         self.source = source
         self.name = name
-        self.inner: list[str] = []
+        self.inner_functions: list[str] = []
         """The functions that replace its quantifiers."""
         self.line = source.function.__code__.co_firstlineno
         """The line of the current node. Operators have no line of their own."""
@@ -129,9 +131,9 @@ class FunctionTranslator(ast.NodeTransformer):
         """All such names so far. Each is used once, since a local can't change its type."""
         self.counters = counters_in(nodes) - set(source.parameters)
         """Locals that are never negative: variables of loops over range(n) that are not assigned elsewhere."""
-        self.words = {} if translator.covered is None else translator.covered.words_of(source)
+        self.coverage_words = {} if translator.covered is None else translator.covered.words_of(source)
         """For each line that notes when it runs, the word in which it does."""
-        self.whole = True
+        self.is_complete = True
         """Whether no statement has been refused in the function so far."""
 
     def refusal(self, node: ast.AST | None, why: str) -> RefusedError:
@@ -157,7 +159,7 @@ class FunctionTranslator(ast.NodeTransformer):
         except RefusedError as error:
             self.note(error)
             self.renamed = outer
-            self.look_into(node)
+            self.report_refusals_inside(node)
             if isinstance(node, ast.stmt):
                 result = ast.Pass()
             elif isinstance(node, ast.expr):
@@ -168,10 +170,10 @@ class FunctionTranslator(ast.NodeTransformer):
             ast.copy_location(result, node)
         return result
 
-    def look_into(self, refused: ast.AST) -> None:
+    def report_refusals_inside(self, refused: ast.AST) -> None:
         """Report what else is refused in the blocks of a refused statement, or in the arguments of a refused call."""
         if isinstance(refused, ast.stmt | ast.NamedExpr):
-            self.whole = False
+            self.is_complete = False
         if isinstance(refused, ast.While):
             self.visit(refused.test)
         if isinstance(refused, ast.While | ast.For | ast.With | ast.Try):
@@ -192,7 +194,7 @@ class FunctionTranslator(ast.NodeTransformer):
         """Translate a list of statements."""
         translated: list[ast.stmt] = []
         for statement in statements:
-            word = self.words.get(getattr(statement, "lineno", 0))
+            word = self.coverage_words.get(getattr(statement, "lineno", 0))
             if word is not None:  # only the first time, or threads would fight for the word
                 translated += ast.parse(f"if {FLAGS}[{word}] == 0:\n    {FLAGS}[{word}] = 1").body
             result = self.visit(statement)
@@ -202,6 +204,7 @@ class FunctionTranslator(ast.NodeTransformer):
     def constant(self, node: ast.AST | None, value: object) -> ast.expr:
         """The expression for a value that is known before the run."""
         try:
+            # With coverage, FLAGS is the whole `control` array, whose first word has the ablations.
             flags = FLAGS if self.translator.covered is None else f"{FLAGS}[0]"
             return constant_of(value, self.translator.bounds, self.translator.ablations, flags)
         except SpecError as error:
@@ -248,10 +251,11 @@ class FunctionTranslator(ast.NodeTransformer):
         head = head_of(loop.target, loop.iter, self.called_by)
         if head is None:
             is_star = isinstance(loop.iter, ast.Starred)
-            raise self.refusal(loop.iter, instead_of(loop.iter) if is_star else LOOPS)
-        return head, self.range_of(head.over) if head.kind == "range" else self.visit(head.over)
+            raise self.refusal(loop.iter, instead_of(loop.iter) if is_star else LOOP_REFUSAL)
+        over = self.range_of(head.over) if head.kind == "range" else self.visit(head.over)
+        return head, over
 
-    def own_names(self, variables: Iterable[str]) -> Iterator[tuple[str, str]]:
+    def unique_names(self, variables: Iterable[str]) -> Iterator[tuple[str, str]]:
         """Some variables, each with a name that is not used elsewhere in the function."""
         for name in variables:
             unique_name = name
@@ -266,7 +270,7 @@ class FunctionTranslator(ast.NodeTransformer):
         if node.keywords or not 1 <= len(node.args) <= 3:
             raise self.refusal(node, "range takes one to three values")
         ends = [self.visit(argument) for argument in node.args]
-        if len(ends) > 1:  # between which a step might leave 64 bits
+        if len(ends) > 1:  # with two ends, their difference or a step might exceed 64 bits
             checks = ("_end", "_end", "_step")
             are_safe = [isinstance(end, ast.Constant) and 0 < abs(as_int(end)) < 1 << 60 for end in ends]
             ends = [
@@ -289,7 +293,7 @@ class FunctionTranslator(ast.NodeTransformer):
         names = [outer.get(name, name) for name in head.names]
         if head.kind == "range":
             return loop_over(head, over, names, self.block(node.body))
-        self.renamed = outer | dict(self.own_names(head.names))
+        self.renamed = outer | dict(self.unique_names(head.names))
         statements = loop_over(head, over, [self.renamed[name] for name in head.names], self.block(node.body))
         self.renamed = outer
         setattr(statements[-1], ENDED, names)
@@ -308,7 +312,7 @@ class FunctionTranslator(ast.NodeTransformer):
         known = fold_constants(node)
         if known is not None:
             return self.constant(node, known)
-        check = CHECKED.get(type(node.op))
+        check = CHECKED_OPERATORS.get(type(node.op))
         return node if check is None else ast.Call(name_expression(check), [node.left, node.right], [])
 
     def visit_UnaryOp(self, node: ast.UnaryOp) -> ast.AST:
@@ -328,7 +332,7 @@ class FunctionTranslator(ast.NodeTransformer):
         elif isinstance(index, ast.Constant) and as_int(index) < 0:
             self.refuse(node, f"index {as_int(index)} is negative: to count from the end, write [{as_int(index)}]")
         elif not (isinstance(node.slice, ast.Name) and node.slice.id in self.counters):
-            index = ast.Call(name_expression("_uint64"), [index], [])
+            index = ast.Call(name_expression("_uint64"), [index], [])  # a negative one is then out of range
         return ast.Subscript(self.visit(node.value), index, node.ctx)
 
     def visit_Compare(self, node: ast.Compare) -> ast.AST:
@@ -398,24 +402,32 @@ class FunctionTranslator(ast.NodeTransformer):
             if name in RESERVED or name.startswith(RESERVED_PREFIXES):
                 self.refuse(None, f"a local can't be called {name}: translated code needs the name")
         body = copy_tree(list(self.source.body))
-        self.translator.returned_values[self.name] = 0
+        self.translator.returned_values[self.name] = 0  # in case the returns are refused
         try:
             self.translator.returned_values[self.name] = count_returned_values(self, body)
         except RefusedError as error:
             self.note(error)
-            self.whole = False
+            self.is_complete = False
         body = self.block(body)
         for node, why in unused_results(self.source):
             self.refuse(node, why)
         for name in sorted(self.locals & set(self.source.defaults)):  # a parameter that is assigned later on
             body.insert(0, ast.Assign([ast.Name(name, ast.Store())], self.constant(None, self.source.defaults[name])))
-        return "\n\n".join([*self.inner, self.function_text(self.name, [*self.source.parameters, FLAGS], body)])
+        return "\n\n".join(
+            [*self.inner_functions, self.function_text(self.name, [*self.source.parameters, FLAGS], body)]
+        )
 
     def function_text(self, name: str, parameters: Iterable[str], body: list[ast.stmt]) -> str:
         """The source of a compiled function. Reports locals that may be read before they have a value."""
-        arguments = ast.arguments([], [ast.arg(parameter) for parameter in parameters], None, [], [], None, [])
-        result = ast.FunctionDef(name, arguments, body, [], None, None, lineno=self.line)
-        if self.whole:  # the placeholders for refused code would cause false errors
+        arguments = ast.arguments(
+            posonlyargs=[],
+            args=[ast.arg(parameter) for parameter in parameters],
+            kwonlyargs=[],
+            kw_defaults=[],
+            defaults=[],
+        )
+        result = ast.FunctionDef(name, arguments, body, decorator_list=[], returns=None, lineno=self.line)
+        if self.is_complete:  # the placeholders for refused code would cause false errors
             check_flow(result, self.refuse, accepting=self.source.function in self.translator.accepting)
         text = unparse(result)
         self.translator.trees.append((self.source.function.__code__.co_filename, result))
@@ -438,9 +450,9 @@ class FunctionTranslator(ast.NodeTransformer):
     def call(self, node: ast.Call, returns: int = 0) -> ast.expr:
         """Translate a call. `returns` is the number of values that the caller expects, or 0 for a single one."""
         callee = self.callee_of(node)
-        if any(callee is quantifier for quantifier in (all, any)):
+        if callee is all or callee is any:
             return quantifier(self, node, universal=callee is all)
-        name = next((fold.__name__ for fold in (max, min, sum) if callee is fold), "")
+        name = next((builtin.__name__ for builtin in (max, min, sum) if callee is builtin), "")
         if name and is_fold(name, node):
             return fold(self, name, node)
         if any(callee is builtin for builtin in BUILTINS):
@@ -508,7 +520,7 @@ class FunctionTranslator(ast.NodeTransformer):
     def enabled_call(self, node: ast.Call) -> ast.expr:
         """Call a function that tries an action on copies of a state, for all values of the other parameters."""
         action = node.args[0] if len(node.args) > 1 and not node.keywords else None
-        callee = self.value_of(action) if isinstance(action, ast.Name) and not self.is_local(action.id) else 0
+        callee = self.value_of(action) if isinstance(action, ast.Name) and not self.is_local(action.id) else None
         if not isinstance(callee, FunctionType) or self.translator.is_being_translated(callee):
             raise self.refusal(node, "enabled takes an action, a state, and maybe parameters: enabled(action, state)")
         name = self.translator.unique_name(f"{self.name}_enabled")
@@ -524,8 +536,8 @@ class FunctionTranslator(ast.NodeTransformer):
         lines = [f"def {name}({', '.join(parameters)}, {FLAGS}):", *loops.lines]
         lines += [f"{loops.inside}if {self.translator.translate(source_of(callee))}({arguments}):"]
         lines += [f"{loops.inside}    return True", "    return False"]
-        self.inner.append("\n".join(lines))
-        self.translator.trees += [("", function) for function in ast.parse(self.inner[-1]).body]
+        self.inner_functions.append("\n".join(lines))
+        self.translator.trees += [("", function) for function in ast.parse(self.inner_functions[-1]).body]
         return ast.Call(
             name_expression(name), [*(self.visit(argument) for argument in node.args[1:]), name_expression(FLAGS)], []
         )
@@ -534,7 +546,7 @@ class FunctionTranslator(ast.NodeTransformer):
         value = node.value
         if isinstance(value, ast.Call):
             callee = self.callee_of(value)
-            if any(callee is quantifier for quantifier in (all, any)):
+            if callee is all or callee is any:
                 generator = quantifier_domain(self, value)
                 return decisions(self, generator, universal=callee is all)
         if isinstance(value, ast.Tuple):
@@ -593,7 +605,7 @@ def fold(writer: FunctionTranslator, name: str, node: ast.Call) -> ast.expr:
     if name == "sum":
         body = total(writer, generator)
     else:
-        body = extreme(writer, generator, BETTER[name], has_default=bool(defaults))
+        body = extreme(writer, generator, COMPARISON_OF_EXTREME[name], has_default=bool(defaults))
     call = call_of_loops(writer, name, node, body, [DEFAULT] if defaults else [])
     call.args += map(writer.visit, defaults)
     return call
@@ -637,8 +649,8 @@ def loops(
     layers = []
     for position, clause in enumerate(generator.generators):
         head, over = writer.head(clause)  # the first is computed where the expression stands
-        if position == 0:
-            writer.renamed = outer | dict(writer.own_names(sorted(targets_of(generator)))) | {RESULT: RESULT}
+        if position == 0:  # RESULT must count as a local, since the element of a sum reads it
+            writer.renamed = outer | dict(writer.unique_names(sorted(targets_of(generator)))) | {RESULT: RESULT}
         layers.append((head, over, [writer.visit(condition) for condition in clause.ifs]))
     body = body_of(writer.visit(element))
     for head, over, conditions in reversed(layers):
@@ -659,9 +671,9 @@ def call_of_loops(
     used = {child.id for statement in body for child in walk(statement) if isinstance(child, ast.Name)}
     free = sorted(used & (writer.locals | set(writer.renamed.values())) - {RESULT})
     name = writer.translator.unique_name(f"{writer.name}_{kind}")
-    writer.inner.append(writer.function_text(name, [FLAGS, *free, *parameters], body))
+    writer.inner_functions.append(writer.function_text(name, [FLAGS, *free, *parameters], body))
     return ast.Call(
-        name_expression(name), [ast.copy_location(name_expression(name), node) for name in [FLAGS, *free]], []
+        name_expression(name), [ast.copy_location(name_expression(local), node) for local in [FLAGS, *free]], []
     )
 
 
@@ -674,7 +686,7 @@ def call_of_loops(
 
 PLACES = (ast.Name, ast.Attribute, ast.Subscript, ast.Call, ast.IfExp)
 """The expressions that may stand for an array."""
-ORDER = (ast.Eq, ast.NotEq, ast.Lt, ast.LtE, ast.Gt, ast.GtE)
+TUPLE_COMPARISONS = (ast.Eq, ast.NotEq, ast.Lt, ast.LtE, ast.Gt, ast.GtE)
 
 
 def compare(writer: FunctionTranslator, node: ast.Compare) -> ast.expr | None:
@@ -688,7 +700,7 @@ def compare(writer: FunctionTranslator, node: ast.Compare) -> ast.expr | None:
     if not any(isinstance(operand, ast.Tuple) for operand in operands):
         return None
     lengths = {len(operand.elts) if isinstance(operand, ast.Tuple) else 0 for operand in operands}
-    if len(operands) != 2 or len(lengths) != 1 or lengths == {0} or not isinstance(node.ops[0], ORDER):
+    if len(operands) != 2 or len(lengths) != 1 or lengths == {0} or not isinstance(node.ops[0], TUPLE_COMPARISONS):
         raise writer.refusal(
             node, "a tuple can only be compared with another of the same length, as in (a, b) < (c, d)"
         )

@@ -12,33 +12,39 @@ from logproof.specs.language import Spec, SpecError
 from logproof.specs.language.instance import Instance
 
 Function = Callable[..., Any]
+UPPER_STATE_POSITION = 1
+"""The parameter of a refinement mapping that it may write: the state of the upper spec."""
 
 
 def check_language(instance: Instance, translator: Translator, effects: Effects) -> None:
     """Raise SpecError with a line for each refused place. Each place is reported once."""
     spec = instance.spec
-    refused: list[str] = []
-    others = Translator.of(instance)  # what only some modules need
+    # Only some modules need goals, triggers and mappings, so their translations are not kept in `translator`.
+    throwaway_translator = Translator.of(instance)
     predicates: tuple[Function, ...] = (*spec.invariants, *spec.step_properties, *spec.reachable, *spec.constraints)
-    for own_translator, functions in (
-        (translator, tuple(action.source for action in instance.actions)),
-        (translator, predicates),
-        (others, (*liveness_predicates(spec), *(refinement.mapping for refinement in spec.refines))),
-    ):
-        try:
-            own_translator.require(functions)
-        except SpecError as error:
-            refused += str(error).splitlines()
-        if translator.covered is not None:
-            translator.covered.is_in_properties = True
+    mappings = [refinement.mapping for refinement in spec.refines]
+    refused = refusals_in(translator, tuple(action.source for action in instance.actions))
+    if translator.covered is not None:
+        translator.covered.is_in_properties = True  # all that actions call has been translated
+    refused += refusals_in(translator, predicates)
+    refused += refusals_in(throwaway_translator, (*liveness_predicates(spec), *mappings))
     with suppress(SpecError):  # a function without a source has been refused above
         refused += [
             line for predicate in (*predicates, *liveness_predicates(spec)) for line in effects.forbidden(predicate)
         ]
-        refused += [line for refinement in spec.refines for line in effects.forbidden(refinement.mapping, allowed=(1,))]
+        refused += [line for mapping in mappings for line in effects.forbidden(mapping, allowed=[UPPER_STATE_POSITION])]
         refused += [line for action in instance.actions for line in effects.lost_changes(action.source)]
     if refused:
         raise SpecError("\n".join(dict.fromkeys(refused)))
+
+
+def refusals_in(translator: Translator, functions: tuple[Function, ...]) -> list[str]:
+    """Translate some functions, and return a line for each refused place."""
+    try:
+        translator.require(functions)
+    except SpecError as error:
+        return str(error).splitlines()
+    return []
 
 
 def liveness_predicates(spec: Spec) -> Iterator[Function]:

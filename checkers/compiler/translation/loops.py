@@ -10,7 +10,7 @@ from typing import Literal, cast
 from logproof.checkers.compiler.translation.syntax import walk
 from logproof.specs.language import members_of
 
-LOOPS = (
+LOOP_REFUSAL = (
     "a loop goes over range(...), a container, a constant table or members_of(...) with one variable, or over "
     "enumerate(container) with two"
 )
@@ -82,7 +82,7 @@ def loop_over(head: Head, over: ast.expr, names: list[str], body: list[ast.stmt]
         lines = [f"for {element} in range(_member_end({whole})):", f"    if {whole} >> {element} & 1 == 0: continue"]
     else:
         lines = [f"for {position} in range(len({whole})):"]
-        lines += [f"    {name} = {position}" for name in names[:-1]]
+        lines += [f"    {name} = {position}" for name in names[:-1]]  # the first variable of `enumerate`, if any
         lines.append(f"    {element} = {whole}[{position}]")
     (loop,) = statements_at("\n".join(lines), head.over.lineno)
     cast("ast.For", loop).body += body

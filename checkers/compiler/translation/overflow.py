@@ -19,7 +19,7 @@ from logproof.specs.language.indexes import FromEnd
 from logproof.specs.language.instance import Instance
 from logproof.specs.language.tables import ConstantTable
 
-ENDS = 1 << 61
+RANGE_END_MAX = 1 << 61
 
 
 def within_64_bits(compute: Callable[..., int]) -> Callable[..., int]:
@@ -50,7 +50,7 @@ def shift_left(value: int, places: int) -> int:
 
 def check_range_end(value: int) -> int:
     """Return the end of a range. Raises OverflowError if it is too large for a range."""
-    if abs(value) > ENDS:
+    if abs(value) > RANGE_END_MAX:
         raise OverflowError(f"{value} is too large for a range with two ends")
     return int(value)
 
@@ -102,7 +102,7 @@ class Replica:
         for record, blank in self.translator.blanks.items():
             self.scope[blank] = [self.translator.shape_of(record).default()]
         self._defined_count = len(self.translator.trees)
-        return partial(_with_last, self.scope[name], self.flags)
+        return partial(_call_with_flags, self.scope[name], self.flags)
 
 
 def with_lines(node: ast.AST, line: int = 1) -> Any:
@@ -116,24 +116,24 @@ def with_lines(node: ast.AST, line: int = 1) -> Any:
     return node
 
 
-def _with_last(function: Callable[..., Any], last: int, *arguments: Any) -> Any:
-    return function(*arguments, last)
+def _call_with_flags(function: Callable[..., Any], flags: int, *arguments: Any) -> Any:
+    return function(*arguments, flags)
 
 
 def overflow_place(instance: Instance, state: Record) -> str:
     """The file, line and function where a value exceeds 64 bits in a state, and the value. Empty if there is none."""
     replica = Replica(instance)
     spec = instance.spec
-    members = [
+    state_checks = [
         member for predicate in (*spec.invariants, *spec.reachable) for member in instance.predicate(predicate).members
     ]
-    calls = [partial(replica.function(member.source), state, *member.binding) for member in members]
-    members = [member for predicate in spec.step_properties for member in instance.predicate(predicate).members]
+    calls = [partial(replica.function(member.source), state, *member.binding) for member in state_checks]
+    step_checks = [member for predicate in spec.step_properties for member in instance.predicate(predicate).members]
     for action in instance.actions:
         function = replica.function(action.source)
         calls += [partial(_attempt, function, state, binding) for binding in action.bindings()]
     for _, after in instance.steps(state):
-        calls += [partial(replica.function(member.source), state, after, *member.binding) for member in members]
+        calls += [partial(replica.function(member.source), state, after, *member.binding) for member in step_checks]
     return next(filter(None, map(overflow_of, calls)), "")
 
 

@@ -22,7 +22,7 @@ from logproof.specs.language.rebinding import is_from_python
 from logproof.specs.language.schema import is_record
 
 Parameters = frozenset[str]
-NEW: Parameters = frozenset({"a new record"})
+NEW_RECORDS: Parameters = frozenset({"a new record"})
 """Stands among the parameters for the records that a function makes. To write them has no effect on its caller."""
 
 
@@ -80,14 +80,14 @@ class Effects:
             if source.parameters.index(name) not in allowed:
                 place = f"{function.__code__.co_filename}:{line}: {function.__name__}"
                 how = f"calls {callee}, which changes {name}" if callee else f"changes {name}"
-                yield f"{place}: {how}, the state that is being checked: {instead(callee, allowed)}"
+                yield f"{place}: {how}, the state that is being checked: {advice_on_store(callee, allowed)}"
 
     def lost_changes(self, action: Callable[..., Any]) -> Iterator[str]:
         """Describe each store to an `ElementOf`. It is a copy, so the state would not change as the author expects."""
         elements = element_domains(action)
         if not elements or not isinstance(action, FunctionType):
             return
-        declared = ["", *vars(action)["domains"]]
+        declared = ["", *vars(action)["domains"]]  # "" stands for the state
         source = source_of(action, [None] * len(declared))
         for parameter, (line, _) in self.writes_of(source).places.items():
             name = declared[source.parameters.index(parameter)]
@@ -99,7 +99,7 @@ class Effects:
                 )
 
 
-def instead(callee: str, allowed: Sequence[int]) -> str:
+def advice_on_store(callee: str, allowed: Sequence[int]) -> str:
     """Advice on what to write instead of the refused store."""
     if allowed:
         return "a mapping writes its second parameter, the state of the other spec, only"
@@ -115,10 +115,10 @@ class _Stores:
         self.nodes = [node for statement in source.body for node in walk(statement)]
         self.parts: dict[str, Parameters] = {name: frozenset({name}) for name in source.parameters}
         self.assignments = [pair for node in self.nodes for pair in assignments_by(node)]
-        while self.assign():
+        while self.follow_assignments():  # until nothing new is found
             pass
 
-    def assign(self) -> bool:
+    def follow_assignments(self) -> bool:
         """Follow each assignment to a local once. Returns whether anything new was found."""
         before = dict(self.parts)
         for target, value in self.assignments:
@@ -142,12 +142,13 @@ class _Stores:
     def part_of_result(self, node: ast.Call) -> Parameters:
         """The parameters of which the result of a call may be a part."""
         if makes_record(self.source, node):
-            return NEW
+            return NEW_RECORDS
         called = self.writes_of_call(node)
         if called is None:
             return self.parts_of(node.args) if callee_of(self.source, node) is enumerate else frozenset()
         writes, arguments = called
-        return self.parts_of(value for name, value in arguments if name in writes.returned) | (writes.returned & NEW)
+        returned_arguments = (value for name, value in arguments if name in writes.returned)
+        return self.parts_of(returned_arguments) | (writes.returned & NEW_RECORDS)
 
     def parts_of(self, nodes: Iterable[ast.expr]) -> Parameters:
         """The parameters of which any of the values may be a part."""
@@ -186,7 +187,7 @@ class _Stores:
         root = root_of(node)
         if isinstance(root, ast.Name) and root.id not in self.parts:  # a constant, which the translator refuses
             return []
-        return sorted(parts - NEW if parts else self.source.parameters)
+        return sorted(parts - NEW_RECORDS if parts else self.source.parameters)
 
 
 def assignments_by(node: ast.AST) -> Iterator[tuple[ast.expr, ast.expr]]:
@@ -255,6 +256,7 @@ class _Paths:
             is_clean = is_true(node) or (not stored and self.returns_cleanly(node.value))
             return False if is_clean else None  # nothing comes after
         if isinstance(node, ast.If):
+            # A test may store only as `if not f(...)` with a clean f. Then only the else branch follows a store.
             is_negated = isinstance(node.test, ast.UnaryOp) and isinstance(node.test.op, ast.Not)
             test_stores = self.stores(node.test)
             if test_stores and not (is_negated and self.returns_cleanly(node.test.operand)):  # type: ignore[attr-defined]
@@ -265,7 +267,7 @@ class _Paths:
                 return None
             return then_stores or else_stores or test_stores
         if isinstance(node, ast.For):
-            inside = stored or self.stores(node)
+            inside = stored or self.stores(node)  # an earlier iteration may have stored
             return inside if self.block(node.body, stored=inside) is not None else None
         return stored or self.stores(node)
 

@@ -7,18 +7,18 @@ from collections.abc import Sequence
 
 from logproof.specs.language import operators
 
-LOOP = "write a loop, or all(...) or any(...)"
-ARRAY = "declare an Array in the state, or use several ints"
+USE_A_LOOP = "write a loop, or all(...) or any(...)"
+USE_AN_ARRAY = "declare an Array in the state, or use several ints"
 INSTEAD: dict[type[ast.AST], str] = {
     ast.While: "a `while` loop may never end: write `for _ in range(...)` and leave it with `break`",
-    ast.List: f"a list can't be used here: {ARRAY}",
-    ast.Tuple: f"a tuple can't be used here: {ARRAY}",
-    ast.Dict: f"a dict can't be used here: {ARRAY}",
+    ast.List: f"a list can't be used here: {USE_AN_ARRAY}",
+    ast.Tuple: f"a tuple can't be used here: {USE_AN_ARRAY}",
+    ast.Dict: f"a dict can't be used here: {USE_AN_ARRAY}",
     ast.Set: "a set in braces can't be used here: declare a SetOf in the state, and use insert, remove and contains",
-    ast.ListComp: f"a list comprehension can't be used here: {LOOP}",
-    ast.SetComp: f"a set comprehension can't be used here: {LOOP}",
-    ast.DictComp: f"a dict comprehension can't be used here: {LOOP}",
-    ast.GeneratorExp: f"a generator expression can't be used here: {LOOP}",
+    ast.ListComp: f"a list comprehension can't be used here: {USE_A_LOOP}",
+    ast.SetComp: f"a set comprehension can't be used here: {USE_A_LOOP}",
+    ast.DictComp: f"a dict comprehension can't be used here: {USE_A_LOOP}",
+    ast.GeneratorExp: f"a generator expression can't be used here: {USE_A_LOOP}",
     ast.Lambda: "a function inside a function can't be used here: define it in the module",
     ast.FunctionDef: "a function inside a function can't be used here: define it in the module",
     ast.ClassDef: "a class can't be defined here: define it in the module",

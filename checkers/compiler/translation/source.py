@@ -59,7 +59,7 @@ def definition_of(function: FunctionType) -> Definition:
         definitions, codes = definitions_in(text_of_file(function), code.co_filename)
     except (OSError, TypeError, SyntaxError) as error:
         raise SpecError(f"{function.__qualname__}: its source can't be read ({error})") from error
-    candidates = [candidate for candidate in definitions.get(code.co_firstlineno, ()) if is_of(candidate, code)]
+    candidates = [candidate for candidate in definitions.get(code.co_firstlineno, ()) if defines_code(candidate, code)]
     if len(candidates) != 1 or (code not in codes and PYTEST_REWRITES not in function.__globals__):
         raise SpecError(f"{place_of(function)}: its source has changed since it was loaded: load it again")
     local_names = frozenset((*code.co_varnames, *code.co_cellvars))
@@ -120,7 +120,7 @@ def definitions_in(text: str, file: str) -> tuple[dict[int, list[Definition]], f
     return definitions, frozenset(codes_in(compile(tree, file, "exec", dont_inherit=True)))
 
 
-def is_of(definition: Definition, code: CodeType) -> bool:
+def defines_code(definition: Definition, code: CodeType) -> bool:
     """Whether a code object on the same line belongs to a definition."""
     if isinstance(definition, ast.FunctionDef):
         return code.co_name == definition.name
@@ -183,6 +183,7 @@ def declared_arguments(function: FunctionType) -> list[str | None]:
         if parameter.default is parameter.empty
     ]
     if hasattr(function, "domains"):
+        # A second parameter without a domain is the state after the step.
         two_states = len(needed) > 1 and needed[1].name not in function.domains and function.domains
         states = 2 if two_states else 1
         return [None] * (states + len(function.domains))
@@ -206,7 +207,8 @@ def arguments_by_name(
     known = {*positional, *extra, *by_name}
     needed = known - set(parameters_with_defaults(function, signature))
     fits = set(names) <= known and len(set(names)) == len(names) and needed <= set(names)
-    if not fits or {name for name in given if name is not None} - by_name:
+    unknown_keywords = {name for name in given if name is not None} - by_name
+    if not fits or unknown_keywords:
         wanted = ", ".join([*positional, *(argument.arg for argument in signature.kwonlyargs)]) or "nothing"
         raise SpecError(f"{function.__name__} takes {wanted}; give each of them once")
     return tuple(name for name in names if name is not None), extra
@@ -270,7 +272,7 @@ ValueOf = Callable[[str], object]
 
 
 def with_module_names(tree: Tree, local_names: frozenset[str], value_of: ValueOf) -> Tree:
-    """The tree of a function whose own names, its parameters and locals, are given; the tree itself stays as it is."""
+    """The tree of a function with each attribute of a module as one name. The given tree is not changed."""
     roots = {node.id for node in walk(tree) if isinstance(node, ast.Name)} - local_names
     if not any(isinstance(value_of(name), NAMESPACES) for name in roots):
         return tree
@@ -280,14 +282,14 @@ def with_module_names(tree: Tree, local_names: frozenset[str], value_of: ValueOf
 class _ModuleNames(ast.NodeTransformer):
     """Joins names, the inner ones first."""
 
-    def __init__(self, own: frozenset[str], value_of: ValueOf) -> None:
-        self.own = own
+    def __init__(self, local_names: frozenset[str], value_of: ValueOf) -> None:
+        self.local_names = local_names
         self.value_of = value_of
 
     def visit_Attribute(self, node: ast.Attribute) -> ast.AST:
         self.generic_visit(node)
         module = node.value
-        if not isinstance(module, ast.Name) or module.id in self.own or not isinstance(node.ctx, ast.Load):
+        if not isinstance(module, ast.Name) or module.id in self.local_names or not isinstance(node.ctx, ast.Load):
             return node
         if not isinstance(self.value_of(module.id), NAMESPACES):
             return node
@@ -295,9 +297,9 @@ class _ModuleNames(ast.NodeTransformer):
 
     def visit_GeneratorExp(self, node: ast.GeneratorExp) -> ast.AST:
         first = node.generators[0]
-        outer = self.own
+        outer = self.local_names
         first.iter = self.visit(first.iter)  # the variables have no value there yet
-        self.own = outer | targets_of(node)
+        self.local_names = outer | targets_of(node)
         self.generic_visit(node)
-        self.own = outer
+        self.local_names = outer
         return node

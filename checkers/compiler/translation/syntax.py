@@ -15,7 +15,7 @@ Tree = TypeVar("Tree")
 def walk(tree: ast.AST) -> list[ast.AST]:
     """The nodes of `ast.walk`, in the same order and in a third of the time."""
     nodes = [tree]
-    for node in nodes:
+    for node in nodes:  # the list grows as children are found
         for name in node._fields:
             value = getattr(node, name, None)
             if isinstance(value, ast.AST):

@@ -55,9 +55,9 @@ class Translator:
         self.covered: CoveredLines | None = None
         """The lines that note when they run. `_flags` is an array then, whose first word has the ablations."""
         self._names: dict[tuple[FunctionType, tuple[str, ...]], str] = {}
-        self._taken: set[str] = set()
+        self._used_names: set[str] = set()
         self._definitions: dict[str, str] = {}
-        self._at_work: list[FunctionType] = []
+        self._being_translated: list[FunctionType] = []
 
     @classmethod
     def of(cls, instance: Instance, *, fit_bits: int = 0, record_bits: int = 0) -> Translator:
@@ -101,7 +101,7 @@ class Translator:
     def translate_function(self, function: Callable[..., Any]) -> str:
         """Like `name_of`, for a function that may return a tuple."""
         self.collect(function)
-        self.refuse_all()
+        self.raise_refusals()
         return self.translate(source_of(cast("FunctionType", function)))
 
     def require(self, functions: Iterable[Callable[..., Any]]) -> None:
@@ -111,10 +111,10 @@ class Translator:
             if count:
                 place = place_of(cast("FunctionType", function))
                 self.refusals.append(f"{place}: a tuple of {count} is returned: must be one value")
-        self.refuse_all()
+        self.raise_refusals()
 
     def collect(self, function: Callable[..., Any]) -> str:
-        """Translate one function, and keep its refusals."""
+        """Translate one function, and keep its refusals. Returns its name, or "" if it is refused as a whole."""
         try:
             if not isinstance(function, FunctionType):
                 raise SpecError(f"{function!r} is not a plain function")
@@ -123,7 +123,7 @@ class Translator:
             self.refusals.append(str(error))
             return ""
 
-    def refuse_all(self) -> None:
+    def raise_refusals(self) -> None:
         """Raise SpecError if anything was refused."""
         if self.refusals:
             refusals = list(dict.fromkeys(self.refusals))
@@ -135,15 +135,15 @@ class Translator:
         """Translate a function, and return its name. Refused places are added to `refusals`."""
         key = (source.function, source.parameters)
         if key not in self._names:
-            self._at_work.append(source.function)
+            self._being_translated.append(source.function)
             self._names[key] = self.unique_name(PREFIX + source.function.__name__.strip("<>"))
             self.texts.append(FunctionTranslator(self, source, self._names[key]).text())
-            self._at_work.pop()
+            self._being_translated.pop()
         return self._names[key]
 
     def is_being_translated(self, function: FunctionType) -> bool:
         """Whether the translation of a function has begun and is not finished, so that a call of it is a recursion."""
-        return function in self._at_work
+        return function in self._being_translated
 
     def define_once(self, wanted: str, text: str) -> str:
         """Add a definition, in which `{name}` stands for its name, unless it exists. Returns the name."""
@@ -155,12 +155,12 @@ class Translator:
 
     def share_names_with(self, other: Translator) -> None:
         """Share the used names with another translator, whose functions are written to the same module."""
-        self._taken = other._taken
+        self._used_names = other._used_names
 
     def unique_name(self, wanted: str) -> str:
         """A name that is not used elsewhere."""
         name = wanted
-        while name in self._taken:
+        while name in self._used_names:
             name += "_"
-        self._taken.add(name)
+        self._used_names.add(name)
         return name

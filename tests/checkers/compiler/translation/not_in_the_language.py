@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, TypeVar
 
-from logproof.checkers.compiler.translation.loops import LOOPS
+from logproof.checkers.compiler.translation.loops import LOOP_REFUSAL
 
 Fields = Any
 """A state has whatever fields; nothing here is ever called."""
@@ -115,7 +115,7 @@ def with_division_in_place(s: Fields) -> None:
     s.level /= 2
 
 
-@refused(LOOPS)
+@refused(LOOP_REFUSAL)
 def with_loop_over_a_tuple(s: Fields) -> None:
     for number in (1, 2):
         s.level = number
@@ -162,7 +162,7 @@ def with_key_of_max(s: Fields) -> bool:
     return bool(max((s.row[i] for i in range(3)), key=abs) > 1)
 
 
-@refused(LOOPS)
+@refused(LOOP_REFUSAL)
 def with_all_of_a_list(s: Fields) -> bool:
     return all([s.level, s.seen])
 

@@ -148,7 +148,7 @@ def found_in_own_module(function: FunctionType, name: str, look_up: Callable[...
 
 MUTANTS: dict[str, tuple[int, tuple[object, str, object]]] = {
     "an index of += is computed twice": (28, (FunctionTranslator, "with_computed_indexes", computed_twice)),
-    "the greatest element is the least": (0, (function_translator, "BETTER", {"max": "<", "min": "<"})),
+    "the greatest element is the least": (0, (function_translator, "COMPARISON_OF_EXTREME", {"max": "<", "min": "<"})),
     "a name of another module is looked up in the function's own": (3, (source, "outer_value", found_in_own_module)),
 }
 """Each with the seed of a function that shows it."""
