@@ -43,7 +43,8 @@ def restrict(graph: Graph, allowed: Array) -> Graph:
     """The part of a graph that can be reached by some edges alone. The nodes keep their numbers."""
     sources = np.repeat(np.arange(graph.nodes), np.diff(graph.indptr))
     part = select_edges(graph, sources, allowed)
-    return select_edges(graph, sources, allowed & (part.depths.distance >= 0)[sources])
+    is_reached = part.depths.distance >= 0
+    return select_edges(graph, sources, allowed & is_reached[sources])
 
 
 def select_edges(graph: Graph, sources: Array, kept: Array) -> Graph:
@@ -58,15 +59,17 @@ def shortest_cover(graph: Graph) -> Cover:
     """
     sources = np.repeat(np.arange(graph.nodes), np.diff(graph.indptr))
     times = times_taken(graph, sources)
+    # Walks end at a node that is entered more often than left, and start at one that is left more often.
     surplus = np.bincount(graph.targets, times, graph.nodes) - np.bincount(sources, times, graph.nodes)
     ends = np.maximum(surplus, 0).astype(np.int64)
     starts = np.maximum(-surplus[graph.initial], 0).astype(np.int64)
-    # A walk from such an initial state returns to it, so only this pair of edges joins it to the hub.
+    # A walk from an initial state without a surplus returns to it, so a pair of edges must join it to the hub.
     closed = surplus[graph.initial] == 0
     starts[closed] = 1
     ends[graph.initial[closed]] = 1
     hub = graph.nodes
     nodes = np.arange(graph.nodes)
+    # The edges of the graph, then one from each node to the hub, then one from the hub to each initial state.
     tails = np.concatenate([sources, nodes, np.full(len(starts), hub)])
     heads = np.concatenate([graph.targets, np.full(len(nodes), hub), graph.initial])
     order = np.argsort(tails, kind="stable")
@@ -83,6 +86,7 @@ def times_taken(graph: Graph, sources: Array) -> Array:
     edges = np.arange(graph.edges)
     signs = np.repeat([1.0, -1.0], graph.edges)
     places = np.concatenate([sources, graph.targets]), np.concatenate([edges, edges])
+    # A row for each node and a column for each edge: +1 where the edge leaves the node, -1 where it enters.
     leaving = csr_array((signs, places), shape=(graph.nodes, graph.edges))
     inner = np.ones(graph.nodes, np.bool_)
     inner[graph.initial] = False
@@ -96,7 +100,7 @@ def times_taken(graph: Graph, sources: Array) -> Array:
 
 
 def split_at_hub(circuit: Array, edges: int) -> Cover:
-    """The walks of a circuit that starts at the hub. The edges to and from the hub have the numbers after `edges`."""
+    """The walks of a circuit that starts at the hub. The edges to and from the hub have the numbers from `edges` on."""
     real = circuit < edges
     ends = np.unique(np.cumsum(real)[~real])
     return Cover(circuit[real], ends[ends > 0])
@@ -106,34 +110,35 @@ def euler_circuit(indptr: Array, heads: Array, start: int, times: Array) -> Arra
     """A circuit that takes each edge a given number of times. It must exist. Returns the numbers of the edges."""
     circuit = np.empty(int(times.sum()), np.int64)
     next_edges = indptr[:-1].copy()
-    stack = np.empty((2, len(circuit) + 1), np.int64)
-    _take_edges((next_edges, indptr, heads, times.copy()), start, circuit, stack)
+    node_stack = np.empty(len(circuit) + 1, np.int64)
+    edge_stack = np.empty(len(circuit) + 1, np.int64)
+    _take_edges((next_edges, indptr, heads, times.copy()), start, circuit, node_stack, edge_stack)
     return circuit
 
 
 @machine_code
-def _take_edges(graph: Any, start: int, circuit: Array, stack: Array) -> None:
+def _take_edges(graph: Any, start: int, circuit: Array, node_stack: Array, edge_stack: Array) -> None:
     """Hierholzer's algorithm: walk until no edge is left, then step back, and write down each edge on the way back.
 
-    `graph` has the next edge of each node, `indptr`, the heads, and how often each edge is still to be taken. `stack`
-    has room for the nodes of the walk and the edges to them.
+    `graph` has the next edge of each node, `indptr`, the heads, and how often each edge is still to be taken. The
+    stacks have room for the nodes of the walk and the edges to them.
     """
     next_edge, indptr, heads, uses_left = graph
     unwritten_edges = circuit.shape[0]
     height = 0
-    stack[0, 0] = start
+    node_stack[0] = start
     while height >= 0:
-        node = stack[0, height]
+        node = node_stack[height]
         while next_edge[node] < indptr[node + 1] and uses_left[next_edge[node]] == 0:
             next_edge[node] += 1
         if next_edge[node] < indptr[node + 1]:
             edge = next_edge[node]
             uses_left[edge] -= 1
             height += 1
-            stack[0, height] = heads[edge]
-            stack[1, height] = edge
+            node_stack[height] = heads[edge]
+            edge_stack[height] = edge
         else:
             if height > 0:
                 unwritten_edges -= 1
-                circuit[unwritten_edges] = stack[1, height]
+                circuit[unwritten_edges] = edge_stack[height]
             height -= 1

@@ -41,7 +41,7 @@ if TYPE_CHECKING:
 # What only some searches need is imported on demand, for a quick start.
 # ruff: noqa: PLC0415
 
-MAY_BE_VACUOUS = "if that is intended, give the Spec may_be_vacuous=({0},), or vacuous_if_zero=(({1}, BOUND),)"
+VACUITY_HINT = "if that is intended, give the Spec may_be_vacuous=({names},), or vacuous_if_zero=(({first}, BOUND),)"
 
 
 class IdsToldApart(Exception):
@@ -82,8 +82,8 @@ def search_with(properties: Properties, choice: Choice, options: SearchOptions) 
     """Search with a certain symmetry. Raises IdsToldApart."""
     started = now()
     notes = choice.notes
-    form = Options(choice.symmetry, bool(properties.refinements), options.coverage, choice.doubted)
-    compiled = compile_spec(properties.instance, form)
+    compile_options = Options(choice.symmetry, bool(properties.refinements), options.coverage, choice.doubted)
+    compiled = compile_spec(properties.instance, compile_options)
     search = Search(properties, compiled, options)
     search.warm_up()
     compile_seconds = now() - started
@@ -92,9 +92,9 @@ def search_with(properties: Properties, choice: Choice, options: SearchOptions) 
         checkpoint.attach()
         notes += checkpoint.notes
     sharded = sharded_search(search) if options.spill is not None or options.executor is not None else None
-    so_far = partial(exploration_of, search, notes, now(), compile_seconds)
+    exploration_so_far = partial(exploration_of, search, notes, now(), compile_seconds)
     if options.on_start is not None:
-        options.on_start(so_far)
+        options.on_start(exploration_so_far)
     try:
         verdict = initial_refinement(properties) or conclude(search, (sharded or search).run())
     except IdsToldApart:
@@ -103,7 +103,7 @@ def search_with(properties: Properties, choice: Choice, options: SearchOptions) 
         raise
     if checkpoint is not None and isinstance(verdict, Holds) and not search.counters.states_on_disk:
         checkpoint.validate()
-    result = so_far(verdict)
+    result = exploration_so_far(verdict)
     if sharded:
         result = replace(result, notes=(*result.notes, *sharded.notes))
     return search, result
@@ -123,13 +123,15 @@ def sharded_search(search: Search) -> ShardedSearch:
 
 def refuse_conflicts(options: SearchOptions) -> None:
     """Raise UserError for options that can't be combined."""
-    elsewhere = "--executor" if options.executor else None
+    sharding_flag = "--executor" if options.executor else None
     if options.spill:
-        elsewhere = "--spill"
-    if elsewhere and options.hash_bits:
-        raise UserError(f"--compact {options.hash_bits}: {elsewhere} needs the states themselves; remove one of them")
-    if options.coverage and (elsewhere or options.checkpoint):
-        other = elsewhere or "--checkpoint"
+        sharding_flag = "--spill"
+    if sharding_flag and options.hash_bits:
+        raise UserError(
+            f"--compact {options.hash_bits}: {sharding_flag} needs the states themselves; remove one of them"
+        )
+    if options.coverage and (sharding_flag or options.checkpoint):
+        other = sharding_flag or "--checkpoint"
         raise UserError(f"--coverage: needs one search in memory from the start; remove {other}")
 
 
@@ -175,17 +177,19 @@ def counterexample_of(search: Search, result: Found | ViolatingState) -> Verdict
     from logproof.checkers.explore.search.backward import chain_by_search
     from logproof.checkers.explore.search.trace import EnginesDisagree, parent_chain, violation
 
+    # A sharded search returns a pair: the violating state, and the chain of states that leads to it.
     violating_state = result[0] if isinstance(result, tuple) else result
     if violating_state.which == TOLD_APART:
         raise IdsToldApart
     if isinstance(result, tuple):
-        result, chain_of_words = result
+        _, chain_of_words = result
     elif search.options.hash_bits:
-        chain_of_words = chain_by_search(partial(search_without_checks, search), result.words, result.depth)
+        new_search = partial(search_without_checks, search)
+        chain_of_words = chain_by_search(new_search, violating_state.words, violating_state.depth)
     else:
-        chain_of_words = parent_chain(search.store, result.number)
+        chain_of_words = parent_chain(search.store, violating_state.number)
     try:
-        return violation(search, result, chain_of_words, search.tasks[0].canonical_form)
+        return violation(search, violating_state, chain_of_words, search.tasks[0].canonical_form)
     except (EnginesDisagree, *FAULT_ERRORS) as error:
         if search.compiled.generator.options.doubted:  # the trace ends in a renaming that behaves differently
             raise IdsToldApart from error
@@ -240,7 +244,7 @@ def vacuity(search: Search) -> str | None:
         reasons.append(f"these predicates are never met: {', '.join(unmet)}")
     if reasons:
         names = list(dict.fromkeys(name.partition("(")[0] for name in (*idle, *unmet)))
-        reasons.append(MAY_BE_VACUOUS.format(", ".join(names), names[0]))
+        reasons.append(VACUITY_HINT.format(names=", ".join(names), first=names[0]))
     elif search.counters.depth == 0 and not changes_initial_state(search):
         reasons = ["no action ever changes the state; does one assign to a local where a field is meant?"]
     return f"vacuous at these bounds: {'; '.join(reasons)}" if reasons else None

@@ -36,8 +36,9 @@ from logproof.specs.language.instance import Instance, Step
 
 BATCH_STEPS = 1_000_000
 """About how many steps one call of compiled code takes."""
-MASK = (1 << 64) - 1
+SEED_MASK = (1 << 64) - 1
 FAULT = -1
+"""The reason for a stop, beside those in `transitions`, if compiled code has raised one of FAULTS."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,17 +113,20 @@ class Walker:
             raise UserError(f"{chosen.refinements[0]}: random walks don't check refinements; explore does")
         self.started = now()
         self.given_seed = seed
-        self.seed = np.uint64(seed & MASK)
+        self.seed = np.uint64(seed & SEED_MASK)
         self.compiled: CompiledSpec = compile_walk(instance)
         self.control = np.array(chosen.control(deadlock=False), np.int64)
         self.initial = np.unique(np.concatenate(list(initial_rows(instance))), axis=0)
         self.path = np.zeros(depth + 1, np.int32)
+        """The current walk: the number of its initial state, and then those of its steps."""
         self.fired = np.zeros(len(self.compiled.generator.actions), np.int64)
         self.report = np.zeros(transitions.STEPS + 1, np.int64)
         self.states, self.scratch = self.compiled.workspace()
         self.after: Array = np.zeros(self.compiled.generator.successors_max() + 1, self.compiled.dtype)
         self.room = np.zeros((1, instance.packing.words), np.uint64), np.zeros((len(self.after), 2), np.int32)
+        """Memory for the current packed state, and for the numbers of each enabled step and of its action."""
         self.begun = 0
+        """The number of walks that have begun."""
         self.walk_batch(0, 0)  # compiles or loads the code
         self.compile_seconds = now() - self.started
         self.started = now()
@@ -167,7 +171,7 @@ class Walker:
         return None
 
     def walk_batch(self, first: int, last: int) -> int:
-        """Take some walks. Returns the reason why compiled code has stopped."""
+        """Take the walks from `first` to `last` - 1. Returns the reason why compiled code has stopped."""
         self.report[transitions.REASON] = transitions.DONE
         try:
             self.compiled.module.walk(

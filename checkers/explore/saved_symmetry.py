@@ -18,4 +18,5 @@ def saved_kinds(properties: Properties, options: SearchOptions) -> list[str] | N
         return None
     key_parts = cache_key_without_symmetry(properties, options).parts.items()
     symmetries = [str(cache_key.parts.get(SYMMETRY, "")) for cache_key in saved if key_parts <= cache_key.parts.items()]
+    # Of several saved searches, the one with the longest list of kinds counts.
     return max(symmetries, key=len).split(", ") if symmetries else None

@@ -68,7 +68,7 @@ class Graph:
         return int(np.searchsorted(self.indptr, edge, side="right")) - 1
 
     def path(self, node: int, via: Array) -> tuple[int, list[int]]:
-        """The start of the shortest path to a node, and the edges of the path."""
+        """The first node and the edges of the shortest path to a node. `via` has the last edge to each node, or -1."""
         edges: list[int] = []
         while via[node] >= 0:
             edges.append(int(via[node]))
@@ -117,15 +117,16 @@ def fair_components(graph: Graph, fairness: Fairness, alive: Array) -> tuple[Arr
     Returns the component of each node, or -1, and the number of components.
     """
     alive = alive.copy()
-    label = np.empty(graph.nodes, np.int32)
+    component_of = np.empty(graph.nodes, np.int32)
     result = np.full(graph.nodes, -1, np.int32)
     component_count = 0
     arrays = (graph.indptr, graph.targets, graph.labels)
     while alive.any():
-        count = graph_algorithms.components(graph.indptr, graph.targets, alive, label)
-        fair = graph_algorithms.classify_components(arrays, fairness.arrays, label, count, alive)
+        count = graph_algorithms.components(graph.indptr, graph.targets, alive, component_of)
+        fair = graph_algorithms.classify_components(arrays, fairness.arrays, component_of, count, alive)
+        # The fair components of this round get the next free numbers, and the others -1.
         numbers = np.where(fair, component_count + np.cumsum(fair) - 1, -1).astype(np.int32)
-        members = label >= 0
-        result[members] = np.maximum(result[members], numbers[label[members]])
+        members = component_of >= 0
+        result[members] = np.maximum(result[members], numbers[component_of[members]])
         component_count += int(fair.sum())
     return result, component_count

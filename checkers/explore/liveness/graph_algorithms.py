@@ -43,6 +43,7 @@ def _locate(rows: Array, table: Array, states: Array, positions: Array, hashes: 
     for number in range(count):
         hashes[number] = hash_state(rows, number)
     for number in range(count):
+        # Prefetch in two stages: first the slot of a later row, and then the state that this slot points to.
         if number + PREFETCH_DISTANCE < count:
             prefetch(table, first_slot(hashes[number + PREFETCH_DISTANCE], length))
         if number + PREFETCH_DISTANCE // 2 < count:
@@ -83,17 +84,19 @@ def distances(indptr: Array, targets: Array, sources: Array, levels: Array, with
     nodes = len(indptr) - 1
     distance = np.full(nodes, -1, np.int32)
     via = np.full(nodes, -1, np.int64)
-    _measure((indptr, targets), (sources, levels), within, (distance, via, np.empty(nodes, np.int32)))
+    _distances((indptr, targets), (sources, levels), within, (distance, via, np.empty(nodes, np.int32)))
     return ShortestPaths(distance, via)
 
 
 @machine_code
-def _measure(graph: Any, start: Any, within: Array, results: Any) -> None:
+def _distances(graph: Any, start: Any, within: Array, results: Any) -> None:
     """The compiled part of `distances`. `results` has room for the distances, the edges, and a queue of all nodes."""
     indptr, targets = graph
     sources, levels = start
     distance, via, queue = results
-    queue_begin = queue_end = next_source = level = 0
+    queue_begin = queue_end = 0
+    next_source = 0
+    level = 0
     while queue_begin < queue_end or next_source < sources.shape[0]:
         while next_source < sources.shape[0] and levels[next_source] == level:
             node = sources[next_source]
@@ -116,15 +119,15 @@ def _measure(graph: Any, start: Any, within: Array, results: Any) -> None:
         level += 1
 
 
-def components(indptr: Array, targets: Array, alive: Array, label: Array) -> int:
-    """Number the strongly connected components of the `alive` nodes (Tarjan's algorithm). Other nodes get label -1."""
-    label[:] = -1
+def components(indptr: Array, targets: Array, alive: Array, component_of: Array) -> int:
+    """Number the strongly connected components of the `alive` nodes (Tarjan's algorithm). Other nodes get -1."""
+    component_of[:] = -1
     graph = indptr, targets, indptr[:-1].copy()
-    return int(_components(graph, alive, label, np.zeros((4, len(alive)), np.int32)))
+    return int(_components(graph, alive, component_of, np.zeros((4, len(alive)), np.int32)))
 
 
 @machine_code
-def _components(graph: Any, alive: Array, label: Array, room: Array) -> int:
+def _components(graph: Any, alive: Array, component_of: Array, room: Array) -> int:
     """The compiled part of `components`.
 
     `graph` is (indptr, targets, the next edge of each node); `room` has four arrays of nodes.
@@ -134,7 +137,9 @@ def _components(graph: Any, alive: Array, label: Array, room: Array) -> int:
     lowest = room[1]  # Tarjan's lowlink
     stack = room[2]  # the visited nodes that have no component yet
     calls = room[3]  # the path from the root, in place of recursion
-    height = visited = count = 0
+    height = 0
+    visited = 0
+    count = 0
     for root in range(nodes):
         depth = 0 if alive[root] and order[root] == 0 else -1  # -1 skips this root
         calls[0] = root
@@ -146,13 +151,13 @@ def _components(graph: Any, alive: Array, label: Array, room: Array) -> int:
                 lowest[node] = visited
                 stack[height] = node
                 height += 1
-            target = next_unvisited(node, graph, alive, label, (order, lowest))
+            target = next_unvisited(node, graph, alive, component_of, (order, lowest))
             if target >= 0:
                 depth += 1
                 calls[depth] = target
                 continue
             if lowest[node] == order[node]:
-                height = pop_component(stack, height, node, label, count)
+                height = pop_component(stack, height, node, component_of, count)
                 count += 1
             depth -= 1
             if depth >= 0:
@@ -161,7 +166,7 @@ def _components(graph: Any, alive: Array, label: Array, room: Array) -> int:
 
 
 @machine_code
-def next_unvisited(node: int, graph: Any, alive: Array, label: Array, orders: Any) -> int:
+def next_unvisited(node: int, graph: Any, alive: Array, component_of: Array, orders: Any) -> int:
     """The next target of a node that was not visited yet, or -1.
 
     Updates `lowest` for the targets on the stack that it passes.
@@ -170,7 +175,7 @@ def next_unvisited(node: int, graph: Any, alive: Array, label: Array, orders: An
     order, lowest = orders
     while next_edge[node] < indptr[node + 1]:
         target = targets[next_edge[node]]
-        if alive[target] and label[target] < 0:  # it has no component yet
+        if alive[target] and component_of[target] < 0:  # it has no component yet
             if order[target] == 0:
                 return target  # type: ignore[no-any-return]
             lowest[node] = min(lowest[node], order[target])
@@ -179,11 +184,11 @@ def next_unvisited(node: int, graph: Any, alive: Array, label: Array, orders: An
 
 
 @machine_code
-def pop_component(stack: Array, height: int, node: int, label: Array, number: int) -> int:
+def pop_component(stack: Array, height: int, node: int, component_of: Array, number: int) -> int:
     """Remove a component, down to `node`, from the stack, and number it. Returns the new height of the stack."""
     while True:
         height -= 1
-        label[stack[height]] = number
+        component_of[stack[height]] = number
         if stack[height] == node:
             return height
 
@@ -197,7 +202,7 @@ def fill_enabled_groups(indptr: Array, labels: Array, groups: Array, enabled: Ar
                 enabled[node, k] |= groups[labels[edge], k]
 
 
-def classify_components(graph: Any, fairness: Any, label: Array, count: int, alive: Array) -> Array:
+def classify_components(graph: Any, fairness: Any, component_of: Array, count: int, alive: Array) -> Array:
     """Decide which components are fair. Other components lose nodes, or are removed completely.
 
     A component is fair if each group is taken inside it, or if it is disabled in some state of the component (weak) or
@@ -208,20 +213,23 @@ def classify_components(graph: Any, fairness: Any, label: Array, count: int, ali
     """
     _, _, strong = fairness
     words = len(strong)
-    # The groups that are taken in each component, enabled in some of its states, and enabled in all of them.
-    tallies = tuple(np.full((count, words), start, np.uint64) for start in (0, 0, (1 << 64) - 1))
+    # Each tally has a bit mask of groups for each component.
+    taken = np.zeros((count, words), np.uint64)
+    enabled_somewhere = np.zeros((count, words), np.uint64)
+    enabled_everywhere = np.full((count, words), (1 << 64) - 1, np.uint64)
+    tallies = (taken, enabled_somewhere, enabled_everywhere)
     fair = np.ones(count, np.bool_)
     hopeless = np.zeros(count, np.bool_)
-    _tally_groups(graph, fairness, label, tallies)
-    _classify(fairness, label, alive, tallies, (fair, hopeless))
+    _tally_groups(graph, fairness, component_of, tallies)
+    _classify(fairness, component_of, alive, tallies, (fair, hopeless))
     return fair
 
 
 @machine_code
-def _classify(fairness: Any, label: Array, alive: Array, tallies: Any, verdicts: Any) -> None:
+def _classify(fairness: Any, component_of: Array, alive: Array, tallies: Any, verdicts: Any) -> None:
     """The compiled part of `classify_components`.
 
-    `verdicts` show for each component whether it is fair, and whether it is hopeless.
+    `verdicts` show for each component whether it is fair, and whether it is hopeless: no part of it can be fair.
     """
     _, enabled, strong = fairness
     taken, somewhere, everywhere = tallies
@@ -234,7 +242,7 @@ def _classify(fairness: Any, label: Array, alive: Array, tallies: Any, verdicts:
             somewhere[component, k] &= ~taken[component, k] & strong[k]
             fair[component] &= not hopeless[component] and somewhere[component, k] == 0
     for node in range(alive.shape[0]):
-        component = label[node]
+        component = component_of[node]
         alive[node] = component >= 0 and not fair[component] and not hopeless[component]
         for k in range(strong.shape[0]):
             # A node without a component (-1) is removed already; `max` only keeps the index valid.
@@ -242,20 +250,20 @@ def _classify(fairness: Any, label: Array, alive: Array, tallies: Any, verdicts:
 
 
 @machine_code
-def _tally_groups(graph: Any, fairness: Any, label: Array, tallies: Any) -> None:
+def _tally_groups(graph: Any, fairness: Any, component_of: Array, tallies: Any) -> None:
     """Find the groups that are taken inside each component, enabled in some state of it, and enabled in all of them."""
     indptr, targets, labels = graph
     groups, enabled, _ = fairness
     taken, somewhere, everywhere = tallies
     words = groups.shape[1]
-    for node in range(label.shape[0]):
-        component = label[node]
+    for node in range(component_of.shape[0]):
+        component = component_of[node]
         if component < 0:
             continue
         for k in range(words):
             somewhere[component, k] |= enabled[node, k]
             everywhere[component, k] &= enabled[node, k]
         for edge in range(indptr[node], indptr[node + 1]):
-            if label[targets[edge]] == component:
+            if component_of[targets[edge]] == component:
                 for k in range(words):
                     taken[component, k] |= groups[labels[edge], k]

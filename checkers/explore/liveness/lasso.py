@@ -25,6 +25,7 @@ from logproof.checkers.explore.search.memory import reserve_array
 ENTRIES_MAX = 2000
 STATES_MAX = 1 << 22
 NO_LIMIT = 1 << 30
+ANY_NODE = -1
 CODE, PARENT, EDGE = range(3)
 """The columns of the queue of a tour: the node with the demands met so far, its predecessor, and the edge from
 there."""
@@ -58,13 +59,13 @@ class LassoSearch:
     trigger: Array | None
     reached: ShortestPaths
 
-    def ways(self, *, triggered: bool) -> ShortestPaths:
+    def shortest_paths(self, *, triggered: bool) -> ShortestPaths:
         """The distances and last edges of the paths that have met the trigger, or of all paths."""
         return self.reached if triggered or self.trigger is None else self.graph.depths
 
     def prefix(self, node: int, *, triggered: bool) -> tuple[int, list[int]]:
         """The shortest path to a node."""
-        start, edges = self.graph.path(node, self.ways(triggered=triggered).via)
+        start, edges = self.graph.path(node, self.shortest_paths(triggered=triggered).via)
         if not triggered:
             return start, edges
         start, before = self.graph.path(start, self.graph.depths.via)
@@ -109,15 +110,18 @@ def entries(search: LassoSearch, parts: ComponentNodes) -> Iterator[tuple[int, i
     Each has its distance, its number, and whether the path to it has met the trigger.
     """
     members = np.flatnonzero(search.components >= 0)
-    members = members[np.diff(parts.starts)[search.components[members]] > 1]
-    near = search.ways(triggered=False).distance[members]
-    far = search.reached.distance[members]
-    sooner = near < far
-    distances = np.concatenate([far, near[sooner]])
-    nodes = np.concatenate([members, members[sooner]])
+    component_sizes = np.diff(parts.starts)
+    members = members[component_sizes[search.components[members]] > 1]  # a single node has no cycle
+    direct_distances = search.shortest_paths(triggered=False).distance[members]
+    triggered_distances = search.reached.distance[members]
+    # A node is listed a second time if a path that has not met the trigger reaches it sooner.
+    is_sooner = direct_distances < triggered_distances
+    distances = np.concatenate([triggered_distances, direct_distances[is_sooner]])
+    nodes = np.concatenate([members, members[is_sooner]])
     order = np.lexsort((nodes, distances))[:ENTRIES_MAX]
     for k in order[distances[order] < NO_LIMIT]:
-        yield int(distances[k]), int(nodes[k]), bool(k < len(members))
+        triggered = bool(k < len(members))
+        yield int(distances[k]), int(nodes[k]), triggered
 
 
 class ComponentNodes:
@@ -129,8 +133,9 @@ class ComponentNodes:
         self.order = np.argsort(search.components, kind="stable").astype(np.int32)
         self.starts = np.searchsorted(search.components[self.order], np.arange(count + 1))
         self.place = np.empty(len(self.order), np.int32)
-        before = np.concatenate([self.starts, [0]])[search.components[self.order]]
-        self.place[self.order] = np.arange(len(self.order)) - before
+        # Nodes without a component (-1) come first in `order`, and get the appended 0 as their start.
+        own_starts = np.concatenate([self.starts, [0]])[search.components[self.order]]
+        self.place[self.order] = np.arange(len(self.order)) - own_starts
 
     def nodes(self, component: int) -> Array:
         """The nodes of a component, in order."""
@@ -150,8 +155,9 @@ class ComponentCycles:
         self.search = search = parts.search
         fairness = search.fairness
         self.nodes = parts.nodes(component)
-        arrays = (search.graph.indptr, search.graph.targets)
-        self.indptr, self.targets, self.edges = inner_edges(*arrays, self.nodes, parts.place, search.components)
+        self.indptr, self.targets, self.edges = inner_edges(
+            search.graph.indptr, search.graph.targets, self.nodes, parts.place, search.components
+        )
         groups = [group for group in range(len(fairness.groups)) if fairness.is_enabled(self.nodes, group).any()]
         self.weak = [group for group in groups if not fairness.groups[group].strong]
         self.strong = [group for group in groups if fairness.groups[group].strong]
@@ -159,34 +165,34 @@ class ComponentCycles:
     def cycle(self, node: int, limit: int, *, triggered: bool) -> list[int] | None:
         """A cycle of at most `limit` steps through a node that meets all demands, or None if none was found."""
         start = int(np.searchsorted(self.nodes, node))
-        trigger = not triggered
-        weak = self.weak
-        strong = self.strong
-        trigger_bits = 1 if trigger else 0
-        demand_bits = len(weak) + 2 * len(strong) + trigger_bits
+        needs_trigger = not triggered
+        trigger_bits = 1 if needs_trigger else 0
+        # A strong group has two bits: whether it was taken, and whether it was enabled.
+        demand_bits = len(self.weak) + 2 * len(self.strong) + trigger_bits
         if len(self.nodes) << demand_bits <= STATES_MAX:
-            edges = self.leg(Demands(self, weak, strong, trigger=trigger), start, start, limit)
+            edges = self.leg(Demands(self, self.weak, self.strong, needs_trigger=needs_trigger), start, start, limit)
         else:
-            edges = self.long_cycle(start, limit, trigger=trigger)
+            edges = self.long_cycle(start, limit, needs_trigger=needs_trigger)
         return None if edges is None else [int(self.edges[edge]) for edge in edges]
 
-    def long_cycle(self, start: int, limit: int, *, trigger: bool) -> list[int] | None:
+    def long_cycle(self, start: int, limit: int, *, needs_trigger: bool) -> list[int] | None:
         """A cycle that meets a few demands at a time, and then returns to its start.
 
         A strongly fair group must then be taken, even if it need not be.
         """
         edges: list[int] = []
-        chunk = max((STATES_MAX // len(self.nodes)).bit_length() - 1, 1)
+        groups_per_leg = max((STATES_MAX // len(self.nodes)).bit_length() - 1, 1)
         while True:
             node = int(self.targets[edges[-1]]) if edges else start
-            unmet = self.unmet_groups(edges, node)[:chunk]
+            unmet = self.unmet_groups(edges, node)[:groups_per_leg]
             weak = [group for group in unmet if group in self.weak]
-            must = [group for group in unmet if group in self.strong]
-            demands = Demands(self, weak, [], must=must, trigger=trigger and not edges)
-            is_last_leg = not unmet and (bool(edges) or not trigger)
+            must_take = [group for group in unmet if group in self.strong]
+            is_trigger_due = needs_trigger and not edges  # the first leg meets it
+            demands = Demands(self, weak, strong=[], must_take=must_take, needs_trigger=is_trigger_due)
+            is_last_leg = not unmet and not is_trigger_due
             if is_last_leg and edges and node == start:
                 return edges
-            leg = self.leg(demands, node, start if is_last_leg else -1, limit - len(edges))
+            leg = self.leg(demands, node, start if is_last_leg else ANY_NODE, limit - len(edges))
             if leg is None:
                 return None
             if is_last_leg:
@@ -196,7 +202,7 @@ class ComponentCycles:
     def unmet_groups(self, edges: list[int], node: int) -> list[int]:
         """The groups whose demand a path does not meet."""
         fairness = self.search.fairness
-        taken = {int(label) for edge in edges for label in self.labels_beside(edge)}
+        taken = {int(label) for edge in edges for label in self.parallel_labels(edge)}
         nodes = self.nodes[[node, *(int(self.targets[edge]) for edge in edges)]]
         return [
             group
@@ -205,7 +211,7 @@ class ComponentCycles:
             and (group in self.strong or fairness.is_enabled(nodes, group).all())
         ]
 
-    def labels_beside(self, edge: int) -> Array:
+    def parallel_labels(self, edge: int) -> Array:
         """The labels of all edges between the same two nodes."""
         node = int(np.searchsorted(self.indptr, edge, side="right")) - 1
         out = slice(self.indptr[node], self.indptr[node + 1])
@@ -213,10 +219,10 @@ class ComponentCycles:
         return labels
 
     def leg(self, demands: Demands, start: int, end: int, limit: int) -> list[int] | None:
-        """The shortest path of at least one step that meets the demands and ends in `end` (-1: in any node)."""
-        graph = (self.indptr, self.targets, demands.taken, demands.off, demands.on)
-        edges = tour(graph, (demands.weak, demands.strong), start, end, limit)
-        return None if len(edges) and edges[0] < 0 else [int(edge) for edge in edges]
+        """The shortest path of at least one step that meets the demands and ends in `end`, which may be ANY_NODE."""
+        graph = (self.indptr, self.targets, demands.taken, demands.met_in, demands.enabled_in)
+        edges = tour(graph, (demands.weak_bits, demands.strong_bits), start, end, limit)
+        return None if edges is None else [int(edge) for edge in edges]
 
 
 class Demands:
@@ -228,32 +234,33 @@ class Demands:
         weak: list[int],
         strong: list[int],
         *,
-        must: list[int] | None = None,
-        trigger: bool,
+        must_take: list[int] | None = None,
+        needs_trigger: bool,
     ) -> None:
         graph = inside.search.graph
         fairness = inside.search.fairness
         nodes = inside.nodes
-        must = must or []
-        bits = [*weak, *must, *strong]
-        trigger_bits = 1 if trigger else 0
-        self.weak = len(weak) + len(must) + trigger_bits
-        self.strong = len(strong)
-        of_label = np.zeros(graph.label_count, np.int64)
-        self.off = np.zeros(len(nodes), np.int64)
+        must_take = must_take or []
+        groups = [*weak, *must_take, *strong]
+        trigger_bits = 1 if needs_trigger else 0  # the trigger has the lowest bit, and the groups follow
+        self.weak_bits = len(weak) + len(must_take) + trigger_bits
+        self.strong_bits = len(strong)
+        taken_by_label = np.zeros(graph.label_count, np.int64)
+        self.met_in = np.zeros(len(nodes), np.int64)
         """The demands that each node meets: its disabled weak groups, and the trigger."""
-        self.on = np.zeros(len(nodes), np.int64)
+        self.enabled_in = np.zeros(len(nodes), np.int64)
         """The strong groups that are enabled in each node."""
-        if trigger and inside.search.trigger is not None:
-            self.off |= inside.search.trigger[nodes].astype(np.int64)
-        for k, group in enumerate(bits, trigger_bits):
-            of_label[list(fairness.groups[group].labels)] |= 1 << k
+        if needs_trigger and inside.search.trigger is not None:
+            self.met_in |= inside.search.trigger[nodes].astype(np.int64)
+        for bit, group in enumerate(groups, trigger_bits):
+            taken_by_label[list(fairness.groups[group].labels)] |= 1 << bit
             enabled = fairness.is_enabled(nodes, group).astype(np.int64)
             if group in strong:
-                self.on |= enabled << (k - self.weak)
-            elif group not in must:
-                self.off |= (1 - enabled) << k
-        self.taken = of_label[graph.labels[inside.edges]]
+                self.enabled_in |= enabled << (bit - self.weak_bits)
+            elif group not in must_take:
+                disabled = 1 - enabled
+                self.met_in |= disabled << bit
+        self.taken = taken_by_label[graph.labels[inside.edges]]
         merge_parallel(inside.indptr, inside.targets, self.taken)
 
 
@@ -305,8 +312,8 @@ def merge_parallel(indptr: Array, targets: Array, taken: Array) -> None:
                     taken[other] = taken[edge]
 
 
-def tour(graph: Any, bits: tuple[int, int], start: int, end: int, limit: int) -> Array:
-    """The edges of a shortest path that meets all demands, or [-1] if there is none of at most `limit` steps.
+def tour(graph: Any, bits: tuple[int, int], start: int, end: int, limit: int) -> Array | None:
+    """The edges of a shortest path that meets all demands, or None if there is none of at most `limit` steps.
 
     This is a breadth-first search over nodes and the demands met so far. Additional bits tell which strong groups were
     enabled. A strong group is satisfied if it was taken or never enabled.
@@ -314,12 +321,12 @@ def tour(graph: Any, bits: tuple[int, int], start: int, end: int, limit: int) ->
     indptr, *_ = graph
     weak, strong = bits
     states = (len(indptr) - 1) << (weak + 2 * strong)
-    queue = reserve_array((states + 2, 3), np.int64)
+    queue = reserve_array((states + 2, 3), np.int64)  # with a row for the start, and a last one for the result
     length = int(_tour(graph, bits, (start, end, limit), np.zeros(states, np.bool_), queue))
     if length < 0:
-        return np.full(1, -1, np.int64)
+        return None
     edges = np.empty(length, np.int64)
-    row = int(queue[-1, 0])
+    row = int(queue[-1, 0])  # where the path ends
     for k in range(length - 1, -1, -1):
         edges[k] = queue[row, EDGE]
         row = queue[row, PARENT]
@@ -364,7 +371,7 @@ def _tour(graph: Any, bits: Any, ends: Any, seen: Array, queue: Array) -> int:
                 count += 1
                 # A strong demand that was never enabled counts as met.
                 satisfied = next_flags | (~(next_flags >> met_bits) & ((1 << strong_bits) - 1)) << weak_bits
-                if satisfied & all_demands == all_demands and (end < 0 or end == target):
+                if satisfied & all_demands == all_demands and (end < 0 or end == target):  # ANY_NODE is negative
                     queue[queue.shape[0] - 1, 0] = count - 1
                     return length
         level_begin = level_end

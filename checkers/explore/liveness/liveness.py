@@ -59,7 +59,7 @@ WITHIN_CONSTRAINTS = "{}: the goal follows every trigger within the constraint; 
 
 @dataclass(frozen=True, slots=True)
 class HoldingStates:
-    """The states in which each goal and trigger holds, by the key of the predicate, and those that are cut off."""
+    """The states in which each goal and trigger holds, by its key, and those outside the constraints."""
 
     by_key: Mapping[tuple[Callable[..., Any], tuple[int, ...]], Array]
     outside: Array
@@ -97,7 +97,9 @@ def check_liveness(
     reason = obstacle(search, exploration)
     if reason is not None:
         verdicts: dict[str, Verdict] = {eventually.name: Unknown(reason) for eventually in properties}
-        return LivenessResult(verdicts, exploration, 0, 0, now() - started, peak_rss_bytes())
+        return LivenessResult(
+            verdicts, exploration, states=0, edges=0, seconds=now() - started, peak_rss_bytes=peak_rss_bytes()
+        )
     promises = (promise for eventually in properties for promise in promises_of(instance, eventually))
     graph = state_graph(search, predicates_of(promises))
     verdicts = verdicts_on(graph, properties)
@@ -197,7 +199,8 @@ def verdict_on(graph: StateGraph, promise: Promise, held: HoldingStates) -> Verd
     fairness = Fairness(graph.graph, groups_of(graph, promise.property))
     components, count = fair_components(graph.graph, fairness, pending & ~held.outside)
     if not count:
-        undecided = held.outside & pending if once or trigger is not None else held.outside
+        is_always_due = not once and trigger is None
+        undecided = held.outside if is_always_due else held.outside & pending
         return verdict_without_lasso(graph, promise, undecided)
     lasso = shortest_lasso(LassoSearch(graph.graph, fairness, components, trigger, reached))
     return Violated(promise.property.name, trace_of(graph, lasso), explanation(promise, lasso))
@@ -206,7 +209,8 @@ def verdict_on(graph: StateGraph, promise: Promise, held: HoldingStates) -> Verd
 def verdict_on_staying(graph: StateGraph, promise: Promise, held: HoldingStates) -> Verdict:
     """The verdict on a goal that must hold from some time on: no fair component may have a state in which it fails.
 
-    The cycle of the lasso must pass such a state. So they are a trigger that no path to the cycle has met.
+    The cycle of the lasso must pass such a state. So these states serve as a trigger, which counts as met only by a
+    path that ends in one of them.
     """
     fails = ~held.by_key[promise.goal.key]
     fairness = Fairness(graph.graph, groups_of(graph, promise.property))
@@ -214,7 +218,8 @@ def verdict_on_staying(graph: StateGraph, promise: Promise, held: HoldingStates)
     components[~np.isin(components, components[fails])] = -1  # drops the components where the goal always holds
     if components.max() < 0:
         return verdict_without_lasso(graph, promise, held.outside)
-    reached = ShortestPaths(np.where(fails, graph.graph.depths.distance, NO_LIMIT), np.full(graph.graph.nodes, -1))
+    no_edges = np.full(graph.graph.nodes, -1)
+    reached = ShortestPaths(distance=np.where(fails, graph.graph.depths.distance, NO_LIMIT), via=no_edges)
     lasso = shortest_lasso(LassoSearch(graph.graph, fairness, components, fails, reached))
     return Violated(promise.property.name, trace_of(graph, lasso), explanation(promise, lasso))
 
@@ -248,10 +253,10 @@ def states_that_may_violate(
     return reached.distance >= 0, reached
 
 
-def groups_of(graph: StateGraph, promise: Eventually) -> list[Group]:
+def groups_of(graph: StateGraph, eventually: Eventually) -> list[Group]:
     """The fairness conditions of a property."""
     groups: list[Group] = []
-    for fair in promise.fairness:
+    for fair in eventually.fairness:
         labels_by_key: dict[tuple[object, ...], list[int]] = {}
         for label in labels_of(graph, fair.actions):
             labels_by_key.setdefault(fairness_group_key(fair, graph.steps[label]), []).append(label)

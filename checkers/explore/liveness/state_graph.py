@@ -70,10 +70,10 @@ class StateGraph:
     def holds(self) -> Array:
         """For each predicate of the graph, the states in which it holds; then those outside the constraints.
 
-        These have no edges. Raises PredicateFault.
+        States outside have no edges. Raises PredicateFault.
         """
         held = np.zeros((len(self.predicates) + 1, len(self.states)), np.bool_)
-        cursor = np.zeros(1, np.int64)
+        cursor = np.zeros(1, np.int64)  # compiled code notes here which state it is at
         try:
             states, _ = self.compiled.workspace()
             entry_for(self.compiled, "hold", self.states)(
@@ -120,12 +120,12 @@ def state_graph(search: Search, predicates: tuple[Member, ...] = (), *, stutters
     compiled = compile_graph(instance, predicates)
     states = search.store.all_states()
     table = np.zeros(int(len(states) / MAX_LOAD) + 1, np.uint64)
-    hash_table.rebuild(table, states, len(states), 0)
+    hash_table.rebuild(table, states, len(states), 0)  # 0: no whole slots, since `locate` needs positions
     steps = all_steps(compiled.generator)
     builder = _Builder(compiled, states, table, search.control, stutters)
-    arrays = builder.arrays(int(search.counters.fired.sum()), len(steps), search.options.workers)
+    indptr, targets, labels = builder.arrays(int(search.counters.fired.sum()), len(steps), search.options.workers)
     initial = builder.positions(np.concatenate(list(initial_rows(instance))))
-    graph = Graph(*arrays, np.unique(initial), len(steps))
+    graph = Graph(indptr, targets, labels, np.unique(initial), len(steps))
     return StateGraph(instance, compiled, states, steps, graph, search.control, predicates)
 
 
@@ -139,12 +139,13 @@ class _Builder:
     control: Array
     stutters: bool
 
-    def arrays(self, most: int, labels: int, workers: int) -> tuple[Array, Array, Array]:
-        """The arrays indptr, targets and labels. There are at most `most` edges."""
+    def arrays(self, edges_max: int, label_count: int, workers: int) -> tuple[Array, Array, Array]:
+        """The arrays indptr, targets and labels."""
         indptr = np.zeros(len(self.states) + 1, np.int64)
-        targets = np.empty(most, np.int32)
-        edge_labels = np.empty(most, np.uint16 if labels <= 1 << 16 else np.uint32)
-        low = edges = 0
+        targets = np.empty(edges_max, np.int32)
+        edge_labels = np.empty(edges_max, np.uint16 if label_count <= 1 << 16 else np.uint32)
+        low = 0
+        edges = 0
         with ThreadPoolExecutor(workers) as pool:
             starts = range(0, len(self.states), CHUNK_SIZE)
             for degrees, chunk_targets, chunk_labels in pool.map(self.expand_chunk, starts):

@@ -32,14 +32,14 @@ def chain_by_search(make_search: Callable[[], Search], words: Words, depth: int)
 def predecessor(search: Search, words: Words, level: int) -> Words:
     """The first state of a level that has a step to the given state."""
 
-    def look(task: Task) -> None:
+    def stop_at_predecessor(task: Task) -> None:
         parent = task.parent_of(words) if search.counters.depth == level else None
         if parent is not None:
             partition, _, _ = task.chunk
             rows = search.store.partitions[partition].rows()
             raise _PredecessorFound(tuple(int(word) for word in rows[parent]))
 
-    search.on_expanded = look
+    search.on_expanded = stop_at_predecessor
     try:
         search.run()
     except _PredecessorFound as found:

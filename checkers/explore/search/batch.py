@@ -32,7 +32,9 @@ FAULTS = (AssertionError, IndexError, OverflowError, ZeroDivisionError)
 """What compiled spec code raises where the plain code would have a finding."""
 FAULT = -1
 """The reason of a task that was stopped by one of them."""
-# The words of a call of `expand` that change from piece to piece.
+EXTRA_WORDS = 2
+"""A row of a buffer has the words of a state, and then its hash and its parent."""
+# The positions in `Call.words` of the arguments of `expand` that change from piece to piece.
 ROWS = 0
 LENGTH = 1
 LOW = 3
@@ -40,25 +42,25 @@ HIGH = 4
 PARTITION = 6
 
 Chunk = tuple[int, int, int]
-"""A partition, and the first and one past the last of the states to expand."""
+"""A piece: a partition, and the first and one past the last of the states to expand."""
+EMPTY_CHUNK: Chunk = (0, 0, 0)
 
 
 def buffer_rows(program: Program, *, is_collapsed: bool) -> int:
     """How many successors a task can hold for one partition."""
     size_bytes = COLLAPSED_BYTES_MAX if is_collapsed else BUFFER_BYTES_MAX
-    # A row has the words of a state, its hash and its parent.
-    return min(CHUNK_SIZE, size_bytes // (8 * (program.words + 2))) + program.successors_max
+    return min(CHUNK_SIZE, size_bytes // (8 * (program.words + EXTRA_WORDS))) + program.successors_max
 
 
 class Buffers:
     """The memory of several tasks, in arrays whose first index is the task."""
 
     def __init__(self, program: Program, count: int, *, is_collapsed: bool = False) -> None:
-        width = (collapsed_words(program.words) if is_collapsed else program.words) + 2
+        width = (collapsed_words(program.words) if is_collapsed else program.words) + EXTRA_WORDS
         rows = buffer_rows(program, is_collapsed=is_collapsed)
         self.states_max = count * (PARTITIONS * (rows - program.successors_max) + program.successors_max)
         """How many successors they get at most. A task stops when one more state might overfill a buffer."""
-        self.out = reserve_array((count, PARTITIONS, rows, width), np.uint64, 0)
+        self.out = reserve_array((count, PARTITIONS, rows, width), np.uint64, small_bytes=0)
         self.filled = np.zeros((count, PARTITIONS + PADDING), np.int64)
         self.reports = np.zeros((count, successors.COUNTS + program.actions + 1 + PADDING), np.int64)
         self.tasks = [Task(program, *own) for own in zip(self.out, self.filled, self.reports, strict=True)]
@@ -77,7 +79,8 @@ class Task:
         self.report = report[:-PADDING]
         self.whole = aligned_copy(np.zeros((2, program.words), np.uint64))
         self.stopped = 0
-        self.chunk: Chunk = (0, 0, 0)
+        """The position in the piece's rows at which the last run has stopped."""
+        self.chunk = EMPTY_CHUNK
         self.expand: Entry = program.module.expand
         self._call: Call | None = None
         self._prepared_for: tuple[object, ...] = ()
@@ -121,14 +124,16 @@ class Task:
 
     def _canonicalise(self, rows: Array, out: Array, pool: Pool) -> None:
         self.filled.fill(0)
-        memory = out.reshape(-1), self.filled, self.workspace[0], self.workspace[-1], pool
-        self.program.packing_module.entry("canonicalise", "quick")(rows, len(rows), NO_PARENT, *memory)
+        states, *_, scratch = self.workspace
+        canonicalise = self.program.packing_module.entry("canonicalise", "quick")
+        canonicalise(rows, len(rows), NO_PARENT, out.reshape(-1), self.filled, states, scratch, pool)
 
     def canonical_form(self, words: Words) -> Words:
         """The canonical form of one packed state."""
-        out = np.empty((PARTITIONS, len(words) + 2), np.uint64)
+        out = np.empty((PARTITIONS, len(words) + EXTRA_WORDS), np.uint64)
         self._canonicalise(np.array([words], np.uint64), out, NO_POOL)
-        return tuple(out[self.filled.argmax(), : len(words)].tolist())
+        partition = self.filled.argmax()  # the only one that has got a state
+        return tuple(out[partition, : len(words)].tolist())
 
     def parent_of(self, words: Words) -> int | None:
         """The position of the first state of the piece that has a step to a given state, if there is one."""
@@ -136,5 +141,6 @@ class Task:
         for rows, count in zip(self.out, self.filled, strict=True):
             position = hash_table.find_row(rows, int(count), wanted)
             if position >= 0:
-                return int(rows[position, -1]) // PARTITIONS
+                parent_number = int(rows[position, -1])
+                return parent_number // PARTITIONS
         return None

@@ -35,7 +35,16 @@ from logproof.checkers.compiler.specs.compile import CompiledSpec, Program
 from logproof.checkers.compiler.specs.renaming import symmetry_of
 from logproof.checkers.compiler.specs.successors import PARTITIONS
 from logproof.checkers.explore.options import Progress, SearchOptions
-from logproof.checkers.explore.search.batch import CHUNK_SIZE, FAULT, Buffers, Chunk, Task, buffer_rows
+from logproof.checkers.explore.search.batch import (
+    CHUNK_SIZE,
+    EMPTY_CHUNK,
+    EXTRA_WORDS,
+    FAULT,
+    Buffers,
+    Chunk,
+    Task,
+    buffer_rows,
+)
 from logproof.checkers.explore.search.initial_states import initial_rows
 from logproof.checkers.explore.search.memory import peak_rss_bytes, usable_bytes
 from logproof.checkers.explore.search.optimisation import Optimiser
@@ -51,13 +60,15 @@ CHUNKS_PER_ROUND = 32
 """How many chunks a round expands at most. The more it has, the less often the workers wait for each other."""
 ROUND_BYTES_MAX = 16 << 20
 ROUND_SHARE = 64
-"""A round has fewer chunks where their buffers would take more than that, or than this share of a memory limit."""
+"""A round has fewer chunks where their buffers would exceed ROUND_BYTES_MAX, or a memory limit divided by this."""
 ROUNDS_PER_REPORT = 4
 """The progress is reported after this many rounds and after each level. Meanwhile, the other workers wait."""
 SPARE_SHARE = 16
 """A search has no second set of buffers unless it may use this many times their memory."""
 THIN_DEPTH_MIN = 64
 """From this depth on, levels of few states are searched without returning to Python. Before, it is not worth it."""
+THIN_SHARE = 4
+"""A level is thin if a chunk has room for this many times its states."""
 THIN_LEVELS_MAX = 1 << 16
 """After how many thin levels the search reports its progress and saves its checkpoint."""
 STATE_VIOLATIONS = (successors.BROKEN_INVARIANT, successors.DEADLOCK)
@@ -68,6 +79,7 @@ STEP_VIOLATIONS = (FAULT, successors.BROKEN_STEP, successors.BROKEN_REFINEMENT)
 class ViolatingState:
     """A violated property, and the state in which the search found it.
 
+    `reason` is one of STATE_VIOLATIONS or STEP_VIOLATIONS, and `which` is the index of the property within its kind.
     `words` is the packed state. `number` is its number in an exact store.
     """
 
@@ -127,15 +139,16 @@ class Search:
         self.limit_bytes = limit = options.memory_bytes if options.memory_bytes is not None else usable_bytes()
         self.works_ahead = options.workers > 1 and not options.coverage and self.buffers.bytes * SPARE_SHARE <= limit
         buffer_sets = 2 if self.works_ahead else 1
-        limit -= self.buffers.bytes * buffer_sets
-        self.store = Store(words, max(limit, 0), hash_words, self.buffers.states_max)
+        store_bytes = max(limit - self.buffers.bytes * buffer_sets, 0)
+        self.store = Store(words, store_bytes, hash_words, self.buffers.states_max)
         self.spare = new_buffers() if self.works_ahead else self.buffers
         self.is_ahead = False
         """Whether the buffers have the successors of the next round already."""
         covered = compiled.generator.covered
-        lines = [0] * len(covered.lines) if covered else []
-        self.control = np.array([*properties.control(deadlock=options.deadlock), *lines], np.int64)
-        self.counters = Counters(*np.zeros((2, len(compiled.generator.actions) + 1), np.int64))
+        line_marks = [0] * len(covered.lines) if covered else []
+        self.control = np.array([*properties.control(deadlock=options.deadlock), *line_marks], np.int64)
+        counts = np.zeros(len(compiled.generator.actions) + 1, np.int64)
+        self.counters = Counters(counts, before_level=counts.copy())
         self.chunks: deque[Chunk] = deque()
         self.rounds = count()
         self.step_violation: ViolatingState | None = None
@@ -146,7 +159,7 @@ class Search:
         self.can_move = False
         """Whether the search has stopped at a level from which it can continue elsewhere."""
         no_rows = np.zeros((0, 0), np.uint64)
-        self.optimiser = Optimiser(compiled.module, self.tasks[0].arguments(no_rows, self.control, (0, 0, 0)))
+        self.optimiser = Optimiser(compiled.module, self.tasks[0].arguments(no_rows, self.control, EMPTY_CHUNK))
         for task in self.tasks:
             task.expand = self.optimiser.expand
 
@@ -166,9 +179,9 @@ class Search:
         task = self.tasks[0]
         partition = self.store.partitions[0]
         task.canonicalise(np.zeros((0, self.store.words), np.uint64))
-        partition.insert((self.buffers.out, self.buffers.filled, 1, 0))
+        partition.insert((self.buffers.out, self.buffers.filled, 1, 0))  # from one task, into partition 0
         partition.grow(partition.table.shape[0])
-        task.run(partition.rows(), self.control, (0, 0, 0))
+        task.run(partition.rows(), self.control, EMPTY_CHUNK)
 
     # -- the search
 
@@ -209,7 +222,7 @@ class Search:
         size = self.store.next_level()
         if not size:
             return False
-        if size <= CHUNK_SIZE // 4 and self.counters.depth >= THIN_DEPTH_MIN and not self.options.hash_bits:
+        if size <= CHUNK_SIZE // THIN_SHARE and self.counters.depth >= THIN_DEPTH_MIN and not self.options.hash_bits:
             size = self.skip_thin_levels()
         self.counters.depth += 1
         self.counters.last_level = size
@@ -226,7 +239,7 @@ class Search:
     def skip_thin_levels(self) -> int:
         """Search the levels in which nothing happens and that have few states. Returns the size of the next one."""
         # No store has NO_PARENT states, so that number stands for no limit.
-        limits = (THIN_LEVELS_MAX, CHUNK_SIZE // 4, self.options.max_states or NO_PARENT)
+        limits = (THIN_LEVELS_MAX, CHUNK_SIZE // THIN_SHARE, self.options.max_states or NO_PARENT)
         self.counters.depth += search_thin_levels(self.store, self.buffers, self.control, self.counters.counts, limits)
         return sum(partition.end - partition.begin for partition in self.store.partitions)
 
@@ -234,7 +247,10 @@ class Search:
         """Insert the initial states, up to the limit of states. They are level 0."""
         size = self.tasks[0].rows_max
         pieces = (rows[k : k + size] for rows in initial_rows(self.instance) for k in range(0, len(rows), size))
-        while not self.is_full() and (group := list(islice(pieces, len(self.tasks)))):
+        while not self.is_full():
+            group = list(islice(pieces, len(self.tasks)))
+            if not group:
+                break
             tasks = self.tasks[: len(group)]
             block_pool = self.store.pool_for_round()
             self.run_parallel(
@@ -269,13 +285,16 @@ class Search:
     def expansions(self, buffers: Buffers) -> list[Callable[[], object]]:
         """The jobs that expand the first of the waiting chunks."""
         helpers = self.pool if self.options.workers > 1 else None
-        expand = self.optimiser.best(lambda: 1 - self.queue_length() / max(self.store.count, 1), helpers)
+        expand = self.optimiser.best(self.expanded_share, helpers)
         for task in buffers.tasks:
             task.expand = expand
         block_pool = self.store.pool_for_round()
         rows = [partition.rows() for partition in self.store.partitions]
-        pieces = zip(buffers.tasks, self.chunks, strict=False)
-        return [partial(task.run, rows[piece[0]], self.control, piece, block_pool) for task, piece in pieces]
+        jobs: list[Callable[[], object]] = []
+        for task, chunk in zip(buffers.tasks, self.chunks, strict=False):
+            partition_number, _, _ = chunk
+            jobs.append(partial(task.run, rows[partition_number], self.control, chunk, block_pool))
+        return jobs
 
     def is_full(self) -> bool:
         """Whether the limit of states has been reached."""
@@ -306,6 +325,7 @@ class Search:
                 unfinished.append((partition, task.stopped + 1, high))
             elif task.stopped < high:
                 unfinished.append((partition, task.stopped, high))
+        # What is left of these chunks comes first in the next round, in the same order.
         self.chunks.extendleft(reversed([(partition, low, high) for partition, low, high in unfinished if low < high]))
         return first
 
@@ -337,8 +357,8 @@ class Search:
         incoming = filled[: len(tasks), :PARTITIONS].sum(axis=0).tolist()
         self.store.make_room(incoming)
         jobs = [
-            partial(self.store.insert, k, (out, filled, len(tasks), k), count)
-            for k, count in enumerate(incoming)
+            partial(self.store.insert, partition, (out, filled, len(tasks), partition), count)
+            for partition, count in enumerate(incoming)
             if count
         ]
         ahead = self.expansions(self.spare) if self.works_ahead else []
@@ -350,11 +370,11 @@ class Search:
     def run_parallel(self, jobs: Sequence[Callable[[], object]]) -> None:
         """Let each worker take the next job when it is free, and wait for all of them."""
         waiting = deque(jobs)
-        others = [self.pool.submit(run_all, waiting) for _ in range(min(self.options.workers, len(jobs)) - 1)]
+        helpers = [self.pool.submit(run_all, waiting) for _ in range(min(self.options.workers, len(jobs)) - 1)]
         run_all(waiting)
-        for other in others:
-            if not other.cancel():
-                other.result()
+        for helper in helpers:
+            if not helper.cancel():  # one that has not started would find no job
+                helper.result()
 
     # -- progress and messages
 
@@ -365,6 +385,10 @@ class Search:
             for partition in self.store.partitions
         )
         return queued + sum(high - low for _, low, high in self.chunks)
+
+    def expanded_share(self) -> float:
+        """The share of the states found so far that are expanded."""
+        return 1 - self.queue_length() / max(self.store.count, 1)
 
     def report_progress(self, queue: int | None = None) -> None:
         """Call the user's progress function, if there is one."""
@@ -395,7 +419,7 @@ def chunks_per_round(program: Program, options: SearchOptions) -> int:
     """
     rows = buffer_rows(program, is_collapsed=collapses(program.words, options.hash_bits // 64))
     room = ROUND_BYTES_MAX if options.memory_bytes is None else options.memory_bytes // ROUND_SHARE
-    row_bytes = 8 * (program.words + 2)  # a state, its hash and its parent
+    row_bytes = 8 * (program.words + EXTRA_WORDS)
     fitting = min(room, ROUND_BYTES_MAX) // (PARTITIONS * rows * row_bytes)
     return min(max(fitting, PARTITIONS), CHUNKS_PER_ROUND)
 

@@ -43,12 +43,12 @@ from logproof.specs.catalogue import NAMES, find_spec
 FORMAT = "logproof-checkpoint"
 VERSION = 2
 SAVE_AFTER = 0.25
-"""The search is saved when the number of states has grown by this factor, and by at least `SAVE_AT_LEAST`."""
+"""The search is saved when the number of states has grown by this share, and by at least `SAVE_AT_LEAST`."""
 SAVE_AT_LEAST = 100_000
 
 SYMMETRY = "symmetry"
 CHECKED_FUNCTIONS = "functions whose symmetry is checked"
-OPTIONS = ("variant", "ablations", "properties", "deadlock", "hash_bits")
+VERSION_1_OPTIONS = ("variant", "ablations", "properties", "deadlock", "hash_bits")
 """What the header of version 1 says about its search."""
 READABLE_PARTS = {"spec", "bounds", "ablations", "variant", "checked properties", SYMMETRY, "--deadlock", "--compact"}
 """The parts of a cache key that are no digests."""
@@ -76,6 +76,7 @@ class Checkpoint:
         self.search = search
         self.path = path
         self.saved = 0
+        """How many states of this search the file has."""
         self.notes: tuple[str, ...] = ()
         self.is_outdated = False
         """Whether the file has an earlier form of this search. It is kept for the release that wrote it."""
@@ -210,6 +211,7 @@ class Checkpoint:
                 else name
                 for name in differences
             ]
+            # With another spec, the other differences say nothing.
             subject = shown[0] if differences[0] == "spec" else ", ".join(shown)
             raise self.refusal(f"its search differs in: {subject}; use the same spec and arguments, or another file")
 
@@ -246,10 +248,11 @@ class Checkpoint:
         if has_earlier_state(header, instance.spec.name, names):
             self.notes = (f"{self.path} has states of an earlier form of this spec, so they are searched again",)
             return
-        for key, value in zip(OPTIONS, current, strict=True):
+        for key, value in zip(VERSION_1_OPTIONS, current, strict=True):
             if header[key] != value:
                 raise self.refusal(f"its {key} is {header[key]!r}, this search's is {value!r}; use the same arguments")
-        if file["frontier0" if search.options.hash_bits else "states0"].shape[1] != search.store.words:
+        saved_states = file["frontier0" if search.options.hash_bits else "states0"]
+        if saved_states.shape[1] != search.store.words:
             raise self.refusal("its states have another size than those of this spec; use the same spec and bounds")
         if search.options.hash_bits and search.store.words > CHAINED_WORDS_MAX:
             raise self.refusal("it has only hashes, and states of this size are hashed in another way now")
@@ -261,15 +264,18 @@ class Checkpoint:
         if self.unvalidated_depth is None:
             return
         store = self.search.store
-        name = "table" if self.search.options.hash_bits else "states"
-        array = (
-            np.concatenate([partition.table for partition in store.partitions])
-            if name == "table"
-            else store.all_states()
-        )
+        is_compact = bool(self.search.options.hash_bits)
+        if is_compact:
+            name = "table"
+            found = np.concatenate([partition.table for partition in store.partitions])
+        else:
+            name = "states"
+            found = store.all_states()
         with self.opened() as (_, file):
-            saved = np.concatenate([file[f"{name}{number}"] for number in range(len(self.search.store.partitions))])
-            if not contains_rows(array, saved[saved[:, 0] != 0] if name == "table" else saved):
+            saved = np.concatenate([file[f"{name}{number}"] for number in range(len(store.partitions))])
+            if is_compact:
+                saved = saved[saved[:, 0] != 0]  # a slot whose first word is 0 is empty
+            if not contains_rows(found, saved):
                 raise SavedStatesMissing(
                     f"--checkpoint {self.path}: this search does not reach all of its states, so it was saved for "
                     "other initial states, bounds or code; use those, or another file; the file is unchanged"
@@ -309,7 +315,7 @@ def cache_key_in(path: Path) -> CacheKey | None:
 
 def contains_rows(rows: Array, others: Array) -> bool:
     """Whether an array has all rows of another one."""
-    whole = np.dtype((np.void, rows.shape[1] * rows.itemsize))
+    whole = np.dtype((np.void, rows.shape[1] * rows.itemsize))  # makes each row a single value
     return bool(np.isin(others.view(whole), rows.view(whole)).all())
 
 
@@ -347,14 +353,15 @@ def restore_partition(store: Store, file: Any, number: int, levels: list[int]) -
         partition.table = file[f"table{number}"]
         return
     parents = file[f"parents{number}"]
-    step = max(min(PIECE_BYTES, store.limit_bytes >> 6) // (8 * store.words), 1)
+    piece_bytes = min(PIECE_BYTES, store.limit_bytes // 64)  # reading may take only a small share of the memory
+    piece_states = max(piece_bytes // (8 * store.words), 1)
     with file.zip.open(f"states{number}.npy") as member:
         np.lib.format.read_magic(member)
         shape, _, dtype = np.lib.format.read_array_header_1_0(member)
         if shape != (known, store.words) or parents.shape != (known,):
             raise ValueError(f"partition {number} has another size than its header says")
-        for first in range(0, known, step):
-            states = np.frombuffer(member.read(8 * store.words * step), dtype).reshape(-1, store.words)
-            store.append(number, states.astype(np.uint64), parents[first : first + step])
+        for first in range(0, known, piece_states):
+            states = np.frombuffer(member.read(8 * store.words * piece_states), dtype).reshape(-1, store.words)
+            store.append(number, states.astype(np.uint64), parents[first : first + piece_states])
     if partition.known != known:
         raise ValueError(f"partition {number} has a state twice")

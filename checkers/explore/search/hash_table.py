@@ -34,11 +34,14 @@ from logproof.checkers.compiler.specs.wide_states import CHAINED_WORDS_MAX, sum_
 
 PREFETCH_DISTANCE = 24
 """How many rows ahead slots are prefetched; states half as far."""
-GROUP = 63
+ROWS_PER_MASK = 63
 """How many rows get a bit each in one number."""
 
-WORDS_IN_LINE = BUCKET = 8
-"""The length of a table is a multiple of this."""
+WORDS_IN_LINE = 8
+BUCKET = WORDS_IN_LINE
+"""How many slots are compared at once: those of a cache line. The length of a table is a multiple of this."""
+STATE, HASH, PARENT = range(3)
+"""The columns of a row whose state has one word."""
 
 Matrix = np.ndarray[tuple[int, int], np.dtype[np.uint64]]
 Vector = np.ndarray[tuple[int], np.dtype[np.uint64]]
@@ -110,7 +113,7 @@ def copy_words(states: Matrix, position: int, rows: Matrix, n: int) -> None:
 
 @machine_code
 def prefetch_slots(table: Any, hashed: np.uint64) -> None:
-    """Prefetch the first slots that the search for a hash will read. They may be in two cache lines."""
+    """Prefetch the first six slots that the search for a hash may read. They may be in two cache lines."""
     position = first_slot(hashed, table.shape[0])
     prefetch(table, position)
     prefetch(table, position + 5)
@@ -139,29 +142,29 @@ def insert_words(rows: Matrix, table: Vector, states: Matrix, parents: Any, know
     Most states are known, but which ones can't be predicted. So a first loop without branches and stores, whose rounds
     the processor can overlap, marks the few rows of a group that are not in their first bucket.
     """
-    # A row is (state, hash, parent). `find_in_eight` returns BUCKET if the bucket does not have the value.
+    # `find_in_eight` returns BUCKET if the bucket does not have the value.
     length = table.shape[0]
     count = rows.shape[0]
     for n in range(min(count, PREFETCH_DISTANCE)):
-        prefetch(table, bucket_of(whole_slot(rows[n, 1]), length))
-    for first in range(0, count, GROUP):
+        prefetch(table, bucket_of(whole_slot(rows[n, HASH]), length))
+    for first in range(0, count, ROWS_PER_MASK):
         missing = 0
-        for n in range(first, min(first + GROUP, count)):
-            prefetch(table, bucket_of(whole_slot(rows[min(n + PREFETCH_DISTANCE, count - 1), 1]), length))
+        for n in range(first, min(first + ROWS_PER_MASK, count)):
+            prefetch(table, bucket_of(whole_slot(rows[min(n + PREFETCH_DISTANCE, count - 1), HASH]), length))
             prefetch(rows, n + 3 * PREFETCH_DISTANCE)
-            wanted = whole_slot(rows[n, 1])
+            wanted = whole_slot(rows[n, HASH])
             missing |= (find_in_eight(table, bucket_of(wanted, length), wanted) == BUCKET) << (n - first)
         while missing != 0:
             n = first + lowest_bit(missing)
             missing &= missing - 1  # clears the lowest bit
-            wanted = whole_slot(rows[n, 1])
+            wanted = whole_slot(rows[n, HASH])
             position = bucket_of(wanted, length)
             place = min(find_in_eight(table, position, wanted), find_in_eight(table, position, 0))
             while place == BUCKET:
                 position = position + BUCKET if position + BUCKET < length else 0
                 place = min(find_in_eight(table, position, wanted), find_in_eight(table, position, 0))
             # To save a branch, the state is always written, but counted only if its slot was empty.
-            states[known, 0], parents[known] = rows[n, 0], rows[n, 2]
+            states[known, 0], parents[known] = rows[n, STATE], rows[n, PARENT]
             known += table[position + place] == 0
             table[position + place] = wanted
     return known
@@ -225,14 +228,17 @@ def add_hashes(states: Matrix, rows: Matrix) -> None:
 
 @machine_code
 def move_slots(table: Vector, old: Vector, are_whole: int) -> None:
-    """Fill an empty table with the slots of a smaller one."""
+    """Fill an empty table with the slots of a smaller one. `are_whole`: whether `whole_slot` has made them."""
     length = table.shape[0]
     for number in range(old.shape[0]):
         if old[number] != 0:
-            position = bucket_of(old[number], length) if are_whole else home_of(old[number], length)
-            while are_whole and find_in_eight(table, position, 0) == BUCKET:  # the bucket is full
-                position = position + BUCKET if position + BUCKET < length else 0
-            position += find_in_eight(table, position, 0) if are_whole else 0
+            if are_whole:
+                position = bucket_of(old[number], length)
+                while find_in_eight(table, position, 0) == BUCKET:  # the bucket is full
+                    position = position + BUCKET if position + BUCKET < length else 0
+                position += find_in_eight(table, position, 0)
+            else:
+                position = home_of(old[number], length)
             while table[position] != 0:
                 position = position + 1 if position + 1 < length else 0
             table[position] = old[number]

@@ -14,6 +14,8 @@ from logproof.checkers.compiler.specs.successors import (
     BLANK,
     CURRENT,
     FLAGS,
+    UPPER_BEFORE,
+    UPPER_BLANK,
     Generator,
     Options,
     UpperSource,
@@ -70,14 +72,16 @@ def check_compiled(instance: Instance, index: int) -> Violated | None:
     for rows in initial_rows(instance):
         images = np.zeros((len(rows), upper.packing.words), np.uint64)
         cursor = np.zeros(1, np.int64)
-        count = len(rows)
+        mapped = len(rows)
         try:
             compiled.module.map_rows(rows, images, states, uppers[index], scratch, control, cursor)
         except FAULTS:
-            count = int(cursor[0])
-        refused = first_not_in(images[:count], allowed)
-        if refused is not None or count < len(rows):
-            words = tuple(int(word) for word in rows[count if refused is None else refused])
+            mapped = int(cursor[0])
+        refused = first_not_in(images[:mapped], allowed)
+        if refused is None and mapped < len(rows):
+            refused = mapped  # the row that has met the fault
+        if refused is not None:
+            words = tuple(int(word) for word in rows[refused])
             return Violated(instance.spec.refines[index].name, Trace(instance.packing.decode(words), ()), DETAIL)
     return None
 
@@ -109,6 +113,7 @@ def map_rows(upper: UpperSource, mapping: str) -> str:
     `at[0]` is the number of the current state.
     """
     words = upper.pack.word_names()
+    image = f"up[{UPPER_BEFORE}]"
     return "\n".join([
         "def map_rows(rows, images, states, up, scratch, control, at):",
         f"    s = states[{CURRENT}]",
@@ -116,8 +121,8 @@ def map_rows(upper: UpperSource, mapping: str) -> str:
         "        at[0] = i",
         f"        states[{CURRENT}] = states[{BLANK}]",
         "        unpack(rows, i, s)",
-        "        up[0] = up[3]",
-        f"        {mapping}(s, up[0], control[{FLAGS}])",
-        f"        {', '.join(words)}, = {upper.pack.call_pack('up[0]')}",
+        f"        {image} = up[{UPPER_BLANK}]",
+        f"        {mapping}(s, {image}, control[{FLAGS}])",
+        f"        {', '.join(words)}, = {upper.pack.call_pack(image)}",
         *(f"        images[i, {k}] = {word}" for k, word in enumerate(words)),
     ])  # fmt: skip

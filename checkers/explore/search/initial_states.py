@@ -133,7 +133,7 @@ def accept_bare_returns(name: str, texts: list[str]) -> str:
 def initial_source(generator: Generator) -> str:
     """The source of `initial`, which packs the initial states of bindings `first` to `last` - 1 into `rows`.
 
-    It returns how many there are. `at[0]` is the number of the current binding, and `given` has room for arrays.
+    It returns how many there are. `at[0]` is the number of the current binding, and `given` holds array arguments.
     """
     action = generator.instance.initial
     words = generator.pack.word_names()

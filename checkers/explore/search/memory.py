@@ -24,6 +24,8 @@ GROWING_HUGE_PAGES_MIN = 32 << 20
 The rest of its last huge page takes memory, too.
 """
 LINE_BYTES = 64
+ASSUMED_AVAILABLE_BYTES = 4 << 30
+"""For a system that does not say how much memory is available."""
 KEEP_FREE = 0.15
 """The share of the available memory that a search does not use."""
 
@@ -36,7 +38,7 @@ def peak_rss_bytes() -> int:
 
 def usable_bytes() -> int:
     """The memory that a search may use: what is available to this process now, minus a reserve."""
-    available = [*_meminfo(), *_cgroup(), *_address_space()] or [4 << 30]
+    available = [*_meminfo(), *_cgroup(), *_address_space()] or [ASSUMED_AVAILABLE_BYTES]
     return int(min(available) * (1 - KEEP_FREE))
 
 
@@ -73,7 +75,8 @@ def reserve_array(shape: tuple[int, ...], dtype: type[np.generic], small_bytes: 
     """
     size = max(prod(shape) * np.dtype(dtype).itemsize, mmap.PAGESIZE)
     block = mmap.mmap(-1, size, flags=mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS | MAP_NORESERVE)
-    if size >= (GROWING_HUGE_PAGES_MIN if small_bytes else HUGE_PAGES_MIN) and hasattr(mmap, "MADV_HUGEPAGE"):
+    huge_pages_min = GROWING_HUGE_PAGES_MIN if small_bytes else HUGE_PAGES_MIN
+    if size >= huge_pages_min and hasattr(mmap, "MADV_HUGEPAGE"):
         with suppress(OSError):  # the kernel has none
             block.madvise(mmap.MADV_HUGEPAGE, small_bytes, size - small_bytes)
     return np.frombuffer(block, dtype=dtype, count=prod(shape)).reshape(shape)
@@ -94,6 +97,7 @@ def aligned_copy(arrays: Any) -> Any:
     if isinstance(arrays, tuple):
         return tuple(map(aligned_copy, arrays))
     room = np.empty(arrays.nbytes + LINE_BYTES, np.uint8)
-    copy = room[-room.ctypes.data % LINE_BYTES :][: arrays.nbytes]
+    padding = -room.ctypes.data % LINE_BYTES  # up to the next cache line
+    copy = room[padding : padding + arrays.nbytes]
     copy[:] = np.frombuffer(arrays.tobytes(), np.uint8)
     return np.ndarray(arrays.shape, arrays.dtype, copy)

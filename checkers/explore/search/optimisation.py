@@ -27,7 +27,7 @@ THOROUGH_SECONDS_PER_BYTE = 1.5e-4
 That takes about as long, and makes the expansion about a third faster.
 """
 WAITING_FACTOR = 3
-"""A search with one thread stands still meanwhile. So it waits until the faster code would have saved that time."""
+"""A search with one thread stands still while it compiles. So it runs this many times as long before it does so."""
 
 _quick_seconds: WeakKeyDictionary[CompiledModule, float] = WeakKeyDictionary()
 """How long the searches of this process have run with the quick code of a module."""
@@ -37,7 +37,7 @@ class Optimiser:
     """Has the best `expand` that a search can afford so far."""
 
     def __init__(self, module: CompiledModule, arguments: Sequence[Any]) -> None:
-        """`arguments` are those of some call. It starts with the best code in the cache."""
+        """`arguments` are those of some call. The optimiser starts with the best code in the cache."""
         self.module = module
         self.arguments = arguments
         better = (module.entry("expand", "thorough"), module.entry("expand", "usual"))
@@ -50,7 +50,7 @@ class Optimiser:
     def start(self) -> None:
         """Count the time of this thread from now on."""
         self._started = thread_seconds()
-        self._earlier = _quick_seconds.get(self.module, 0.0)
+        self._earlier_quick_seconds = _quick_seconds.get(self.module, 0.0)
 
     def best(self, expanded_share: Callable[[], float], helpers: Executor | None) -> Entry:
         """The code for the next round. If there are other threads, one compiles while the search goes on."""
@@ -71,8 +71,9 @@ class Optimiser:
             return "thorough"
         if self.expand.optimisation != "quick":
             return "usual"
-        _quick_seconds[self.module] = self._earlier + seconds
-        expected_seconds = self._earlier + seconds / max(expanded_share(), 0.25)
+        _quick_seconds[self.module] = self._earlier_quick_seconds + seconds
+        # Extrapolate to the states that are not expanded yet, but to at most four times the time so far.
+        expected_seconds = self._earlier_quick_seconds + seconds / max(expanded_share(), 0.25)
         return "usual" if expected_seconds > USUAL_SECONDS_PER_BYTE * len(self.module.text) else "quick"
 
     def _compile(self, optimisation: Optimisation) -> Entry:

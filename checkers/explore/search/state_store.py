@@ -29,10 +29,13 @@ from logproof.checkers.explore.search.memory import reserve_array, unused_bytes_
 
 Array = np.ndarray[Any, np.dtype[Any]]
 Batches = tuple[Array, Array, int, int]
-"""See `hash_table.insert_batches`."""
-TASKS = 8
+"""The buffers by task and partition, how many rows each has, how many tasks count, and the partition."""
+TASKS_WORD = 8
 """The word of a call of `insert_batches` that has the number of tasks."""
+KNOWN_WORD = -1
+"""The word of that call that has the number of known states."""
 FIRST_LENGTH = 1 << 15
+"""The length of a new hash table."""
 MAX_LOAD = 0.7
 """A hash table grows before a larger share of its slots is used."""
 DOUBLED_LENGTH_MAX = 1 << 21
@@ -52,16 +55,24 @@ def state_id(partition: int, position: int) -> int:
     return position * PARTITIONS + partition
 
 
+def single_batch(rows: Array) -> Batches:
+    """Rows as the only buffer of one task, which has only partition 0."""
+    return rows[None, None], np.array([[len(rows)]], np.int64), 1, 0
+
+
 def grown_length(length: int, states: int) -> int:
     """The length to which a hash table must grow before it holds this number of states."""
     while states > MAX_LOAD * length:
-        length += length if length <= DOUBLED_LENGTH_MAX else length // (2 * BUCKET) * BUCKET
+        if length <= DOUBLED_LENGTH_MAX:
+            length *= 2
+        else:
+            length += length // (2 * BUCKET) * BUCKET  # half, in whole buckets
     return length
 
 
 def larger_table(old: Array, length: int, *, are_whole: bool) -> Array:
     """A hash table with the slots of a shorter one."""
-    table = reserve_array((length,), np.uint64, 0)
+    table = reserve_array((length,), np.uint64, small_bytes=0)
     hash_table.move_slots(table, old, are_whole)
     return table
 
@@ -77,10 +88,10 @@ class BlockPool:
     def __init__(self, words: int, blocks: int, states: int) -> None:
         """Reserve addresses for `blocks` blocks, and a table for `states` packed states of `words` words each."""
         self.words = words
-        self.per_state = -(-words // BLOCK_WORDS)  # rounded up
+        self.blocks_per_state = -(-words // BLOCK_WORDS)  # rounded up
         room = reserve_array((min(blocks, NO_PARENT // 2), BLOCK_WORDS), np.uint64)
-        length = grown_length(FIRST_LENGTH, states * self.per_state)
-        self.arrays: Pool = reserve_array((length,), np.uint64, 0), room, np.zeros(1, np.int64)
+        length = grown_length(FIRST_LENGTH, states * self.blocks_per_state)
+        self.arrays: Pool = reserve_array((length,), np.uint64, small_bytes=0), room, np.zeros(1, np.int64)
 
     @property
     def bytes(self) -> int:
@@ -92,12 +103,12 @@ class BlockPool:
     def room(self) -> int:
         """For how many states there is room, even if all their blocks are new."""
         table, blocks, count = self.arrays
-        return (min(int(MAX_LOAD * len(table)), len(blocks)) - int(count[0])) // self.per_state
+        return (min(int(MAX_LOAD * len(table)), len(blocks)) - int(count[0])) // self.blocks_per_state
 
     def make_room(self, states: int, free_bytes: int) -> None:
         """Make room for this many states, while no other thread uses the pool. Raises OutOfMemory."""
         table, blocks, count = self.arrays
-        needed = int(count[0]) + states * self.per_state
+        needed = int(count[0]) + states * self.blocks_per_state
         if needed > len(blocks):
             raise OutOfMemory
         length = grown_length(len(table), needed)
@@ -142,7 +153,8 @@ class Partition:
 
     def pieces(self, low: int, high: int) -> Iterator[Array]:
         """The packed states from `low` to `high` - 1, a few at a time. All at once may not fit the memory."""
-        step = max(PIECE_BYTES // self.read(0, 1).nbytes, 1)
+        state_bytes = self.read(0, 1).nbytes
+        step = max(PIECE_BYTES // state_bytes, 1)
         return (self.read(first, min(first + step, high)) for first in range(low, high, step))
 
     def has_room(self, count: int) -> bool:
@@ -152,14 +164,14 @@ class Partition:
     def insert(self, batches: Batches) -> None:
         """Insert the rows that are new."""
         out, _, tasks, _ = batches
-        if out.shape[0] == 1:  # no buffers of a search, so they don't come again
+        if out.shape[0] == 1:  # a `single_batch` does not come again, so its call is not kept
             self.known = self.prepare_insert(batches)()
             return
         if id(out) not in self.calls:
             self.calls[id(out)] = self.prepare_insert(batches)
         call = self.calls[id(out)]
-        call.words[TASKS] = tasks
-        call.words[-1] = self.known
+        call.words[TASKS_WORD] = tasks
+        call.words[KNOWN_WORD] = self.known
         self.known = call()
 
     def prepare_insert(self, batches: Batches) -> Call:
@@ -178,7 +190,7 @@ class Partition:
     def index(self) -> None:
         """Make the hash table again, after whole states were written or dropped."""
         self.calls.clear()
-        self.table = reserve_array((grown_length(FIRST_LENGTH, self.known),), np.uint64, 0)
+        self.table = reserve_array((grown_length(FIRST_LENGTH, self.known),), np.uint64, small_bytes=0)
         hash_table.rebuild(self.table, self.states, self.known, self.states.shape[1] == 1)
 
     def next_level(self) -> int:
@@ -284,7 +296,7 @@ class Store:
         return 8 * (collapse.collapsed_words(self.words) if self.pool else self.words) + 4
 
     def pool_for_round(self) -> Pool:
-        """The arrays of the pool, with room for the blocks of a round. Raises OutOfMemory."""
+        """The arrays of the pool, with room for the blocks of two rounds. Raises OutOfMemory."""
         if self.pool is None:
             return NO_POOL
         self.pool.make_room(2 * self.round_max, self.limit_bytes - self.bytes)
@@ -327,7 +339,7 @@ class Store:
 
     def append(self, number: int, states: Array, parents: Array) -> None:
         """Add new states to a partition of an exact store. Raises OutOfMemory."""
-        rows = np.empty((len(states), self.words + 2), np.uint64)
+        rows = np.empty((len(states), self.words + 2), np.uint64)  # a state, its hash and its parent
         hash_table.add_hashes(states, rows)
         rows[:, -1] = parents
         if self.pool is not None:
@@ -336,7 +348,7 @@ class Store:
             rows = np.empty((len(rows), collapse.collapsed_words(self.words) + 2), np.uint64)
             collapse.collapse_rows(whole, rows, self.pool.arrays)
         self.make_room([len(rows) if k == number else 0 for k in range(PARTITIONS)])
-        self.insert(number, (rows[None, None], np.array([[len(rows)]], np.int64), 1, 0), len(rows))
+        self.insert(number, single_batch(rows), len(rows))
 
     def all_states(self) -> Array:
         """The packed states of an exact store, one partition after the other."""
@@ -368,7 +380,7 @@ class Store:
         return min(capacity - partition.known, share)
 
     def check_room(self, sizes: list[tuple[int, int]]) -> None:
-        """Raise OutOfMemory unless each partition can hold this many states, and so many of them in one level."""
+        """Raise OutOfMemory unless each partition can hold its `sizes`: all its states, and those of one level."""
         rows = [level if self.hash_words else known for known, level in sizes]
         slots = sum(grown_length(FIRST_LENGTH, known) for known, _ in sizes)
         needed = sum(rows) * self.row_bytes + slots * 8 * max(self.hash_words, 1)
@@ -396,4 +408,5 @@ class Store:
         if not self.hash_words:
             return 0.0
         pairs = self.count * (self.count - 1) / 2
-        return -expm1(-pairs / 2.0 ** (64 * self.hash_words - 1))
+        hash_bits = 64 * self.hash_words - 1  # the lowest bit of a stored hash is always set
+        return -expm1(-pairs / 2.0**hash_bits)

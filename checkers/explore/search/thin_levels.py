@@ -20,8 +20,8 @@ from logproof.checkers.explore.search.state_store import Array, Store
 
 BEGIN, END, KNOWN, KNOWN_MAX = range(4)
 """The columns of `places`, which has a row for each partition."""
-STATUS = 0xFFFFFFFF
-"""The bits that a compiled function returns."""
+STATUS_MASK = 0xFFFFFFFF
+"""A compiled function returns its status in these bits of the word. It is 0 unless there was a fault."""
 
 
 def search_thin_levels(
@@ -29,11 +29,12 @@ def search_thin_levels(
 ) -> int:
     """Search from the current level of an exact store on. Returns how many levels were expanded.
 
-    `limits` are those of the number of levels, of the states of one, and of all states.
+    `limits` has the largest number of levels, of states in one level, and of states in all.
     """
     task = buffers.tasks[0]
     partitions = list(enumerate(store.partitions))
     pool = store.pool_for_round()
+    # One task does all the work. Its chunks are empty here, and `expand_level` fills in their ends.
     expanding = [task.prepare(partition.rows(), control, (number, 0, 0), pool) for number, partition in partitions]
     inserting = [partition.prepare_insert((buffers.out, buffers.filled, 1, number)) for number, partition in partitions]
     calls = tuple(
@@ -59,20 +60,21 @@ def run_levels(calls: Any, places: Array, memory: Any, counts: Array, limits: An
 
     `calls` has the address of each function, and its words for each partition.
     """
+    expand_call, insert_call = calls
     filled, report, _ = memory
-    levels_max, level_max, states_max = limits
+    levels_max, level_size_max, states_max = limits
     for level in range(levels_max):
         size = 0
         states = 0
         for partition in range(PARTITIONS):
             size += places[partition, END] - places[partition, BEGIN]
-        if size > level_max or not expand_level(calls[0], places, memory):
+        if size > level_size_max or not expand_level(expand_call, places, memory):
             return level
         for partition in range(PARTITIONS):
             states += places[partition, KNOWN] + filled[partition]
             if places[partition, KNOWN] + filled[partition] > places[partition, KNOWN_MAX] or states >= states_max:
                 return level
-        if not insert_level(calls[1], places, memory):
+        if not insert_level(insert_call, places, memory):
             return level
         for k in range(counts.shape[0]):
             counts[k] += report[COUNTS + k]
@@ -81,7 +83,7 @@ def run_levels(calls: Any, places: Array, memory: Any, counts: Array, limits: An
 
 @machine_code
 def expand_level(call: Any, places: Array, memory: Any) -> bool:
-    """Expand the current level into the buffers. Returns whether nothing has happened."""
+    """Expand the current level into the buffers. Returns False if the level must be left to the rounds."""
     function, words = call
     filled, report, result = memory
     for partition in range(PARTITIONS):
@@ -91,7 +93,7 @@ def expand_level(call: Any, places: Array, memory: Any) -> bool:
     for partition in range(PARTITIONS):
         if places[partition, END] > places[partition, BEGIN]:
             words[partition, LOW], words[partition, HIGH] = places[partition, BEGIN], places[partition, END]
-            status = call_at(function, address_of(result), address_of(words[partition])) & STATUS
+            status = call_at(function, address_of(result), address_of(words[partition])) & STATUS_MASK
             if status != 0 or report[REASON] != DONE or report[MET] != 0:
                 return False
     return True

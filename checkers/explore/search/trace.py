@@ -80,9 +80,10 @@ def packed_steps(instance: Instance, state: Record, effects: Effects) -> Iterato
     """Like `Instance.steps`, with packed results. The attempts of an action share a copy until one may have written."""
     copy = instance.struct.copy(state)
     for action in instance.actions:
-        is_clean = effects.clean(action.source)
+        is_clean = effects.clean(action.source)  # it writes nothing if it is not enabled
         for binding in action.bindings():
-            if is_taken := action.function(copy, *binding):
+            is_taken = action.function(copy, *binding)
+            if is_taken:
                 yield (action, binding), instance.encode(copy)
             if is_taken or not is_clean:
                 copy = instance.struct.copy(state)
@@ -168,8 +169,10 @@ def fault_violation(instance: Instance, trace: Trace, checked: tuple[str, ...] |
         if isinstance(verdict, Violated):
             return verdict
         unknown = unknown or verdict
-    if violation := unknown or mapping_violation(instance, trace):
-        return violation
+    if unknown is not None:
+        return unknown
+    if mapping_verdict := mapping_violation(instance, trace):
+        return mapping_verdict
     for step_property in instance.spec.step_properties:
         for step, after in instance.steps(before):
             if step_property.__name__ in (checked or ()) and not instance.predicate(step_property)(before, after):

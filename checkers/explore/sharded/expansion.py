@@ -13,7 +13,7 @@ from logproof.checkers.compiler.llvm.kernel import machine_code
 from logproof.checkers.compiler.specs import successors
 from logproof.checkers.compiler.specs.compile import Program
 from logproof.checkers.compiler.specs.successors import PARTITION_BITS, PARTITIONS
-from logproof.checkers.explore.search.batch import CHUNK_SIZE, Buffers, Task
+from logproof.checkers.explore.search.batch import CHUNK_SIZE, EXTRA_WORDS, Buffers, Task
 from logproof.checkers.explore.search.breadth_first import (
     STATE_VIOLATIONS,
     STEP_VIOLATIONS,
@@ -65,7 +65,8 @@ class Buckets:
     def add(self, rows: Array) -> None:
         """Add rows that have the words of a state and then its hash."""
         while len(rows):
-            rows = rows[distribute(rows, self.states, self.filled) :]
+            distributed = distribute(rows, self.states, self.filled)
+            rows = rows[distributed:]
             if len(rows):
                 for shard in np.flatnonzero(self.filled == self.states.shape[1]).tolist():
                     self.overflow(shard, self.take(shard))
@@ -88,7 +89,7 @@ class Buckets:
 
 def with_hashes(states: Array) -> Array:
     """States as the rows that a search inserts."""
-    rows = np.zeros((len(states), states.shape[1] + 2), np.uint64)
+    rows = np.zeros((len(states), states.shape[1] + EXTRA_WORDS), np.uint64)
     add_hashes(states, rows)
     return rows
 
@@ -111,7 +112,7 @@ class Expander:
     """Expands states in one thread."""
 
     def __init__(self, program: Program) -> None:
-        self.task = Buffers(program, 1).tasks[0]
+        self.task = Buffers(program, count=1).tasks[0]
         self.begin_level(np.zeros(0, np.int64))
 
     def optimise(self) -> None:
@@ -136,7 +137,8 @@ class Expander:
         findings = self.findings
         low = 0
         while low < len(states) and not any(violation.reason in STATE_VIOLATIONS for violation in findings.violations):
-            task.run(states, self.control, (0, low, min(low + CHUNK_SIZE, len(states))))
+            high = min(low + CHUNK_SIZE, len(states))
+            task.run(states, self.control, (0, low, high))  # as if all states were of partition 0
             low = task.stopped
             reason = int(task.report[successors.REASON])
             findings.counts += task.report[successors.COUNTS :]
@@ -145,7 +147,8 @@ class Expander:
                 if reason in STATE_VIOLATIONS or not findings.violations:
                     words = tuple(states[low].tolist())
                     which = int(task.report[successors.PROPERTY])
-                    findings.violations.append(ViolatingState(reason, which, words, NO_PARENT, 0))
+                    # The state has no number in a store, and `ShardedSearch` fills in its depth.
+                    findings.violations.append(ViolatingState(reason, which, words, number=NO_PARENT, depth=0))
                 check_no_steps(self.control)
                 low += 1
             yield task

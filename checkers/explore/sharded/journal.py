@@ -88,7 +88,8 @@ class Journal:
         """Some of the states in a file, in blocks. Each is valid until the next one is asked for."""
         end = self.rows_in(name) if end is None else end
         if first < end:
-            block = np.empty((min(max(BLOCK_BYTES // (8 * self.words), 1), end - first), self.words), np.uint64)
+            rows_per_block = max(BLOCK_BYTES // (8 * self.words), 1)
+            block = np.empty((min(rows_per_block, end - first), self.words), np.uint64)
             with (self.folder / name).open("rb", buffering=0) as file:
                 file.seek(first * 8 * self.words)
                 for position in range(first, end, len(block)):
@@ -121,7 +122,7 @@ class Journal:
         return ends
 
     def spans(self, level: int) -> list[tuple[str, int, int]]:
-        """For each shard, its file and the part of it that has the states of a level, from 1 on."""
+        """For each shard, its file and the part of it that has the states of a level, which must not be level 0."""
         return list(zip(map(shard_file, range(SHARDS)), self.ends(level - 1), self.ends(level), strict=True))
 
     def end_level(self) -> None:
@@ -129,7 +130,7 @@ class Journal:
         self.append(LEVELS, np.array([self.rows_in(shard_file(shard)) for shard in range(SHARDS)], np.int64))
 
     def commit(self, counters: dict[str, Any]) -> None:
-        """Make the current length of all files that from which a search continues. Raises UserError."""
+        """Record the current lengths of all files, so that a search can continue from here. Raises UserError."""
         manifest = Manifest(FORMAT, VERSION, self.cache_key, dict(sorted(self.files.items())), counters)
         write_atomically(self.manifest, msgspec.json.encode(manifest))
 
@@ -185,7 +186,8 @@ def checksum_of(path: Path, length: int) -> tuple[int, int] | None:
     """The length and CRC-32 of the beginning of a file, or None if it does not exist."""
     if not path.is_file():
         return None
-    bytes_read = checksum = 0
+    bytes_read = 0
+    checksum = 0
     with path.open("rb") as file:
         while block := file.read(min(BLOCK_BYTES, length - bytes_read)):
             bytes_read += len(block)

@@ -42,7 +42,7 @@ from logproof.checkers.explore.sharded.journal import Journal, shard_file
 BUCKETS_SHARE = 0.7
 SIEVE_SHARE = 0.2
 FILTER_BITS = 32
-"""For each state in a sieve. Of the states that are not in it, one in this many passes the filter."""
+"""The bits of a sieve's filter for each of its states. Of other states, one in this many passes the filter."""
 
 
 class OnDisk:
@@ -94,7 +94,7 @@ class OnDisk:
         """Append the new states to one thread's share of the shards."""
         for shard in range(worker, SHARDS, len(self.workers)):
             name = shard_file(shard)
-            parked = [parking_file(worker, shard) for worker in self.workers]
+            parked = [parking_file(writer, shard) for writer in self.workers]
             waiting = [buckets.take(shard) for buckets in self.buckets]
             count = sum(map(len, waiting)) + sum(map(self.journal.rows_in, parked))
             successors = chain(waiting, *map(self.journal.read, parked))
@@ -122,7 +122,10 @@ class Sieve:
     def new_states(
         self, blocks: Iterable[Array], count: int, read_known: Callable[[], Iterable[Array]]
     ) -> Iterator[Array]:
-        """The unknown ones among `count` states, each once. Each result must be known before the next is made."""
+        """Yield the unknown ones among `count` states, each once, in arrays.
+
+        The caller must add each array to what `read_known` returns before it asks for the next one.
+        """
         table = self.table[: 2 * min(count, self.room)]
         held = 0
         for block in blocks:
@@ -143,7 +146,8 @@ class Sieve:
         """The states in the sieve that are not among the known ones."""
         states = self.states[:held]
         is_new = np.ones(held, np.bool_)
-        bits = np.zeros(1 << (held * FILTER_BITS // 64).bit_length(), np.uint64)
+        filter_words = 1 << (held * FILTER_BITS // 64).bit_length()  # the next power of two
+        bits = np.zeros(filter_words, np.uint64)
         fill_filter(states, bits)
         for block in known:
             strike_out(block, bits, table, states, is_new)

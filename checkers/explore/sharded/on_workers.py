@@ -23,7 +23,7 @@ import numpy as np
 from logproof.checkers.compiler.specs.compile import Program
 from logproof.checkers.explore.search.batch import CHUNK_SIZE
 from logproof.checkers.explore.search.memory import reserve_array, usable_bytes
-from logproof.checkers.explore.search.state_store import Array, OutOfMemory, Partition
+from logproof.checkers.explore.search.state_store import Array, OutOfMemory, Partition, single_batch
 from logproof.checkers.explore.sharded.expansion import SHARDS, Buckets, Expander, Findings, with_hashes
 from logproof.checkers.explore.sharded.journal import Journal, shard_file
 from logproof.checkers.host.dask_workers import DaskWorkers, WorkerLost
@@ -32,7 +32,7 @@ from logproof.checkers.results.verdict import UserError
 ROUND_BYTES = 32 << 20
 """About how many bytes of successors a worker sends in one round."""
 ATTEMPTS_MAX = 5
-"""For one level. Workers that are lost this often have too little memory, most likely."""
+"""How often a level is tried. Workers that are lost this often have too little memory, most likely."""
 States = dict[int, Array]
 """States by shard."""
 
@@ -106,7 +106,7 @@ class OnWorkers:
         return [self.cluster.submit_to(address, method, holder, *arguments) for address, holder in self.holders.items()]
 
     def deliver(self, expanded: list[Any], receiver: str, attempt: int) -> Any:
-        """Let a worker insert what all have for it. Each part is cut out where it is, so that only it travels."""
+        """Let a worker insert the successors that it owns. Each sender picks them out, so that no others are sent."""
         senders = zip(self.holders, expanded, strict=True)
         parts = [self.cluster.submit_to(sender, dict.get, whole, receiver, {}) for sender, whole in senders]
         return self.cluster.submit_to(receiver, Holder.insert, self.holders[receiver], attempt, parts)
@@ -167,7 +167,7 @@ class Holder:
         self.address = address
         self.lock = Lock()
         self.expander = Expander(program)
-        self.buckets = Buckets(program.words, ROUND_BYTES, self.post)
+        self.buckets = Buckets(program.words, ROUND_BYTES, self.add_to_outbox)
         self.shards: dict[int, Partition] = {}
         self.waiting: list[Array] = []
         self.outbox: dict[int, list[Array]] = defaultdict(list)
@@ -176,16 +176,23 @@ class Holder:
 
     def load(self, parts: States) -> None:
         """Become the owner of shards."""
-        rows = max(usable_bytes() // (8 * self.words) * 4 // SHARDS, *map(len, parts.values()))
+        states_max = usable_bytes() // (8 * self.words)
+        # Each shard gets addresses for four times an even share. They take memory only when they are written.
+        rows = max(states_max * 4 // SHARDS, *map(len, parts.values()))
         with self.lock:
             for shard, states in parts.items():
-                arrays = reserve_array((rows, self.words), np.uint64), reserve_array((rows,), np.uint32)
-                self.shards[shard] = partition = Partition(*arrays, np.zeros(0, np.uint64), known=len(states))
+                partition = Partition(
+                    states=reserve_array((rows, self.words), np.uint64),
+                    parents=reserve_array((rows,), np.uint32),
+                    table=np.zeros(0, np.uint64),
+                    known=len(states),
+                )
+                self.shards[shard] = partition
                 partition.states[: len(states)] = states
                 partition.index()
 
     def begin_level(self, attempt: Attempt) -> None:
-        """Drop what an earlier attempt has found."""
+        """Queue the states of a level, and drop what an earlier attempt at it has found."""
         with self.lock:
             if self.attempt is not None and self.attempt.number > attempt.number:
                 return
@@ -211,7 +218,7 @@ class Holder:
         parts: dict[str, States] = defaultdict(dict)
         with self.lock:
             if self.attempt is not None and self.is_current(attempt):
-                while self.waiting and not self.outbox:
+                while self.waiting and not self.outbox:  # the first full bucket ends the round
                     self.expander.expand(self.waiting.pop(), self.buckets)
                 self.buckets.flush()
                 for shard, pieces in self.outbox.items():
@@ -220,7 +227,7 @@ class Holder:
                 self.sent_bytes = sum(size_of(part) for owner, part in parts.items() if owner != self.address)
         return dict(parts)
 
-    def post(self, shard: int, states: Array) -> None:
+    def add_to_outbox(self, shard: int, states: Array) -> None:
         """Keep successors until the end of the round."""
         self.outbox[shard].append(states.copy())
 
@@ -238,7 +245,7 @@ class Holder:
                     length = partition.length_for(len(rows))
                     if length > len(partition.table):
                         partition.grow(length)
-                    partition.insert((rows[None, None], np.array([[len(rows)]], np.int64), 1, 0))
+                    partition.insert(single_batch(rows))
                     new[shard] = partition.states[before : partition.known]
             return Report(new, self.expander.findings, not self.waiting, self.sent_bytes + size_of(new))
 

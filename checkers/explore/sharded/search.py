@@ -64,8 +64,9 @@ class ShardedSearch:
             parent = self.options.spill or Path(stack.enter_context(TemporaryDirectory(prefix="logproof-")))
             try:
                 self.journal = Journal(parent, cache_key_of_search(self.search), self.search.store.words)
+                # The callback reads `result` at the exit, so the files are also kept after an exception.
                 stack.callback(lambda: self.journal.close(keep=isinstance(result, Unknown)))
-                result = self.search_on(stack)
+                result = self.continue_search(stack)
             except OSError as error:
                 raise UserError(f"{parent}: {error.strerror}; {self.how_to_continue()}") from error
             except UserError as error:
@@ -83,7 +84,7 @@ class ShardedSearch:
         saved = f"{quantity(self.counters.states_on_disk, 'state')} up to depth {self.counters.depth} are saved"
         return f"{saved}: make room, and the same command continues from there"
 
-    def search_on(self, stack: ExitStack) -> Found | ViolatingState | Unknown | None:
+    def continue_search(self, stack: ExitStack) -> Found | ViolatingState | Unknown | None:
         """Continue from the journal, or else from the memory."""
         saved = self.journal.return_to_commit(verify=True)
         if saved is not None:
@@ -107,7 +108,7 @@ class ShardedSearch:
             return Unknown(f"a worker is out of memory at {quantity(self.search.count, 'state')}; add workers")
 
     def open_levels(self, stack: ExitStack) -> Levels:
-        """What finds the levels."""
+        """The finder of levels: threads on this machine, or the workers of a Dask cluster."""
         program = self.search.compiled.program
         if self.options.executor is None:
             memory_bytes = max(self.search.store.limit_bytes, MEMORY_BYTES_MIN)
@@ -125,7 +126,7 @@ class ShardedSearch:
         return levels
 
     def move_to_disk(self) -> None:
-        """Write the states that were expanded as level 0, and the current level as level 1. It will begin again."""
+        """Write the states that were expanded as level 0, and the current level as level 1, which begins again."""
         journal = self.journal
         partitions = self.search.store.partitions
         self.search.store.release_tables()
@@ -136,10 +137,9 @@ class ShardedSearch:
             journal.append(f"memory-parents-{number}", partition.parents[: partition.end])
         size_bytes = min(self.search.store.limit_bytes // 4, BUCKETS_BYTES_MAX)
         buckets = Buckets(journal.words, size_bytes, lambda shard, states: journal.append(shard_file(shard), states))
-        for level in (
-            [partition.pieces(0, partition.begin) for partition in partitions],
-            [partition.pieces(partition.begin, partition.end) for partition in partitions],
-        ):
+        expanded = [partition.pieces(0, partition.begin) for partition in partitions]
+        current = [partition.pieces(partition.begin, partition.end) for partition in partitions]
+        for level in (expanded, current):
             blocks_in_memory = (states for pieces in level for states in pieces)
             for states in blocks_in_memory:
                 buckets.add_states(states)
@@ -186,7 +186,7 @@ class ShardedSearch:
     def chain_to(self, words: Words) -> list[Words]:
         """The packed states from an initial one to one of the last level."""
         chain = [words]
-        for level in range(self.journal.levels - 2, 0, -1):
+        for level in range(self.journal.levels - 2, 0, -1):  # from the last level but one down to level 1
             chain.append(self.state_before(chain[-1], level))
         number = self.parent_in_memory(self.number_in_memory(chain[-1]))
         while number != NO_PARENT:
@@ -221,4 +221,4 @@ class ShardedSearch:
     def parent_in_memory(self, number: int) -> int:
         """The number of the state from which one was first found in memory; NO_PARENT for an initial state."""
         path = self.journal.folder / f"memory-parents-{number % PARTITIONS}"
-        return int(np.fromfile(path, np.uint32, 1, offset=4 * (number // PARTITIONS))[0])
+        return int(np.fromfile(path, np.uint32, count=1, offset=4 * (number // PARTITIONS))[0])

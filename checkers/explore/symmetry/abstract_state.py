@@ -1,7 +1,7 @@
 """What the symmetry check knows at a point of spec code: abstract values, and facts about them.
 
-A `Number` has a role, a range and a term. Two numbers with the same term are equal. A `Place` is a record or an array,
-with the path to it.
+A `Number` has a role, a range and a term. Two numbers with the same term are equal, so a new `object()` is the term of
+a number that is not known to equal any other. A `Place` is a record or an array, with the path to it.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from logproof.specs.language.schema import Struct, Vector
 Path = tuple[Hashable, ...]
 """The place of a value: a root (the state, or the locals of a call), then field names, and terms for indexes."""
 ANYWHERE: Path = (None,)
+"""The path of a value that may be one of several places. Its root is None."""
 MESSAGES = "messages of the bag"
 COUNT = "count of the bag"
 """In a path into a bag, the steps to its messages, which have no order, and to their number."""
@@ -61,9 +62,9 @@ class Nothing:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class UnknownValue:
-    """A value about which nothing is known. Using it is an error if it has a text.
+    """A value about which nothing is known.
 
-    Otherwise the reason was reported.
+    Using it is an error, which `text` describes. Without a text, the reason has been reported already.
     """
 
     text: str = ""
@@ -98,8 +99,9 @@ class LocalRecord:
 
 def may_overlap(one: Path, other: Path) -> bool:
     """Whether two places may be the same, or one may be part of the other."""
-    if one[0] is None or other[0] is None:
+    if one[0] is None or other[0] is None:  # ANYWHERE
         return True
+    # Only field names tell places apart, since two different terms may be the same index.
     names = ((a, b) for a, b in zip(one, other, strict=False) if isinstance(a, str) and isinstance(b, str))
     return one[0] == other[0] and all(a == b for a, b in names)
 
@@ -114,12 +116,12 @@ class UnsetId:
     """Places that existed before the record, so that none of them is the record."""
 
     def may_be_read_at(self, path: Path) -> bool:
-        """Whether to read a place may show the field."""
+        """Whether reading a place may show the field."""
         is_older = path[0] is not None and path[: len(self.record)] in self.older
         return not is_older and may_overlap(path, (*self.record, *self.field))
 
     def is_written_at(self, path: Path) -> bool:
-        """Whether to write a place certainly replaces the field."""
+        """Whether writing a place certainly replaces the field."""
         return path[0] is not None and (*self.record, *self.field)[: len(path)] == path
 
 
@@ -131,6 +133,11 @@ def field_name(path: Path) -> str:
 def plain_number(low: float, high: float, term: Hashable = None) -> Number:
     """A number that is not an id."""
     return Number(Role(PLAIN), low, high, object() if term is None else term)
+
+
+def stand_in(role: Role) -> Number:
+    """A number that only carries a role, to be unified with that of another one."""
+    return Number(role, low=0, high=0, term=None)
 
 
 def boolean(term: Hashable = None) -> Number:
@@ -164,6 +171,7 @@ class Flow:
     wide: frozenset[str] = frozenset()
     """The names of fields that may be out of their declared range before the step has ended."""
     unset: frozenset[UnsetId] = frozenset()
+    """The id fields of new records that may not have been written yet."""
 
     def copy(self) -> Flow:
         """An independent copy."""

@@ -44,12 +44,12 @@ def choose_symmetry(
     """
     try:
         if wanted is False:
-            cached_choice(instance, (), allows_doubts=False)  # for the errors
+            cached_choice(instance, kinds=(), allows_doubts=False)  # only to raise the errors in the code
             return Choice(NO_SYMMETRY)
         if wanted:
-            notes = cached_choice(instance, None, allows_doubts=False).notes
+            notes = cached_choice(instance, kinds=None, allows_doubts=False).notes
             return Choice(symmetry_of(instance.struct), (), tuple(note.replace(OFF, FORCED, 1) for note in notes))
-        choice = cached_choice(instance, None, allows_doubts=allows_doubts)
+        choice = cached_choice(instance, kinds=None, allows_doubts=allows_doubts)
         if kinds is None or all(kind in kinds for kind, _ in choice.symmetry.kinds):
             return choice
         left_out = ", ".join(kind for kind, _ in choice.symmetry.kinds if kind not in kinds)
@@ -99,10 +99,11 @@ def examine_code(instance: Instance, kinds: Sequence[str] | None, *, allows_doub
 
     result = examine(instance, checks_code=True, allows_doubts=allows_doubts, kinds=kinds)
     doubted = tuple(dict.fromkeys(name for name, _ in result.doubts))
-    generate_module(Form(instance, Options(result.symmetry, doubted=doubted)))  # for its refusals; most searches use it
+    # This raises for code that can't be translated. Most searches need the same module afterwards.
+    generate_module(Form(instance, Options(result.symmetry, doubted=doubted)))
     notes = [f"{OFF} {kind}: {reason}; {reason.obstacle.value}" for kind, reason in result.reasons]
-    places = {(doubt.file, doubt.line): doubt for doubt in sorted(doubt for _, doubt in result.doubts)}
-    notes += [f"{CHECKED}: {doubt}; to avoid that, {doubt.obstacle.value}" for doubt in places.values()]
+    one_per_line = {(doubt.file, doubt.line): doubt for doubt in sorted(doubt for _, doubt in result.doubts)}
+    notes += [f"{CHECKED}: {doubt}; to avoid that, {doubt.obstacle.value}" for doubt in one_per_line.values()]
     return Choice(result.symmetry, doubted, tuple(notes))
 
 

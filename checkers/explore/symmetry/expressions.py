@@ -23,6 +23,7 @@ from logproof.checkers.explore.symmetry.abstract_state import (
     Variable,
     boolean,
     plain_number,
+    stand_in,
 )
 from logproof.checkers.explore.symmetry.loop_order import Effect, Loop
 from logproof.checkers.explore.symmetry.obstacles import Obstacle
@@ -164,7 +165,8 @@ def field_in(walk: Walk, base: Value, node: ast.Attribute) -> tuple[Shape, Path]
         return walk.error(node, describe_missing_field(base.shape, node.attr))
     step = node.attr
     if base.shape.is_counted:
-        if step != "count" and not (base.shape.is_bag and step == "items") and renamed_kinds(walk, base.shape):
+        is_supported = step == "count" or (base.shape.is_bag and step == "items")
+        if not is_supported and renamed_kinds(walk, base.shape):
             walk.remark_unknown_code(node)  # a blank slot has the first id
         if step == "count":
             step = COUNT
@@ -221,7 +223,7 @@ def value_compare(walk: Walk, node: ast.Compare) -> Value:
     for operation, right_node in zip(node.ops, node.comparators, strict=True):
         unset = walk.flow.unset
         right = value_of(walk, right_node)
-        walk.flow.unset |= unset
+        walk.flow.unset |= unset  # a chain may skip this operand, and with it what the operand writes
         compare(walk, type(operation), left, right, node)
         pairs.append((type(operation), left, right))
         walk.compared_at[id(node)] = walk.flow.version if walk.flow.version == version else None
@@ -241,7 +243,7 @@ def value_boolop(walk: Walk, node: ast.BoolOp) -> Value:
         assume(walk, before, holds=isinstance(node.op, ast.And))
         unset = walk.flow.unset
         outcome = evaluate(walk, operand)
-        walk.flow.unset |= unset
+        walk.flow.unset |= unset  # the operand may be skipped, and with it what it writes
         if not is_tested:
             walk.use_alike(result, outcome, node)
         result = Number(result.role, min(result.low, outcome.low), max(result.high, outcome.high), object())
@@ -262,7 +264,7 @@ def value_ifexp(walk: Walk, node: ast.IfExp) -> Value:
         assume(walk, node.test, holds=holds)
         unset = walk.flow.unset
         branches.append(value_of(walk, branch))
-        walk.flow.unset |= unset
+        walk.flow.unset |= unset  # the branch may be skipped, and with it what it writes
     walk.flow.facts = facts
     walk.flow.messages = messages & walk.flow.messages
     return merge_values(walk, branches[0], branches[1], node)
@@ -274,7 +276,7 @@ def assume(walk: Walk, node: ast.expr, *, holds: bool) -> None:
         restrict(walk, ast.Gt if holds else ast.Eq, length, plain_number(0, 0))
     elif isinstance(node, ast.UnaryOp) and isinstance(node.op, ast.Not):
         assume(walk, node.operand, holds=not holds)
-    elif isinstance(node, ast.BoolOp) and isinstance(node.op, ast.And) == holds:
+    elif isinstance(node, ast.BoolOp) and isinstance(node.op, ast.And) == holds:  # a true `and`, or a false `or`
         for operand in node.values:
             assume(walk, operand, holds=holds)
     elif isinstance(node, ast.Compare) and (holds or len(node.ops) == 1):
@@ -439,8 +441,9 @@ def bind_member(walk: Walk, head: Head) -> Variable | None:
     if members.low < 0:
         walk.note(head.over, "finding")
     variable = Variable(head.element.id, Role(), walk.tick())
-    walk.use_alike(members, Number(Role(Subset(variable.role)), 0, 0, None), head.over)
-    highest = int(min(max(members.high, 1), 1 << 63)).bit_length() - 1
+    walk.use_alike(members, stand_in(Role(Subset(variable.role))), head.over)
+    largest_mask = int(min(max(members.high, 1), 1 << 63))  # `high` may be infinite
+    highest = largest_mask.bit_length() - 1
     walk.flow.names[variable.name] = Binding(Number(variable.role, 0, highest, variable), variable.since)
     return variable
 
@@ -474,20 +477,26 @@ def bind_element(walk: Walk, head: Head) -> Loop | None:
 def bind_counter(walk: Walk, target: ast.Name, iterable: ast.expr) -> Variable | None:
     """Bind the variable of a loop over a range."""
     assert isinstance(iterable, ast.Call)
-    ends = [number_of(walk, argument) for argument in iterable.args]
+    arguments = [number_of(walk, argument) for argument in iterable.args]
     variable = Variable(target.id, Role(), walk.tick())
-    if not ends or None in ends:
+    if not arguments or None in arguments:
         return None
-    start, end = (ends[0], ends[1]) if len(ends) > 1 else (constant_number(walk, 0, iterable), ends[0])
+    if len(arguments) > 1:
+        start, end = arguments[:2]
+    else:
+        start = constant_number(walk, 0, iterable)
+        end = arguments[0]
     assert start is not None
     assert end is not None
-    for number in ends:
+    for number in arguments:
         walk.use_as_number(number, iterable)  # type: ignore[arg-type]
     require_all_values(walk, variable, start, end, iterable)
-    number = Number(variable.role, min(start.low, end.low), max(start.high, end.high - 1), variable)
-    if len(ends) < 3:
-        number = Number(variable.role, start.low, end.high - 1, variable)
-    walk.flow.names[target.id] = Binding(number, variable.since)
+    has_step = len(arguments) >= 3
+    if has_step:  # it may count down
+        counter = Number(variable.role, min(start.low, end.low), max(start.high, end.high - 1), variable)
+    else:
+        counter = Number(variable.role, start.low, end.high - 1, variable)
+    walk.flow.names[target.id] = Binding(counter, variable.since)
     return variable
 
 
@@ -527,6 +536,7 @@ def note_violating(walk: Walk, node: ast.expr, *, value: bool) -> None:
         case ast.UnaryOp(ast.Not(), operand):
             note_violating(walk, operand, value=not value)
         case ast.BoolOp(operator, operands):
+            # Any true operand decides an `or`, and any false one an `and`. Otherwise only the last one decides.
             forcing = operands if isinstance(operator, ast.Or) == value else operands[-1:]
             for operand in forcing:
                 note_violating(walk, operand, value=value)

@@ -20,7 +20,7 @@ class Effect:
     """A read or a write of a place, or code that may meet a fault."""
 
     what: str
-    """"read", "write" or "finding"."""
+    """"read", "write", or "finding" for code that may meet a fault."""
     path: Path
     line: int
     since: int = 0
@@ -74,14 +74,16 @@ def order_reasons(loop: Loop) -> Iterator[str]:
         if not isinstance(write.path[0], Locals) and not is_new_in(write.path[0], loop.variable)
     ]
     may_end_early = (loop.quantifier or loop.exits) and not loop.ends_at_violation
-    if findings and (may_end_early or any(write.how in ("and", "or") for write in writes)):
+    may_short_circuit = any(write.how in ("and", "or") for write in writes)
+    if findings and (may_end_early or may_short_circuit):
         yield f"it may end before it reaches line {findings[0].line}, which may fail"
     if loop.quantifier and state_writes:
         yield f"it changes {format_path(state_writes[0].path)}"
     if loop.exits:
         if None in loop.exits or len(set(loop.exits)) > 1:
             yield "it ends at the first id that meets a condition"
-        if state_writes and not (loop.rolled_back and set(loop.exits) == {0}):
+        exits_undo_writes = loop.rolled_back and set(loop.exits) == {False}
+        if state_writes and not exits_undo_writes:
             yield f"it may end before it has changed {format_path(state_writes[0].path)} for every id"
     for write in writes:
         for other in loop.effects:
@@ -102,7 +104,8 @@ def conflict(variable: Variable, write: Effect, other: Effect) -> bool:
 
 def commute(variable: Variable, how: Hashable, other: Hashable) -> bool:
     """Whether two writes to the same place may be exchanged."""
-    return how is not None and how == other and not (isinstance(how, Variable) and how.since >= variable.since)
+    differs_by_iteration = isinstance(how, Variable) and how.since >= variable.since
+    return how is not None and how == other and not differs_by_iteration
 
 
 def are_apart(one: Path, other: Path, variable: Variable) -> bool:

@@ -6,7 +6,7 @@ from enum import Enum
 
 
 class Obstacle(Enum):
-    """The value is the advice."""
+    """A kind of code that keeps ids from being renamed. Its value says what to write instead."""
 
     NUMBER = "compare ids only by == and !=; for each pair, write a != b instead of a < b"
     MIXED = "declare the fields, parameters and array lengths that meet here with the same Id"

@@ -22,6 +22,7 @@ from logproof.checkers.explore.symmetry.abstract_state import (
     boolean,
     field_name,
     plain_number,
+    stand_in,
 )
 from logproof.checkers.explore.symmetry.expressions import as_number, called_function, condition_of, number_of, value_of
 from logproof.checkers.explore.symmetry.moved_messages import note_moves
@@ -44,7 +45,7 @@ from logproof.checkers.explore.symmetry.values import (
 )
 from logproof.checkers.explore.symmetry.walk_state import Walk
 from logproof.specs import language
-from logproof.specs.language.schema import Scalar, Struct
+from logproof.specs.language.schema import MAX_SET, Scalar, Struct
 
 REPLACED = UnknownValue(
     "names a place whose record was taken out, so that another may lie there: use what `take` returns"
@@ -83,7 +84,7 @@ def set_and_member(walk: Walk, node: ast.Call) -> tuple[Number, Number] | None:
     if len(operands) != 2:
         return None
     members, member = operands
-    walk.use_alike(members, Number(Role(Subset(member.role)), 0, 0, None), node)
+    walk.use_alike(members, stand_in(Role(Subset(member.role))), node)
     return members, member
 
 
@@ -129,7 +130,7 @@ def count(walk: Walk, node: ast.Call) -> Value:
     """The operator `count`."""
     for operand in set_operands_of(walk, node):
         walk.use_as_bits(operand, node)
-    return plain_number(0, 62)
+    return plain_number(0, MAX_SET)
 
 
 # --------------------------------------------------------------------------------------------------- sequences and bags
@@ -164,10 +165,12 @@ def is_unordered(walk: Walk, struct: Struct) -> bool:
     return struct.is_bag and bool(renamed_kinds(walk, struct))
 
 
-def place_for_one(walk: Walk, struct: Struct, path: Path, node: ast.Call) -> Path:
-    """Add an element to a sequence or a bag. The order in which messages are added does not matter."""
+def add_slot(walk: Walk, struct: Struct, path: Path, node: ast.Call) -> Path:
+    """Add an element to a sequence or a bag, and return its path. Messages may be added in any order."""
     walk.note(node, "finding")
-    walk.note(node, "write", (*path, COUNT) if struct.is_bag else path, "add" if is_unordered(walk, struct) else None)
+    written = (*path, COUNT) if struct.is_bag else path
+    commuting_operation = "add" if is_unordered(walk, struct) else None
+    walk.note(node, "write", written, commuting_operation)
     if struct.is_optional:
         return (*path, "items", 0)
     if struct.is_bag:
@@ -188,7 +191,7 @@ def add(walk: Walk, node: ast.Call) -> Value:
             node, f"{code(node)}: add takes only the container; for a given element, write include or append"
         )
     struct, path = container
-    new = load(walk, struct.slots.element, place_for_one(walk, struct, path, node), node)
+    new = load(walk, struct.slots.element, add_slot(walk, struct, path, node), node)
     if isinstance(new, Place):
         note_unset_ids(walk, new, node)
     elif isinstance(new, Number) and any(first_ids(struct.slots.element)):
@@ -203,7 +206,7 @@ def append(walk: Walk, node: ast.Call) -> Value:
     if container is None or isinstance(value, UnknownValue):
         return Nothing()
     struct, container_path = container
-    path = place_for_one(walk, struct, container_path, node)
+    path = add_slot(walk, struct, container_path, node)
     store_element(walk, struct, path, value, node)
     walk.note(node, "write", path)
     return Nothing()
@@ -247,7 +250,7 @@ def store_element(walk: Walk, struct: Struct, path: Path, value: Value, node: as
     if is_optional(value) or (isinstance(element, Struct) and element.is_optional):
         store_into(walk, element, path, value, node)
     elif isinstance(element, Scalar) and isinstance(value, Number):
-        walk.use_alike(value, Number(role_of(element, walk.kinds), 0, 0, None), node)
+        walk.use_alike(value, stand_in(role_of(element, walk.kinds)), node)
         if not (element.low <= value.low and value.high <= element.high):
             walk.flow.wide |= {field_name(path)}
     elif isinstance(value, Place) and not isinstance(element, Scalar) and same_shape(element, value.shape):
@@ -286,6 +289,7 @@ def forget_taken(walk: Walk, path: Path, index: Hashable) -> None:
         if not isinstance(binding.value, Place):
             continue
         if binding.value.path[: len(path)] == path:
+            # After the container, a path goes on with "removed", or with the name of the slots and an index.
             slot = binding.value.path[len(path) : len(path) + 2]
             if slot[:1] == ("removed",):
                 walk.flow.names[name] = replace(binding, value=OVERWRITTEN)

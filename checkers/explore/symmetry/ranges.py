@@ -9,7 +9,7 @@ from math import inf, isfinite
 
 from logproof.checkers.explore.symmetry.abstract_state import ANY, Range
 
-EXACT: dict[type[ast.operator], Callable[[int, int], int]] = {
+OPERATIONS: dict[type[ast.operator], Callable[[int, int], int]] = {
     ast.Add: operator.add,
     ast.Sub: operator.sub,
     ast.Mult: operator.mul,
@@ -25,10 +25,11 @@ EXACT: dict[type[ast.operator], Callable[[int, int], int]] = {
 
 def constant_result(kind: type[ast.operator], left: int, right: int) -> int | None:
     """The result of an operation on two constants. None if it has no result or a huge one."""
-    is_shift = kind in (ast.LShift, ast.RShift)
-    if kind not in EXACT or (right == 0 and kind in (ast.FloorDiv, ast.Mod)) or (is_shift and not 0 <= right <= 64):
+    divides_by_zero = kind in (ast.FloorDiv, ast.Mod) and right == 0
+    is_shift_out_of_range = kind in (ast.LShift, ast.RShift) and not 0 <= right <= 64
+    if kind not in OPERATIONS or divides_by_zero or is_shift_out_of_range:
         return None
-    return EXACT[kind](left, right)
+    return OPERATIONS[kind](left, right)
 
 
 def result_range(kind: type[ast.operator], left: Range, right: Range) -> Range:

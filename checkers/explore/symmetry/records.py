@@ -23,7 +23,8 @@ def note_unset_ids(walk: Walk, record: Place, node: ast.Call) -> None:
     """Remember the fields of a new record that have the first id, until they are written."""
     depth = len(record.path)
     older = {binding.value.path[:depth] for binding in walk.flow.names.values() if isinstance(binding.value, Place)}
-    older |= {(*container, *record.path[-2:-1], index) for index, container in walk.flow.messages}
+    slots_step = record.path[-2:-1]  # MESSAGES or "items" before the index; empty for a local record
+    older |= {(*container, *slots_step, index) for index, container in walk.flow.messages}
     for path, kind in first_ids(record.shape):
         if kind in walk.kinds:
             text = f"{show_path(path)} of the new record is the first id until it gets a value"

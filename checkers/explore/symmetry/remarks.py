@@ -72,6 +72,6 @@ def describe_place(shape: Struct | Vector) -> str:
 
 def describe_missing_field(struct: Struct, name: str) -> str:
     """An error message for a field that does not exist."""
-    near = get_close_matches(name, struct.by_name, 1)
+    near = get_close_matches(name, struct.by_name, n=1)
     hint = f"did you mean {near[0]!r}?" if near else f"it has {', '.join(struct.by_name) or 'none'}"
     return f"{struct.name} has no field {name!r}; {hint}"

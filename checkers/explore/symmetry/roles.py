@@ -52,17 +52,17 @@ PLAIN = Plain()
 class Role:
     """What a value stands for. Without a meaning, it is not known yet."""
 
-    __slots__ = ("_meaning", "_same")
+    __slots__ = ("_meaning", "_unified_with")
 
     def __init__(self, meaning: Meaning | None = None) -> None:
         self._meaning = meaning
-        self._same: Role | None = None
+        self._unified_with: Role | None = None
 
     def root(self) -> Role:
         """The role that represents all roles unified with this one."""
         role = self
-        while role._same is not None:
-            role = role._same
+        while role._unified_with is not None:
+            role = role._unified_with
         return role
 
     @property
@@ -78,7 +78,7 @@ class Role:
         if one is not other_root:
             if one._meaning is not None:
                 one, other_root = other_root, one
-            one._same = other_root
+            one._unified_with = other_root
 
 
 def unify(one: Role, other: Role) -> bool:

@@ -209,13 +209,15 @@ def examine(
     while sizes or checks_code:
         symmetry = Symmetry(tuple(sizes.items()))
         obstacles, doubts = obstacles_and_doubts(instance, sizes)
-        if checks_code and not all(remark.kinds for remark in obstacles):
+        has_errors = any(not remark.kinds for remark in obstacles)
+        if checks_code and has_errors:
             check_code(instance)
-        checks_code = False
+        checks_code = False  # only the first pass looks for errors, which it does even without any kinds
         if sizes:
             obstacles |= initial_remarks(instance, symmetry)
         remarks = obstacles | {remark for _, remark in doubts}
-        excluded = {kind for remark in (obstacles if allows_doubts else remarks) for kind in remark.kinds}
+        excluding = obstacles if allows_doubts else remarks
+        excluded = {kind for remark in excluding for kind in remark.kinds}
         if not excluded:
             return Examination(symmetry, tuple(reasons), tuple(sorted(doubts)))
         reasons += [(kind, remark) for kind in sorted(excluded) for remark in sorted(remarks) if kind in remark.kinds]
@@ -249,7 +251,7 @@ def check_code(instance: Instance) -> None:
                 errors.append(line)
     if not errors:
         return
-    try:
+    try:  # so that an error in `initial` is reported together with the others
         instance.initial_state(next(instance.initial.bindings()))
     except SpecError as error:
         errors.append(str(error))

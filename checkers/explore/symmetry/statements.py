@@ -40,12 +40,12 @@ from logproof.checkers.explore.symmetry.values import either, same_shape, store_
 from logproof.checkers.explore.symmetry.walk_state import Walk
 from logproof.specs import language
 
-OPERATIONS: dict[type[ast.AST], str] = {
+COMMUTING_OPERATIONS: dict[type[ast.AST], str] = {
     ast.Add: "+", ast.Sub: "+", ast.BitOr: "|", ast.BitAnd: "&", ast.BitXor: "^", ast.And: "and", ast.Or: "or",
 }  # fmt: skip
-FUNCTIONS: dict[object, str] = {min: "min", max: "max", language.insert: "|", language.remove: "&"}
+COMMUTING_FUNCTIONS: dict[object, str] = {min: "min", max: "max", language.insert: "|", language.remove: "&"}
 """Functions that commute with themselves: x = min(x, y) and x = min(x, z) can be exchanged."""
-TURNS_MAX = 4
+PASSES_MAX = 4
 """How often a loop is followed at most, until nothing new is known at its start. Then the ranges are given up."""
 
 
@@ -55,8 +55,8 @@ def walk_body(walk: Walk, source: Source) -> None:
     follow_block(walk, source.body)
     returns = walk.frame.returns
     if walk.reachable:
-        lenient = walk.may_return_nothing and len(walk.frames) == 1
-        if not lenient and any(not isinstance(value, Nothing | UnknownValue) for value, _ in returns):
+        may_return_nothing_here = walk.may_return_nothing and len(walk.frames) == 1
+        if not may_return_nothing_here and any(not isinstance(value, Nothing | UnknownValue) for value, _ in returns):
             last = source.body[-1]
             walk.error(last, "a path ends here without a return; end it with `return True` or `return False`")
         else:
@@ -101,7 +101,8 @@ def do_assert(walk: Walk, node: ast.Assert) -> None:
     condition_of(walk, node.test)
     walk.note(node, "finding")
     assume(walk, node.test, holds=True)
-    walk.reachable = not (isinstance(node.test, ast.Constant) and not node.test.value)
+    always_fails = isinstance(node.test, ast.Constant) and not node.test.value
+    walk.reachable = not always_fails
 
 
 def do_return(walk: Walk, node: ast.Return) -> None:
@@ -149,7 +150,7 @@ def assign(walk: Walk, target: ast.expr, expression: ast.expr) -> None:
             if isinstance(item, Place) and not isinstance(element, ast.Name):
                 text = "records are copied one after the other, which does not swap them: write an assignment for each"
                 walk.error(target, text)
-            store(walk, element, item, None)
+            store(walk, element, item, how=None)
         return
     path = store(walk, target, value, how)
     reads = [effect for effect in walk.effects[start:] if effect.what == "read" and effect.path == path]
@@ -163,13 +164,13 @@ def commuting_operation(walk: Walk, target: ast.expr, expression: ast.expr) -> s
     name: str | None = None
     if isinstance(expression, ast.BinOp):
         operands = [expression.left] if isinstance(expression.op, ast.Sub) else [expression.left, expression.right]
-        name = OPERATIONS.get(type(expression.op))
+        name = COMMUTING_OPERATIONS.get(type(expression.op))
     elif isinstance(expression, ast.BoolOp):
         operands = expression.values
-        name = OPERATIONS[type(expression.op)]
+        name = COMMUTING_OPERATIONS[type(expression.op)]
     elif isinstance(expression, ast.Call) and isinstance(expression.func, ast.Name):
         function = walk.frame.source.value_of(expression.func.id)
-        name = FUNCTIONS.get(function) if callable(function) else None
+        name = COMMUTING_FUNCTIONS.get(function) if callable(function) else None
         operands = expression.args if function in (min, max) else expression.args[:1]
     if name is None or ast.unparse(target) not in map(ast.unparse, operands):
         return None
@@ -187,14 +188,14 @@ def direction_of(walk: Walk, target: ast.expr, expression: ast.expr) -> str | No
     other = expression.right if ast.unparse(expression.left) == ast.unparse(target) else expression.left
     effects_before = len(walk.effects)
     change = number_of(walk, other)
-    del walk.effects[effects_before:]
+    del walk.effects[effects_before:]  # `assign` follows the expression again, and records them then
     if change is None or change.low < 0 < change.high:
         return None
     return "up" if (change.low >= 0) == isinstance(expression.op, ast.Add) else "down"
 
 
 def store(walk: Walk, target: ast.expr, value: Value, how: str | None) -> Path | None:
-    """Store a value. Returns the path of the place, if it is known."""
+    """Store a value, by the commuting operation `how` if any. Returns the path of the place, if it is known."""
     if isinstance(target, ast.Name):
         old = walk.flow.names.get(target.id)
         path = (walk.frame.names, target.id)
@@ -204,7 +205,7 @@ def store(walk: Walk, target: ast.expr, value: Value, how: str | None) -> Path |
             value = walk.error(target, text)
         since = old.since if how is not None and old is not None else walk.tick()
         walk.flow.names[target.id] = Binding(value, since)
-        walk.note(target, "write", path, loop_invariant_term(value, walk.clock + 1) if how is None else how)
+        walk.note(target, "write", path, how_written(walk, value, how))
         return path
     destination = field_of(walk, target) if isinstance(target, ast.Attribute) else None
     if isinstance(target, ast.Subscript):
@@ -217,8 +218,15 @@ def store(walk: Walk, target: ast.expr, value: Value, how: str | None) -> Path |
     shape, stored_path = destination
     store_into(walk, shape, stored_path, value, target)
     note_moves(walk, shape, stored_path)
-    walk.note(target, "write", stored_path, loop_invariant_term(value, walk.clock + 1) if how is None else how)
+    walk.note(target, "write", stored_path, how_written(walk, value, how))
     return stored_path
+
+
+def how_written(walk: Walk, value: Value, operation: str | None) -> Hashable:
+    """The `Effect.how` of a write: its commuting operation, or else the constant or the variable that it writes."""
+    if operation is not None:
+        return operation
+    return loop_invariant_term(value, since=walk.clock + 1)  # any variable that is bound by now
 
 
 def is_of_another_kind(old: Value, new: Value) -> bool:
@@ -290,21 +298,21 @@ def merge_bindings(walk: Walk, one: Binding, other: Binding, node: ast.AST) -> B
 def do_for(walk: Walk, node: ast.For) -> None:
     """A loop. It is followed until nothing new is known at its start."""
     start = walk.flow
-    for turn in range(1, TURNS_MAX + 1):
+    for pass_number in range(1, PASSES_MAX + 1):
         effects_before = len(walk.effects)
         walk.flow = start.copy()
         walk.reachable = True
         loop = enter_loop(walk, node)
         head = walk.flow.copy()
         body_start = len(walk.effects)  # what it goes over is computed before the first iteration
-        end = follow_turn(walk, loop, node)
+        end = follow_iteration(walk, loop, node)
         loop.effects = [*loop.effects, *walk.effects[body_start:]]
         merged = head if end is None else merge_flows(walk, [head, end], node)
-        if turn == TURNS_MAX or is_stable(head, merged, first=turn == 1):
+        if pass_number == PASSES_MAX or is_stable(head, merged, first=pass_number == 1):
             break
         del walk.effects[effects_before:]
-        start = widen(head, merged) if turn == TURNS_MAX - 1 else merged
-    loop.ends_at_violation = walk.frame.is_verdict and set(loop.exits) == {0}
+        start = widen(head, merged) if pass_number == PASSES_MAX - 1 else merged
+    loop.ends_at_violation = walk.frame.is_verdict and set(loop.exits) == {False}
     walk.defer_order_check(loop, node)
     walk.flow = merged
     walk.reachable = True
@@ -315,7 +323,7 @@ def do_for(walk: Walk, node: ast.For) -> None:
             walk.flow.names.pop(name, None)
 
 
-def follow_turn(walk: Walk, loop: Loop, node: ast.For) -> Flow | None:
+def follow_iteration(walk: Walk, loop: Loop, node: ast.For) -> Flow | None:
     """Follow one iteration. Returns what is known at its end, or None if it always returns."""
     walk.frame.loops.append(loop)
     follow_block(walk, node.body)
@@ -345,22 +353,23 @@ def do_break(walk: Walk, _node: ast.Break) -> None:
 def leave_loop(walk: Walk, loop: Loop) -> None:
     """Mark the locals that were assigned in the last iteration."""
     for name, binding in walk.flow.names.items():
-        if depends_on_turn(walk, loop, name):
+        if depends_on_last_iteration(walk, loop, name):
             walk.flow.names[name] = replace(binding, left_by=binding.left_by | {loop.variable})
 
 
-def depends_on_turn(walk: Walk, loop: Loop, name: str) -> bool:
+def depends_on_last_iteration(walk: Walk, loop: Loop, name: str) -> bool:
     """Whether the value of a local variable after a loop may depend on which iteration was the last."""
     place = (walk.frame.names, name)
     hows = {effect.how for effect in loop.effects if effect.what == "write" and effect.path == place}
-    how = next(iter(hows), None)
     if not hows:
         return name == loop.variable.name
+    how = next(iter(hows))
     return len(hows) > 1 or how is None or (isinstance(how, Variable) and how.since >= loop.variable.since)
 
 
 def is_stable(head: Flow, merged: Flow, *, first: bool) -> bool:
     """Whether an iteration adds nothing to what is known at the start of the loop."""
+    # A loop that writes makes a new version in every pass, so only the first pass compares versions.
     same_state = head.version == merged.version or not first
     same_facts = (head.messages, head.wide) == (merged.messages, merged.wide)
     if not (same_state and same_facts and head.names.keys() == merged.names.keys()):

@@ -31,6 +31,7 @@ from logproof.checkers.explore.symmetry.abstract_state import (
     UnknownValue,
     Value,
     boolean,
+    stand_in,
 )
 from logproof.checkers.explore.symmetry.expressions import called_function, value_of, value_quantifier
 from logproof.checkers.explore.symmetry.loop_order import Locals
@@ -48,7 +49,7 @@ from logproof.specs.language.instance import action_parameters
 from logproof.specs.language.rebinding import is_from_python
 
 CALLS_MAX = 20_000
-"""The check gives up on code with more nested function calls than this."""
+"""The check gives up on code with more function calls than this."""
 
 
 class TooLongError(Exception):
@@ -63,7 +64,9 @@ def cached_source(function: FunctionType, given: tuple[str | None, ...] | None) 
 
 def source_for_search(function: FunctionType, arguments: int) -> Source:
     """The source of a function as a search calls it. Raises SpecError if it takes another number of arguments."""
-    return cached_source(function, None if element_domains(function) else (None,) * arguments)
+    if element_domains(function):
+        return cached_source(function, None)
+    return cached_source(function, (None,) * arguments)  # all by position
 
 
 def follow_from_search(
@@ -72,8 +75,8 @@ def follow_from_search(
     """Follow a function that a search calls, and everything that it calls."""
     walk.may_return_nothing = may_return_nothing
     result = follow(walk, source, arguments, is_verdict=is_verdict)
-    kept = (unset for unset in walk.flow.unset if not isinstance(unset.record[0], LocalRecord))
-    walk.remarks.update(walk.unset_remarks[unset] for unset in kept)
+    unset_in_state = (unset for unset in walk.flow.unset if not isinstance(unset.record[0], LocalRecord))
+    walk.remarks.update(walk.unset_remarks[unset] for unset in unset_in_state)
     if isinstance(result, Nothing) and not may_return_nothing:
         text = "it returns nothing; an action or a predicate ends with `return True`, `return False` or a condition"
         walk.remarks.add(remark_at(source.function, text))
@@ -158,7 +161,8 @@ def call_result(walk: Walk, frame: Frame) -> Value:
         walk.flow.wide |= flow.wide
         if flow.version != walk.flow.version:
             walk.flow.version = walk.tick()
-    if isinstance(result, UnknownValue) and result.text and not (walk.may_return_nothing and frame.rolled_back):
+    may_return_nothing = walk.may_return_nothing and frame.rolled_back  # only the outermost call is rolled back
+    if isinstance(result, UnknownValue) and result.text and not may_return_nothing:
         return walk.error(place, f"what it returns {result.text}")
     return Nothing() if result is None else result
 
@@ -172,11 +176,12 @@ def enabled(walk: Walk, node: ast.Call) -> Value:
     parameters = action_parameters(action, walk.bounds, "enabled")
     for value, (_, scalar) in zip(arguments[1:], parameters, strict=False):
         if isinstance(value, Number):
-            walk.use_alike(value, Number(role_of(scalar, walk.kinds), 0, 0, None), node)
-    if len(arguments) - 1 > len(parameters):
+            walk.use_alike(value, stand_in(role_of(scalar, walk.kinds)), node)
+    given_parameters = len(arguments) - 1  # the first argument is the state
+    if given_parameters > len(parameters):
         names = ", ".join(["the state", *(name for name, _ in parameters)])
         return walk.error(node, f"{code(node)}: {action.__name__} takes {names}, and no more")
-    arguments += [any_of(walk, name, scalar, action) for name, scalar in parameters[len(arguments) - 1 :]]
+    arguments += [any_of(walk, name, scalar, action) for name, scalar in parameters[given_parameters:]]
     outer = walk.flow.copy()
     start = len(walk.effects)
     follow(walk, source_for_search(action, len(arguments)), arguments)

@@ -27,6 +27,7 @@ from logproof.checkers.explore.symmetry.abstract_state import (
     Variable,
     boolean,
     field_name,
+    stand_in,
 )
 from logproof.checkers.explore.symmetry.obstacles import Obstacle
 from logproof.checkers.explore.symmetry.remarks import code, describe, remark_at
@@ -41,11 +42,11 @@ MIRRORED: dict[type[ast.cmpop], type[ast.cmpop]] = {
     ast.Lt: ast.Gt, ast.Gt: ast.Lt, ast.LtE: ast.GtE, ast.GtE: ast.LtE, ast.Eq: ast.Eq, ast.NotEq: ast.NotEq,
 }  # fmt: skip
 PRESENT = "is not NONE"
-"""With a version of the state, it stands among the known messages for the record of a `Maybe`."""
+"""The term (PRESENT, version) in `Flow.messages` says that a `Maybe` has its record in that version of the state."""
 
 
 def constant_number(walk: Walk, value: int, node: ast.expr) -> Number:
-    """A constant. It may stand for an id or a set of ids only if it is NONE or the empty set."""
+    """A constant. It may stand for an id or a set of ids only if it is NONE, the empty set or the full set."""
     role = Role()
     walk.defer(
         node, role, lambda meaning: is_fixed(meaning, value), f"{code(node)} is a constant, used as", Obstacle.CONSTANT
@@ -81,7 +82,7 @@ def any_of(walk: Walk, name: str, scalar: Scalar, action: FunctionType) -> Numbe
             walk.remarks.add(remark_at(action, text, tuple(sorted(kinds)), obstacle=Obstacle.SOME_VALUES))
 
     walk.deferred.append(deferred_check)
-    return Number(role, scalar.low, scalar.high, Variable(name, role, 0))
+    return Number(role, scalar.low, scalar.high, Variable(name, role, since=0))
 
 
 def content_of(walk: Walk, place: Place, node: ast.expr) -> Place:
@@ -111,7 +112,8 @@ def load(walk: Walk, shape: Shape, path: Path, node: ast.expr) -> Value:
     if not isinstance(shape, Scalar):
         return Place(shape, path)
     walk.note(node, "read", path)
-    low, high = ANY if field_name(path) in walk.flow.wide or path == ANYWHERE else (shape.low, shape.high)
+    may_be_out_of_range = field_name(path) in walk.flow.wide or path == ANYWHERE
+    low, high = ANY if may_be_out_of_range else (shape.low, shape.high)
     term = object() if path == ANYWHERE else (path, walk.flow.version)
     return walk.narrow(Number(role_of(shape, walk.kinds), low, high, term))
 
@@ -119,7 +121,7 @@ def load(walk: Walk, shape: Shape, path: Path, node: ast.expr) -> Value:
 def store_into(walk: Walk, shape: Shape, path: Path, value: Value, node: ast.expr) -> None:
     """Check that a field or an element accepts a value."""
     if isinstance(shape, Scalar) and isinstance(value, Number):
-        walk.use_alike(value, Number(role_of(shape, walk.kinds), 0, 0, None), node)
+        walk.use_alike(value, stand_in(role_of(shape, walk.kinds)), node)
         if not (shape.low <= value.low and value.high <= shape.high):
             walk.note(node, "finding")
             walk.flow.wide |= {field_name(path)}
@@ -168,8 +170,7 @@ def either(walk: Walk, one: Value, other: Value, node: ast.AST) -> Value:
 def match_shapes(walk: Walk, one: Shape, other: Shape, node: ast.AST) -> None:
     """Require that two arrays or sequences that are copied or compared have the same meaning at each place."""
     if isinstance(one, Scalar) and isinstance(other, Scalar):
-        numbers = (Number(role_of(scalar, walk.kinds), 0, 0, None) for scalar in (one, other))
-        walk.use_alike(next(numbers), next(numbers), node)
+        walk.use_alike(stand_in(role_of(one, walk.kinds)), stand_in(role_of(other, walk.kinds)), node)
     elif isinstance(one, Vector) and isinstance(other, Vector):
         kinds = sorted({one.index or "", other.index or ""} & walk.kinds.keys()) if one.index != other.index else []
         if kinds:
@@ -196,7 +197,7 @@ def same_shape(one: Shape, other: Shape) -> bool:
 def use_as_index(walk: Walk, array: Vector, path: Path, index: Number, node: ast.expr) -> None:
     """Check an index: an id for an array of its kind, any message for a bag, and a number otherwise."""
     if array.index in walk.kinds:
-        walk.use_alike(index, Number(Role(Member(array.index, array.length)), 0, 0, None), node)
+        walk.use_alike(index, stand_in(Role(Member(array.index, array.length))), node)
     elif path[-1] == MESSAGES and renamed_kinds(walk, array.element):
         use_as_message(walk, array, path[:-1], index, node)
         if (index.term, path[:-1]) not in walk.flow.messages:
@@ -216,8 +217,9 @@ def use_as_slot(walk: Walk, struct: Struct, path: Path, index: Number, node: ast
 
 def use_as_message(walk: Walk, slots: Vector, bag: Path, index: Number, node: ast.expr) -> None:
     """Check an index of a bag whose messages contain renamed ids, so that their order changes."""
-    message = Member(bag, slots.length - 1, tuple(sorted(renamed_kinds(walk, slots.element))))
-    walk.use_alike(index, Number(Role(message), 0, 0, None), node)
+    capacity = slots.length - 1  # the last slot is always blank
+    message = Member(bag, capacity, tuple(sorted(renamed_kinds(walk, slots.element))))
+    walk.use_alike(index, stand_in(Role(message)), node)
 
 
 def renamed_kinds(walk: Walk, shape: Shape) -> frozenset[str]:
@@ -329,7 +331,7 @@ def is_pair(node: ast.Compare) -> bool:
 
 def bag_counted_by(number: Number) -> Path | None:
     """The path of the bag whose count a number is, if it is one."""
-    path = number.term[0] if isinstance(number.term, tuple) else None
+    path = number.term[0] if isinstance(number.term, tuple) else None  # `load` gives the term (path, version)
     return path[:-1] if isinstance(path, tuple) and path[-1] == COUNT else None
 
 

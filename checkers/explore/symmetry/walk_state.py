@@ -44,7 +44,7 @@ class Walk:
         self.bounds = instance.bounds
         self.kinds = kinds
         self.follow_call = follow_call
-        """Gives the value of a call. That takes statements, which consist of expressions again."""
+        """Gives the value of a call. It is passed in, since its module imports those that need it."""
         self.remarks: set[Remark] = set()
         self.frames: list[Frame] = []
         self.flow: Flow = Flow({}, {})
@@ -154,7 +154,7 @@ class Walk:
         self.deferred.append(deferred_check)
 
     def note(self, node: ast.AST, what: str, path: tuple[Hashable, ...] = (), how: Hashable = None) -> None:
-        """Record an effect."""
+        """Record an effect: a "read" or "write" of a path, or a "finding", which is code that may meet a fault."""
         self.effects.append(Effect(what, path, getattr(node, "lineno", 0), how=how))
         if what == "write" and not isinstance(path[0], Locals):
             self.flow.version = self.tick()

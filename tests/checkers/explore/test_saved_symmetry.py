@@ -32,7 +32,9 @@ def test_a_checkpoint_continues_without_symmetry(tmp_path, version, hash_bits):
     path = tmp_path / "saved.npz"
     stopped = search(replication(), checkpoint=path, hash_bits=hash_bits, max_states=400)[1]
     if version == 1:
-        options = dict(zip(checkpoint.OPTIONS, ("fixed", [], stopped.properties, False, hash_bits), strict=True))
+        options = dict(
+            zip(checkpoint.VERSION_1_OPTIONS, ("fixed", [], stopped.properties, False, hash_bits), strict=True)
+        )
         edit_header(path, lambda old: {"format": old["format"], "version": 1, "depth": old["depth"], **options})
     result = search(replication(), checkpoint=path, hash_bits=hash_bits, symmetric=None)[1]
     assert figures(result) == figures(found(SMALL))
