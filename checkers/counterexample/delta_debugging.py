@@ -29,13 +29,13 @@ def minimise(failing: T, without: Callable[[T, int, int], T | None]) -> T:
     """
     size = max(len(failing) // 2, 1)
     while True:
-        before = len(failing)
-        start = before - size
+        length_before = len(failing)
+        start = length_before - size
         while start > -size:  # from the end to the front, where the chunk may be shorter
             fewer = without(failing, max(start, 0), start + size)
             if fewer is not None and len(fewer) < len(failing):
                 failing = fewer
             start = min(start, len(failing)) - size
-        if size == 1 and len(failing) == before:
+        if size == 1 and len(failing) == length_before:
             return failing
         size = max(min(size, len(failing)) // 2, 1)

@@ -66,10 +66,12 @@ def _is_fair(
     instance: Instance, steps: list[tuple[BoundAction, tuple[int, ...]]], cycle: Sequence[Record], *, strong: bool
 ) -> bool:
     enabled: list[bool] = []
-    for index, state in enumerate(cycle[:-1] if len(cycle) > 1 else cycle):
+    has_steps = len(cycle) > 1
+    states = cycle[:-1] if has_steps else cycle  # the last state repeats the first
+    for index, state in enumerate(states):
         results = (instance.fire(state, *step) for step in steps)
         reached = [after for after in results if after not in (None, state)]
-        if len(cycle) > 1 and cycle[index + 1] in reached:
+        if has_steps and cycle[index + 1] in reached:
             return True
         enabled.append(bool(reached))
     return not any(enabled) if strong else not all(enabled)
@@ -90,19 +92,19 @@ class Promise:
     trigger: Member | None
 
 
-def promises_of(instance: Instance, promise: Eventually) -> Iterator[Promise]:
+def promises_of(instance: Instance, eventually: Eventually) -> Iterator[Promise]:
     """A promise for each combination of values. A parameter of the goal and the trigger has the same value in both."""
-    goal = instance.predicate(promise.goal)
-    trigger = None if promise.trigger is None else instance.predicate(promise.trigger)
+    goal = instance.predicate(eventually.goal)
+    trigger = None if eventually.trigger is None else instance.predicate(eventually.trigger)
     ranges = dict(goal.parameters)
     if trigger is not None:
         for name, scalar in trigger.parameters:
             if ranges.setdefault(name, scalar) != scalar:
-                text = f"{name} has different values in {show(promise.goal)} and in {show(promise.trigger)}"
-                raise SpecError(f"{promise.name}: {text}; declare the same values, or use two names")
+                text = f"{name} has different values in {show(eventually.goal)} and in {show(eventually.trigger)}"
+                raise SpecError(f"{eventually.name}: {text}; declare the same values, or use two names")
     for binding in bindings(tuple(ranges.items())):
         values = dict(zip(ranges, binding, strict=True))
-        yield Promise(promise, member_of(goal, values), None if trigger is None else member_of(trigger, values))
+        yield Promise(eventually, member_of(goal, values), None if trigger is None else member_of(trigger, values))
 
 
 def member_of(predicate: BoundPredicate, values: Mapping[str, int]) -> Member:

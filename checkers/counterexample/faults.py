@@ -22,7 +22,7 @@ def fault_of(error: BaseException) -> str:
 
 
 def verdict_on_fault(error: BaseException, trace: Trace, culprit: Step | str) -> Violated | Unknown:
-    """The verdict if a step after a trace meets a fault, or a predicate of that name at its end.
+    """The verdict on a fault. `culprit` is a step after the trace, or the name of a predicate of its last state.
 
     A container without room says nothing about the protocol, so that is unknown.
     """

@@ -171,7 +171,7 @@ def from_json(node: Node) -> Counterexample:
     """A counterexample from JSON. Everything that does not depend on the spec is checked."""
     if not isinstance(node.value, dict) or node.value.get("format") != FORMAT:
         node.refuse(f'is not a counterexample: it must be an object with "format": "{FORMAT}"')
-    if "version" in node.value:
+    if "version" in node.value:  # checked first, since another version may have other fields
         Node(node.value["version"], node.file, "version").require(VERSION)
     fields = node.fields(REQUIRED, OPTIONAL)
     fields["kind"].require("spec")

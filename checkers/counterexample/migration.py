@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final
 
-from logproof.checkers.counterexample.file_format import Counterexample, RecordedStep, changes
+from logproof.checkers.counterexample.file_format import Change, Counterexample, RecordedStep, changes
 from logproof.specs.language import NONE
 
 LATER_BOUNDS: Final = {"fetch_size": 1, "parked_fetches": 0, "acks_1": 0}
@@ -47,10 +47,10 @@ def migrate_step(step: RecordedStep, state: Mapping[str, int], min_insync_replic
     parameters = dict(step.parameters)
     paths = (path.rpartition(".") for path in step.changed if path.startswith("fetches["))
     for fetch in dict.fromkeys(fetch for fetch, _, field in paths if field in ("id", "epoch")):
-        old_paths = f"{fetch}.id", f"{fetch}.epoch"
-        # A field that the step leaves alone has the same value before and after it.
-        records, epochs = (changed.pop(path, (state.get(path, NONE),) * 2) for path in old_paths)
-        before, after = (fields_of_fetch(fetch, record, epoch) for record, epoch in zip(records, epochs, strict=True))
+        record_before, record_after = pop_change(changed, f"{fetch}.id", state)
+        epoch_before, epoch_after = pop_change(changed, f"{fetch}.epoch", state)
+        before = fields_of_fetch(fetch, record_before, epoch_before)
+        after = fields_of_fetch(fetch, record_after, epoch_after)
         changed |= changes(before, after)
     broker = parameters.get("replica", parameters.get("leader"))
     known_epoch = state.get(f"replicas[{broker}].partition_epoch", 0)
@@ -62,8 +62,16 @@ def migrate_step(step: RecordedStep, state: Mapping[str, int], min_insync_replic
     return RecordedStep(step.action, parameters, changed)
 
 
+def pop_change(changed: dict[str, Change], path: str, state: Mapping[str, int]) -> Change:
+    """Remove and return the change of a field. One that the step leaves alone has the same value before and after."""
+    value = state.get(path, NONE)
+    return changed.pop(path, (value, value))
+
+
 def fields_of_fetch(fetch: str, record: int, epoch: int) -> dict[str, int]:
     """Today's fields for the old `id` and `epoch` of a fetch."""
-    values = (epoch, 0, 0, 0) if record == NONE else (NONE, 1, record, epoch)
-    names = "epoch", "entry_count", "entries[0].id", "entries[0].epoch"
-    return {f"{fetch}.{name}": value for name, value in zip(names, values, strict=True)}
+    if record == NONE:
+        fields = {"epoch": epoch, "entry_count": 0, "entries[0].id": 0, "entries[0].epoch": 0}
+    else:
+        fields = {"epoch": NONE, "entry_count": 1, "entries[0].id": record, "entries[0].epoch": epoch}
+    return {f"{fetch}.{name}": value for name, value in fields.items()}

@@ -184,14 +184,14 @@ def _check_fails_only_at_end(name: str, held: Sequence[bool], first: int) -> Sta
 
 def _check_invariant(instance: Instance, promise: Property, trace: Trace) -> Stale | None:
     predicate = instance.predicate(cast("Predicate", promise.source))
-    return _check_fails_only_at_end(promise.name, [bool(predicate(state)) for state in trace.states], 0)
+    return _check_fails_only_at_end(promise.name, [bool(predicate(state)) for state in trace.states], first=0)
 
 
 def _check_step_property(instance: Instance, promise: Property, trace: Trace) -> Stale | None:
     predicate = instance.predicate(cast("Callable[..., bool]", promise.source))
     states = trace.states
     held = [bool(predicate(before, after)) for before, after in pairwise(states)]
-    return _check_fails_only_at_end(promise.name, held, 1)
+    return _check_fails_only_at_end(promise.name, held, first=1)
 
 
 def _check_refinement(instance: Instance, promise: Property, trace: Trace) -> Stale | None:
@@ -199,7 +199,7 @@ def _check_refinement(instance: Instance, promise: Property, trace: Trace) -> St
     states = trace.states
     held = [check.allows_initial(trace.initial)]
     held += [check.check_step(before, after).allowed for before, after in pairwise(states)]
-    return _check_fails_only_at_end(promise.name, held, 0)
+    return _check_fails_only_at_end(promise.name, held, first=0)
 
 
 def _check_liveness(instance: Instance, promise: Property, trace: Trace) -> Stale | None:
@@ -210,7 +210,7 @@ def _check_liveness(instance: Instance, promise: Property, trace: Trace) -> Stal
     if states[-1] != states[trace.loop]:
         difference = _describe_difference(instance, states[trace.loop], states[-1])
         return Stale(trace.depth, f"the loop does not close: against step {trace.loop}, {difference}")
-    reasons = [_why_promise_holds(promise, states, trace.loop) for promise in promises_of(instance, eventually)]
+    reasons = [_why_promise_holds(case, states, trace.loop) for case in promises_of(instance, eventually)]
     if None not in reasons:
         return reasons[0]
     unmet = unmet_fairness(instance, eventually.fairness, states[trace.loop :])
@@ -225,12 +225,12 @@ def _why_promise_holds(promise: Promise, states: Sequence[Record], loop: int) ->
             Stale(loop, f"{name}: the goal holds in the whole loop") if all(map(promise.goal, states[loop:])) else None
         )
     last_met = next((number for number in reversed(range(len(states))) if promise.goal(states[number])), -1)
-    pending = last_met + 1
-    if pending > loop:
+    unmet_from = last_met + 1  # 0 if the goal is never met
+    if unmet_from > loop:
         return Stale(last_met, f"{name}: the goal is met in the loop")
-    if promise.property.once and promise.trigger is None and pending > 0:
+    if promise.property.once and promise.trigger is None and unmet_from > 0:
         return Stale(last_met, f"{name}: the goal is met once")
-    if promise.trigger is not None and not any(map(promise.trigger, states[pending:])):
+    if promise.trigger is not None and not any(map(promise.trigger, states[unmet_from:])):
         return Stale(len(states) - 1, f"{name}: the goal is met after every trigger")
     return None
 

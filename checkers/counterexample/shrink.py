@@ -34,11 +34,10 @@ def shrink(instance: Instance, trace: Trace, property: str) -> Trace:  # noqa: A
     """
     retry = partial(violating_prefix, instance, trace.initial, property)
     shrunk = retry(steps_of(trace))
-    if trace.loop is not None or shrunk is None:
-        problem = (
-            "a lasso can't be shortened step by step" if trace.loop is not None else "the trace does not violate it"
-        )
-        raise UserError(f"{property}: {problem}")
+    if trace.loop is not None:
+        raise UserError(f"{property}: a lasso can't be shortened step by step")
+    if shrunk is None:
+        raise UserError(f"{property}: the trace does not violate it")
 
     def without(steps: Sequence[Step], start: int, end: int) -> Sequence[Step] | None:
         shorter = retry([*steps[:start], *steps[end:]])
@@ -82,7 +81,7 @@ def violation_test(instance: Instance, name: str) -> ViolationTest:
 
     Raises UserError for a property that the spec does not have, and for liveness.
     """
-    if name in FAULTS:
+    if name in FAULTS:  # a fault shows as an exception of the step itself
         return lambda _before, _after: False
     if name == DEADLOCK:
         return lambda _before, after: next(instance.steps(after), None) is None

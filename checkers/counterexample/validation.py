@@ -26,7 +26,7 @@ def instance_of(counterexample: Counterexample) -> Instance:
     try:
         spec = load_spec(resolve_subject(counterexample.file, counterexample.subject))
         instance = instantiate(spec, counterexample.bounds, counterexample.variant, counterexample.ablations)
-        _ = instance.packing, instance.actions
+        _ = instance.packing, instance.actions  # both are computed on demand, and may raise SpecError
     except (UserError, SpecError) as error:
         raise UserError(f"{counterexample.file}: {error}") from error
     missing = [name for name in instance.bounds if name not in counterexample.bounds]
@@ -85,7 +85,8 @@ class TraceBuilder:
     def _state(self) -> Record:
         state = self.instance.struct.default()
         for name, (path, _) in self.leaves.items():
-            value_at(state, path[:-1]).values[path[-1]] = self.current[name]
+            container = value_at(state, path[:-1])
+            container.values[path[-1]] = self.current[name]
         return self.instance.packing.decode(self.instance.packing.encode(state))
 
     def initial(self, fields: Mapping[str, int]) -> Record:
