@@ -35,10 +35,10 @@ class Awaiter:
         if self._runner is None:
             self._runner = asyncio.Runner(loop_factory=asyncio.new_event_loop)  # the thread's default loop stays
             self._thread = ThreadPoolExecutor(1) if is_loop_running() else None
-        result: T = self._beside_caller(self._runner.run, wait())
+        result: T = self._call_in_loop_thread(self._runner.run, wait())
         return result
 
-    def _beside_caller(self, function: Callable[..., T], *arguments: object) -> T:
+    def _call_in_loop_thread(self, function: Callable[..., T], *arguments: object) -> T:
         __tracebackhide__ = True
         if self._thread is None:
             return function(*arguments)
@@ -47,7 +47,7 @@ class Awaiter:
     def close(self) -> None:
         """Cancel the tasks that are left, and close the loop."""
         if self._runner is not None:
-            self._beside_caller(self._runner.close)
+            self._call_in_loop_thread(self._runner.close)
         if self._thread is not None:
             self._thread.shutdown()
         self._runner = self._thread = None

@@ -27,7 +27,7 @@ from logproof.checkers.results.verdict import UserError
 DASK: Final = "dask://"
 SECONDS_WITHOUT_WORKERS_MAX: float = 15.0
 """How long tasks wait for a worker. One that has died is usually started again within a few seconds."""
-SECONDS_BETWEEN_LOOKS: Final = 0.5
+POLL_SECONDS: Final = 0.5
 CODE: Final = Code()
 """The files as they were when this process got its first task, or asked for one."""
 
@@ -41,7 +41,7 @@ class WorkerLost(Exception):
 
 
 class DaskWorkers(Executor):
-    """The futures raise UserError if a worker has other code, or if no worker is left."""
+    """An executor on a Dask cluster. Its futures raise UserError if a worker has other code, or if none is left."""
 
     def __init__(self, address: str, call: Call = operator.call) -> None:
         """Connect to the scheduler at dask://HOST:PORT. Workers do submitted tasks through `call`. Raises UserError."""
@@ -84,7 +84,7 @@ class DaskWorkers(Executor):
     def send(self, address: str, data: object) -> Any:
         """The future of data that is sent to a worker. Raises WorkerLost."""
         try:
-            return self._client.scatter([data], workers=[address], hash=False, timeout=SECONDS_BETWEEN_LOOKS)[0]
+            return self._client.scatter([data], workers=[address], hash=False, timeout=POLL_SECONDS)[0]
         except OSError as error:
             raise WorkerLost from error
 
@@ -94,7 +94,7 @@ class DaskWorkers(Executor):
         for task in tasks:
             while True:
                 try:
-                    results.append(task.result(SECONDS_BETWEEN_LOOKS))
+                    results.append(task.result(POLL_SECONDS))
                     break
                 except (Exception, CancelledError) as error:
                     if not set(needed) <= self._workers():
@@ -125,7 +125,7 @@ class DaskWorkers(Executor):
             )
 
     def _watch_workers(self) -> None:
-        while not self._has_ended.wait(SECONDS_BETWEEN_LOOKS):
+        while not self._has_ended.wait(POLL_SECONDS):
             try:
                 self._wait_for_workers()
             except UserError as error:
@@ -135,7 +135,7 @@ class DaskWorkers(Executor):
 
     def _wait_for_workers(self) -> None:
         deadline = now() + SECONDS_WITHOUT_WORKERS_MAX
-        while not self._workers() and not self._has_ended.wait(SECONDS_BETWEEN_LOOKS):
+        while not self._workers() and not self._has_ended.wait(POLL_SECONDS):
             if now() > deadline:
                 why = f"no Dask worker is left, and none has come for {SECONDS_WITHOUT_WORKERS_MAX:g} s"
                 raise UserError(f"--executor {self._address}: {why}; start some")

@@ -80,6 +80,7 @@ def run_subject_file(subject: str, what: str, example: str) -> tuple[Path, Modul
 
 
 def spec_in(module: ModuleType, path: str, name: str) -> Spec:
+    """The spec of a name in a user's module. Raises UserError, which lists the specs that the module has."""
     specs = [key for key, value in vars(module).items() if isinstance(value, Spec)]
     hint = f"the specs in it are {', '.join(specs)}" if specs else "it holds no Spec"
     if not hasattr(module, name):
@@ -126,4 +127,5 @@ def describe_ablations(instance: Instance) -> list[str]:
 def _clause(doc: str) -> str:
     """The first sentence as a clause, without the bug that it cites at its start, such as "R06, KIP-320: "."""
     text = first_sentence(re.sub(r"^[A-Z]\d\d\b[^:]*: ", "", doc)).rstrip(".")
-    return text if text[1:2].isupper() else text[:1].lower() + text[1:]
+    begins_with_acronym = text[1:2].isupper()
+    return text if begins_with_acronym else text[:1].lower() + text[1:]

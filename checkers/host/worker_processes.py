@@ -58,8 +58,9 @@ class FamilyTask(Generic[T]):
 
 
 def start_method() -> Any:
-    """How processes are started here."""
-    if multiprocessing.current_process().daemon:  # a worker of Dask, which could have no children; ours end with it
+    """The context of `multiprocessing` that starts processes on this platform."""
+    # A worker of Dask is a daemon, which may have no children. Ours are safe, since they end with their parent.
+    if multiprocessing.current_process().daemon:
         multiprocessing.current_process().daemon = False
     if sys.platform != "linux":
         return multiprocessing.get_context("spawn")
@@ -186,8 +187,8 @@ class FreshProcesses(Executor):
 def serve_tasks(connection: Connection) -> None:
     """Do the tasks that the parent sends, and send back the result and the error of each."""
     follow_the_parent()
-    gc.freeze()  # the modules stay anyway
-    gc.set_threshold(100_000)
+    gc.freeze()  # the garbage collector need not scan the imported modules, which stay anyway
+    gc.set_threshold(100_000)  # collect far less often than by default
     while True:
         try:
             task = connection.recv()

@@ -1,6 +1,6 @@
 """Cache keys, which identify a computation. What is remembered, or computed elsewhere, counts only for the same one.
 
-Caches, checkpoints, cached results and workers all compare its `CacheKey`. `checkers.compiler.specs.cache_key` gives
+Caches, checkpoints, cached results and workers all compare a `CacheKey`. `checkers.compiler.specs.cache_key` gives
 the parts that describe a spec, and `code` those that describe logproof's own code.
 """
 
@@ -37,7 +37,7 @@ class CacheKey:
 
 
 def digest_of(pieces: Iterable[str | bytes]) -> str:
-    """A digest of some pieces, which also shows where each one ends."""
+    """A digest of some pieces. Their lengths are hashed too, so that "ab", "c" differs from "a", "bc"."""
     hasher = hashlib.sha256()
     for piece in pieces:
         data = piece.encode(errors="backslashreplace") if isinstance(piece, str) else piece

@@ -33,7 +33,7 @@ class Code:
     """The code that is installed here, as it was when this object was made."""
 
     def __init__(self) -> None:
-        self._changes = {path: changed_at(path) for folder in folders().values() for path in all_files(folder)}
+        self._change_times = {path: changed_at(path) for folder in folders().values() for path in all_files(folder)}
         self._versions: dict[str, str] = {}
 
     def cache_key(self, names: Iterable[str]) -> CacheKey:
@@ -45,9 +45,11 @@ class Code:
         return CacheKey({name: self._versions[name] for name in wanted})
 
     def changed(self, names: Iterable[str]) -> list[str]:
-        """The modules whose files have been written to since. A process may have imported either version of them."""
+        """The modules whose files have changed since this object was made. A process may have either version."""
         modules = filter(is_module, names)
-        return [name for name in modules if any(self._changes.get(path) != changed_at(path) for path in files_of(name))]
+        return [
+            name for name in modules if any(self._change_times.get(path) != changed_at(path) for path in files_of(name))
+        ]
 
 
 def imported_modules() -> list[str]:
@@ -99,13 +101,14 @@ def folders() -> Mapping[str, Path]:
 @cache
 def files_of(module: str) -> tuple[Path, ...]:
     """The file of a module, and the data files beside it if it looks for its own folder. Empty if it does not exist."""
-    steps = module.split(".")
-    part = ".".join(steps[:2])
-    place = folders()[part].joinpath(*steps[2:]) if part in folders() else folders()[PACKAGE].joinpath(*steps[1:])
+    names = module.split(".")
+    part = ".".join(names[:2])  # such as logproof.checkers
+    place = folders()[part].joinpath(*names[2:]) if part in folders() else folders()[PACKAGE].joinpath(*names[1:])
     path = place / "__init__.py" if place.is_dir() else place.with_suffix(".py")
     if not path.is_file():
         return ()
-    has_data = steps[1:] and LOOKS_FOR_ITS_FOLDER.search(path.read_bytes())
+    is_submodule = len(names) > 1
+    has_data = is_submodule and LOOKS_FOR_ITS_FOLDER.search(path.read_bytes())
     data = sorted(file for file in all_files(path.parent) if file.suffix != ".py") if has_data else ()
     return path, *data
 

@@ -35,7 +35,8 @@ GZIP_RATIO_MAX = 1032
 """How many bytes one byte of gzip can stand for."""
 SAMPLE_BYTES = 1 << 27
 RATIO_MAX = 200
-"""gzip unpacks slowly. So a file whose start is packed more tightly than any history is measured by this ratio."""
+"""No history is packed more tightly. gzip unpacks slowly, so if a file exceeds this ratio after SAMPLE_BYTES, its
+unpacked size is estimated from its start."""
 ENCODINGS = (
     (codecs.BOM_UTF32_LE, "utf-32"),
     (codecs.BOM_UTF32_BE, "utf-32"),
@@ -83,7 +84,10 @@ def _too_large(name: str, bytes_max: int) -> UserError:
 
 
 def _unpacks_to_more(file: BufferedReader, size: int, bytes_max: int) -> bool:
-    """Whether a file of `size` bytes is too large. Unpacking alone is far faster than parsing. If not, rewinds it."""
+    """Whether a file of `size` bytes is too large when it is unpacked. A file that is not too large is rewound.
+
+    This extra pass is cheap, since unpacking is far faster than parsing.
+    """
     magic = file.peek(len(ZSTD))
     if magic.startswith(ZSTD):
         decompressor = zstandard.ZstdDecompressor(max_window_size=ZSTD_WINDOW_BYTES_MAX)
@@ -162,13 +166,13 @@ def peek(chunks: Iterator[bytes], size: int) -> tuple[bytes, Iterator[bytes]]:
 
 
 def _as_utf8(chunks: Iterator[bytes], name: str) -> Iterator[bytes]:
-    """A text as UTF-8 without a byte order mark, in which a carriage return alone ends no line."""
+    """A text as UTF-8 without a byte order mark. If carriage returns alone end its lines, they become line feeds."""
     start, chunks = peek(chunks, START_BYTES)
     encoding = _encoding_of(start)
     if encoding is not None:
         start, chunks = peek(_transcode(chunks, encoding, name), START_BYTES)
     chunks = chain([next(chunks).removeprefix(codecs.BOM_UTF8)], chunks)
-    if b"\r" in start[:-1] and b"\n" not in start:
+    if b"\r" in start[:-1] and b"\n" not in start:  # a CR in the last byte may be followed by an LF
         return (chunk.replace(b"\r", b"\n") for chunk in chunks)
     return chunks
 
@@ -201,7 +205,8 @@ def whole_lines(chunks: Iterable[bytes], name: str) -> Iterator[bytes]:
 def counted_lines(chunks: Iterable[bytes], name: str) -> Iterator[tuple[bytes, int]]:
     """The blocks of `whole_lines`, each with the number of its lines."""
     parts: list[bytes] = []
-    size = lines = 0
+    size = 0
+    lines = 0
     for chunk in chunks:
         parts.append(chunk)
         size += len(chunk)

@@ -10,7 +10,7 @@ from typing import BinaryIO
 
 
 def open_regular(path: Path) -> BinaryIO:
-    """Open a regular file without a buffer. It never blocks. Raises OSError; FileNotFoundError if the name is free."""
+    """Open a regular file without a buffer. It never blocks. Raises OSError; FileNotFoundError if nothing is there."""
     try:
         mode = path.stat().st_mode
     except FileNotFoundError:
@@ -23,7 +23,7 @@ def open_regular(path: Path) -> BinaryIO:
 
 
 def read_regular(path: Path, bytes_max: int = 1 << 28) -> bytes | None:
-    """The content of a regular file, or None if the name is free. Raises OSError, also if the file is too large."""
+    """The content of a regular file, or None if nothing is there. Raises OSError, also if the file is too large."""
     try:
         with open_regular(path) as file:
             if os.fstat(file.fileno()).st_size > bytes_max:

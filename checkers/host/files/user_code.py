@@ -14,6 +14,11 @@ from types import CodeType, ModuleType
 
 from logproof.checkers.results.verdict import UserError
 
+_user_files: set[str] = set()
+"""The users' files that have been run."""
+_neighbours: set[str] = set()
+"""The names of the modules beside them that they have imported."""
+
 
 def run_file(path: Path, what: str) -> ModuleType:
     """Import a file by its path.
@@ -47,7 +52,7 @@ class _SourceLoader(SourceFileLoader):
 
     def get_code(self, fullname: str) -> CodeType:
         path = self.get_filename(fullname)
-        linecache.cache.pop(path, None)  # it has the same flaw
+        linecache.cache.pop(path, None)  # the cache of source lines has the same flaw
         return self.source_to_code(self.get_data(path), path)
 
 
@@ -64,8 +69,9 @@ class _NeighbourFinder:
         depth = name.count(".")
         if module_spec.submodule_search_locations is not None:  # a package, whose __init__.py lies one folder deeper
             depth += 1
-        top = Path(module_spec.origin).parents[depth]
-        if top not in self.folders or name.partition(".")[0] == __name__.partition(".")[0]:
+        import_root = Path(module_spec.origin).parents[depth]
+        is_logproof = name.partition(".")[0] == __name__.partition(".")[0]
+        if import_root not in self.folders or is_logproof:
             return None
         module_spec.loader = _SourceLoader(name, module_spec.origin)
         _neighbours.add(name)
@@ -91,14 +97,8 @@ def _importing_from(*folders: Path) -> Iterator[None]:
 
 
 def package_root(folder: Path) -> Path:
-    """The folder from which the package is imported that a folder belongs to. If there is none, the folder itself."""
+    """The nearest folder, at or above `folder`, that is not a package. Absolute imports start there."""
     return next(place for place in (folder, *folder.parents) if not (place / "__init__.py").exists())
-
-
-_user_files: set[str] = set()
-"""The users' files that have been run."""
-_neighbours: set[str] = set()
-"""The names of the modules beside them that they have imported."""
 
 
 def user_code_location(error: BaseException) -> str | None:
