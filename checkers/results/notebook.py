@@ -9,11 +9,12 @@ from logproof.checkers.results.printable import printable
 
 
 def html_table(caption: str, head: Sequence[str], rows: Iterable[Sequence[object]]) -> str:
-    """A table whose texts stay texts. Numbers get separators."""
+    """An HTML table. Texts are escaped, and integers get thousands separators."""
 
-    def cells(tag: str, values: Sequence[object]) -> str:
+    def html_row(tag: str, values: Sequence[object]) -> str:
         texts = (f"{value:,}" if type(value) is int else escape(printable(value)) for value in values)
         return "<tr>" + "".join(f'<{tag} style="text-align:left">{text}</{tag}>' for text in texts) + "</tr>"
 
-    body = "".join(cells("td", row) for row in rows)
-    return f"<table><caption>{escape(printable(caption))}</caption>{cells('th', head) if head else ''}{body}</table>"
+    body = "".join(html_row("td", row) for row in rows)
+    header = html_row("th", head) if head else ""
+    return f"<table><caption>{escape(printable(caption))}</caption>{header}{body}</table>"

@@ -16,9 +16,9 @@ from logproof.checkers.results.quantity import quantity
 if TYPE_CHECKING:
     from logproof.checkers.results.verdict import VerdictName
 
-SHOWN = 8
+SHOWN_REASONS_MAX = 8
 """The text has this many reasons for parts that were not examined. JSON has all."""
-NAMED = 3
+NAMED_PARTS_MAX = 3
 """The text names this many parts for each reason."""
 
 
@@ -46,8 +46,8 @@ class NotExamined:
     """Why the part can't matter. This comes from outside what is examined: a format, an option, an injected fault."""
 
     def __str__(self) -> str:
-        """The reason, after the part unless it is a whole sentence."""
-        return self.reason if self.reason[:1].isupper() and self.reason.endswith(".") else f"{self.what}: {self.reason}"
+        is_whole_sentence = self.reason[:1].isupper() and self.reason.endswith(".")
+        return self.reason if is_whole_sentence else f"{self.what}: {self.reason}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,16 +84,17 @@ class Scope:
         for omission in sorted(self.not_examined, key=lambda omission: bool(omission.rule)):
             parts.setdefault((omission.reason, omission.rule), []).append(omission.what)
         reasons = list(parts.items())
-        shown_reasons = reasons if everything else reasons[:SHOWN]
+        shown_reasons = reasons if everything else reasons[:SHOWN_REASONS_MAX]
         for (reason, rule), names in shown_reasons:
-            shown = names if everything else names[:NAMED]
+            shown = names if everything else names[:NAMED_PARTS_MAX]
             subjects = ", ".join(shown)
             if shown != names:
                 subjects += f" and {len(names) - len(shown):,} more"
             note = f" This does not affect the verdict: {rule.rstrip('.')}." if rule else ""
             yield f"Not examined: {subjects}: {reason.rstrip('.')}.{note}"
-        if not everything and len(reasons) > SHOWN:
-            yield f"Not examined: {quantity(sum(len(names) for _, names in reasons[SHOWN:]), 'more part')}; see --json."
+        if not everything and len(reasons) > SHOWN_REASONS_MAX:
+            hidden_parts = sum(len(names) for _, names in reasons[SHOWN_REASONS_MAX:])
+            yield f"Not examined: {quantity(hidden_parts, 'more part')}; see --json."
 
     def lines(self, *, everything: bool = False) -> list[str]:
         """The sentences, safe for a terminal. Pages use the macro `scope` of `parts.html`."""
@@ -114,7 +115,7 @@ class Scope:
 
 @dataclass(frozen=True, slots=True)
 class Conclusion:
-    """A verdict together with its account."""
+    """A verdict together with what was examined for it."""
 
     scope: Scope
     is_violated: bool

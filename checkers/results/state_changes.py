@@ -18,7 +18,7 @@ from logproof.specs.language.rendering import Drawn, drawings_of
 from logproof.specs.language.schema import Scalar, Shape, Struct, Vector, struct_of
 
 UNLABELLED = "\0"
-"""Marks the beginning of a text without a label, until the text is in its place."""
+"""Begins a text that has no label, so that `_join_label` can give it one. It is removed from the finished cell."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,8 +60,8 @@ def one_column(instance: Instance) -> Columns:
 def describe_changes(states: Sequence[Record]) -> list[str]:
     """What each state has changed, in one text. The first one is compared with the defaults."""
     struct = struct_of(states[0])
-    cells = CellRenderer(struct, Columns((), (), tuple(struct.by_name)))
-    return [cells.changes(before, after)[0] for before, after in pairwise((struct.default(), *states))]
+    renderer = CellRenderer(struct, Columns((), (), tuple(struct.by_name)))
+    return [renderer.changes(before, after)[0] for before, after in pairwise((struct.default(), *states))]
 
 
 class CellRenderer:

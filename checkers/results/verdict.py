@@ -47,7 +47,7 @@ class Trace:
     fault: str | None = None
 
     def __post_init__(self) -> None:
-        """Let the steps show the elements that they take, whichever engine has found them."""
+        """Let a step that takes an element, such as a message, show its value in the state before the step."""
         if any(entry.step.elements for entry in self.steps):
             pairs = zip(self.steps, self.states, strict=False)
             shown = tuple(TraceStep(entry.step.taken_in(before), entry.state) for entry, before in pairs)
@@ -73,7 +73,9 @@ class Trace:
 
         actions = ["initially", *(str(entry.step) for entry in self.steps)]
         rows = zip(range(self.depth + 1), actions, describe_changes(self.states), strict=True)
-        ending = self.fault or ("" if self.loop is None else f"then back to step {self.loop}")
+        ending = self.fault
+        if not ending and self.loop is not None:
+            ending = f"then back to step {self.loop}"
         caption = "; ".join(filter(None, (quantity(self.depth, "step"), ending)))
         return html_table(caption, ("step", "action", "changes"), rows)
 
@@ -121,6 +123,6 @@ def worst(verdicts: Iterable[VerdictName]) -> VerdictName:
 
 
 def worst_verdict(verdicts: Sequence[Verdict]) -> Verdict:
-    """The first of the verdicts that are the worst ones, by the same rule; `verdicts` must not be empty."""
+    """The first verdict of the `worst` kind; `verdicts` must not be empty."""
     name = worst(verdict.verdict for verdict in verdicts)
     return next(verdict for verdict in verdicts if verdict.verdict == name)
