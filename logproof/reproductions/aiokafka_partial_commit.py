@@ -42,8 +42,9 @@ async def write_and_read(trial: Trial) -> None:
     pending = list(TRANSACTIONS)
     while pending:
         async with aiokafka.AIOKafkaProducer(bootstrap_servers=trial.servers, transactional_id=topic) as producer:
-            while pending and await transact(trial, producer, pending.pop(0)):
-                pass
+            is_committed = True
+            while pending and is_committed:
+                is_committed = await transact(trial, producer, pending.pop(0))
     settings = {"auto_offset_reset": "earliest", "isolation_level": "read_committed"}
     async with aiokafka.AIOKafkaConsumer(topic, bootstrap_servers=trial.servers, **settings) as consumer:
         with trial.history.call("drain", topic, client="consumer") as call:
@@ -78,7 +79,9 @@ async def transact(trial: Trial, producer: Any, values: Sequence[int]) -> bool:
 
 def payload(trial: Trial, value: int) -> bytes:
     """The digits of a value, padded if it is the large one."""
-    return str(value).ljust(2 * BYTES_MAX if value == LARGE and trial.case != "control" else 0).encode()
+    digits = str(value).encode()
+    is_too_large = value == LARGE and trial.case != "control"
+    return digits.ljust(2 * BYTES_MAX) if is_too_large else digits
 
 
 async def read_all(trial: Trial, consumer: Any) -> list[int]:

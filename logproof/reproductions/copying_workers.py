@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 
-def end_at(error: object, _message: object = None) -> None:
+def exit_on_error(error: object, _message: object = None) -> None:
     """End the process if there is an error, before anything can be committed."""
     if error:
         os._exit(1)
@@ -30,7 +30,9 @@ def copy_with_bytewax(case: str, directory: Path, servers: list[str]) -> None:
         recovery.init_db_dir(state, 1)
     flow = import_module("bytewax.dataflow").Dataflow("copy")
     read = operators.input("in", flow, kafka.KafkaSource(servers, [f"{directory.name}-in"]))
-    sink = kafka.KafkaSink(servers, f"{directory.name}-out", {"on_delivery": end_at} if case == "remedy" else None)
+    sink = kafka.KafkaSink(
+        servers, f"{directory.name}-out", {"on_delivery": exit_on_error} if case == "remedy" else None
+    )
     operators.output(
         "out", operators.map("copy", read, lambda message: kafka.KafkaSinkMessage(message.key, message.value)), sink
     )
@@ -54,7 +56,7 @@ def copy_with_faust(case: str, directory: Path, servers: list[str]) -> None:
                 if case == "remedy":
                     await delivery
             except import_module("aiokafka.errors").KafkaError as error:
-                end_at(error)
+                exit_on_error(error)
 
     app.agent(app.topic(f"{directory.name}-in"))(forward)
     faust.Worker(app, loglevel="warning").execute_from_commandline()

@@ -53,7 +53,7 @@ class Worker:
         self._producer.close()
         self._producer = self._new_producer()
 
-    def take(self, partition: int) -> Any:
+    def next_record(self, partition: int) -> Any:
         """The next record of a partition. Those of the other one are put back."""
         end = now() + READ_SECONDS
         while now() < end:
@@ -67,7 +67,7 @@ class Worker:
     def copy(self, record: Any, group_metadata: Any, *, abort: bool = False) -> None:
         """Write a record and its offset in a transaction. If that fails, abort it and go back to the record."""
         key = self._kafka.TopicPartition(record.topic, record.partition)
-        offsets = {key: self._kafka.OffsetAndMetadata(record.offset + 1, "", -1)}
+        offsets = {key: self._kafka.OffsetAndMetadata(record.offset + 1, "", -1)}  # no metadata, no leader epoch
         self._producer.begin_transaction()
         self._producer.send(topic(self._trial, "out"), record.value).get()
         try:
@@ -95,7 +95,7 @@ def play_aborted_offsets(trial: Trial) -> None:
     create_topics(trial)
     with closing(Worker(trial, "first")) as worker:
         send(trial, 0, partition=0)
-        record = worker.take(0)
+        record = worker.next_record(partition=0)
         membership = worker.consumer.group_metadata()
         if trial.case != "control":
             be_slow(trial)
@@ -103,11 +103,11 @@ def play_aborted_offsets(trial: Trial) -> None:
         if trial.case == "remedy":
             worker.replace_producer()
         send(trial, 1, partition=1)
-        worker.copy(worker.take(1), worker.consumer.group_metadata())
+        worker.copy(worker.next_record(partition=1), worker.consumer.group_metadata())
     send(trial, 2, partition=0)
     with closing(Worker(trial, "next")) as worker:
         while int(record.value) != 2:
-            record = worker.take(0)
+            record = worker.next_record(partition=0)
             worker.copy(record, worker.consumer.group_metadata())
     read_output(trial)
 
@@ -117,12 +117,12 @@ def play_unfenced_commit(trial: Trial) -> None:
     create_topics(trial)
     send(trial, 0, partition=0)
     with closing(Worker(trial, "first")) as first:
-        record = first.take(0)
+        record = first.next_record(partition=0)
         at_poll = first.consumer.group_metadata()
         if trial.case != "control":
             be_slow(trial)
             with closing(Worker(trial, "second")) as second:
-                second.copy(second.take(0), second.consumer.group_metadata())
+                second.copy(second.next_record(partition=0), second.consumer.group_metadata())
         membership = at_poll if trial.case == "remedy" else first.consumer.group_metadata()
         trial.report(f"the first worker goes on, with generation {membership.generation_id}")
         first.copy(record, membership)
@@ -142,8 +142,8 @@ def topic(trial: Trial, name: str) -> str:
 
 def create_topics(trial: Trial) -> None:
     """Create the input with two partitions, and the output with one."""
-    trial.create_topic(topic(trial, "in"), 2)
-    trial.create_topic(topic(trial, "out"), 1)
+    trial.create_topic(topic(trial, "in"), partitions=2)
+    trial.create_topic(topic(trial, "out"), partitions=1)
 
 
 def send(trial: Trial, value: int, partition: int) -> None:

@@ -20,7 +20,7 @@ from logproof.systems.kafka_client import requests
 
 WATCH_SECONDS = 55.0
 """Longer than the consumer's session, which lasts 45 s."""
-LONG_MILLISECONDS = 20_000
+LONG_POLL_MS = 20_000
 WORK_SECONDS = 0.02
 """The time between two polls."""
 
@@ -43,14 +43,14 @@ def play(trial: Trial) -> None:
     )
     with closing(consumer), closing(kafka.KafkaAdminClient(**servers)) as admin:
         send(trial, partition=0, value=0)
-        if not read(trial, consumer, {0}, LONG_MILLISECONDS):
+        if not read(trial, consumer, {0}, LONG_POLL_MS):
             raise NoVerdict("the consumer has not joined its group")
         admin.create_partitions({topic: 2})
-        for each in trial.cluster.brokers:
-            trial.cluster.wait_for_isr((topic, 1), 3, each)
+        for through in trial.cluster.brokers:
+            trial.cluster.wait_for_isr((topic, 1), size=3, through=through)
         send(trial, partition=1, value=1)
         trial.report("a consumer reads the topic; a partition is added, and gets a record")
-        timeout_ms = {"bug": 0, "control": LONG_MILLISECONDS, "remedy": None}[trial.case]
+        timeout_ms = {"bug": 0, "control": LONG_POLL_MS, "remedy": None}[trial.case]
         is_read = read(trial, consumer, {1}, timeout_ms)
         with trial.history.call("drain", topic, client="consumer") as call:
             call.ok([])

@@ -26,7 +26,7 @@ def play(trial: Trial) -> None:
     """Play one round. In the control, no batch is refused. The remedy lets the partition get to know the producer."""
     kafka = import_module("confluent_kafka")
     topic = trial.directory.name
-    trial.create_topic(topic, 2)
+    trial.create_topic(topic, partitions=2)
     settings = {"bootstrap.servers": ",".join(trial.servers), "log_level": 0}
     producer = kafka.Producer(settings | {"enable.idempotence": True})
     try:

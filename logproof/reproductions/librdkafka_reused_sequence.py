@@ -27,7 +27,7 @@ def play(trial: Trial) -> None:
     """Play one round. In the control, no response is lost. The remedy starts a new producer after the abort."""
     kafka = import_module("confluent_kafka")
     topic = trial.directory.name
-    trial.create_topic(topic, 1)
+    trial.create_topic(topic, partitions=1)
     settings = {"bootstrap.servers": ",".join(trial.servers), "log_level": 0}
 
     def new_producer() -> Any:
@@ -39,12 +39,13 @@ def play(trial: Trial) -> None:
         producer = new_producer()
         commit(trial, producer, 1)
         abort_while_cut_off(trial, producer, 2)
-        producer = new_producer() if trial.case == "remedy" else producer
+        if trial.case == "remedy":
+            producer = new_producer()
         for value in (3, 4):
             commit(trial, producer, value)
         with closing(kafka.Consumer(settings | {"group.id": topic})) as consumer:
             consumer.assign([kafka.TopicPartition(topic, 0, 0)])
-            drain(trial, consumer, 4)
+            drain(trial, consumer, last=4)
     except kafka.KafkaException as error:
         raise NoVerdict(repr(error)) from error
 

@@ -21,6 +21,7 @@ from logproof.systems.faults.process import LOOPBACK, Service, free_ports
 PROGRAM = "nats-server"
 STREAM = "states"
 MESSAGES = (("quiet", 1), *(("busy", value) for value in range(1, 6)))
+SUBJECTS = ("quiet", "busy")
 LIMITS = {"max_msgs_per_subject": 1, "max_msgs": 3}
 """The stream never has more than two messages, so it never reaches `max_msgs`."""
 
@@ -69,7 +70,7 @@ def play(trial: Trial) -> None:
 async def publish(trial: Trial, jetstream: Any) -> None:
     """Create the stream, and publish the messages. Each is acknowledged."""
     discard = "new" if trial.case == "remedy" else "old"
-    await jetstream.add_stream(name=STREAM, subjects=list(dict(MESSAGES)), discard=discard, **LIMITS)
+    await jetstream.add_stream(name=STREAM, subjects=list(SUBJECTS), discard=discard, **LIMITS)
     for subject, value in MESSAGES:
         with trial.history.call("write", subject, value, client="publisher"):
             await jetstream.publish(subject, str(value).encode())
@@ -79,7 +80,7 @@ async def publish(trial: Trial, jetstream: Any) -> None:
 async def read(trial: Trial, jetstream: Any) -> None:
     """Read the last message of each subject."""
     messages: dict[str, int | None] = {}
-    for subject in dict(MESSAGES):
+    for subject in SUBJECTS:
         with trial.history.call("read", subject, client="reader") as call:
             try:
                 messages[subject] = int((await jetstream.get_last_msg(STREAM, subject)).data)

@@ -56,7 +56,8 @@ def play(trial: Trial) -> None:
         worker.kill()
         worker.start()
         with trial.history.call("drain", "queue") as call:
-            items = list(iter(partial(send_request, "get", False), None))  # noqa: FBT003 - block
+            get_without_waiting = partial(send_request, "get", False)  # noqa: FBT003 - the worker takes no keywords
+            items = list(iter(get_without_waiting, None))
             call.ok(items)
         trial.report(f"the process is killed before the item is done; then the queue has {items}")
 

@@ -19,7 +19,7 @@ from logproof.systems.system import OutcomeUnknown, Refused
 
 Case = Literal["bug", "control", "remedy"]
 """How a round is played: as it is, without the step that triggers the bug, or with the remedy of the finding's page."""
-LOOK_SECONDS = 0.02
+POLL_SECONDS = 0.02
 
 
 class NoVerdict(Exception):
@@ -118,5 +118,5 @@ def wait_until(is_reached: Callable[[], object], seconds: float) -> bool:
     """Wait until a condition holds. Returns whether it did within `seconds`."""
     end = now() + seconds
     while not (reached := is_reached()) and now() < end:
-        sleep(LOOK_SECONDS)
+        sleep(POLL_SECONDS)
     return bool(reached)

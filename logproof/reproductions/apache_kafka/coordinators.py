@@ -25,6 +25,7 @@ SLOW, FAST = 0, 1
 """The partition that is loaded first, and the one whose coordinator forgets its state."""
 HOME, AWAY = 1, 0
 """The broker that is the coordinator between the rounds, and the one to which the partitions move."""
+THIRD_BROKER = 2
 RETRY_SECONDS = 0.2
 TRIES = 300
 
@@ -57,9 +58,9 @@ def move(cluster: KafkaCluster, topic: str, partition: int, to: int) -> None:
     Returns when the broker is about to load the partition.
     """
     broker = cluster.brokers[to]
-    others = [broker.number for broker in cluster.brokers if broker.number != to]
+    followers = [other.number for other in cluster.brokers if other.number != to]
     begin = broker.log.end()
-    cluster.move_leadership((topic, partition), (to, *others), cluster.brokers[HOME])
+    cluster.move_leadership((topic, partition), (to, *followers), cluster.brokers[HOME])
     broker.log.wait_for(rf"Scheduling loading of metadata from {topic}-{partition} ", begin)
 
 
@@ -75,7 +76,7 @@ def bring_home(cluster: KafkaCluster, topic: str) -> None:
 
 
 def wait_until_loaded(broker: Broker, topic: str, partition: int, since: int) -> None:
-    broker.log.wait_for(rf"Finished loading of metadata from {topic}-{partition} ", since, 120.0)
+    broker.log.wait_for(rf"Finished loading of metadata from {topic}-{partition} ", since, seconds=120.0)
 
 
 def move_away(cluster: KafkaCluster, topic: str, *, twice: bool) -> None:
@@ -87,6 +88,6 @@ def move_away(cluster: KafkaCluster, topic: str, *, twice: bool) -> None:
     move(cluster, topic, FAST, AWAY)
     if twice:
         begin = cluster.brokers[AWAY].log.end()
-        move(cluster, topic, FAST, 2)
+        move(cluster, topic, FAST, THIRD_BROKER)
         cluster.brokers[AWAY].log.wait_for(rf"Scheduling unloading of metadata for {topic}-{FAST} ", begin)
         move(cluster, topic, FAST, AWAY)

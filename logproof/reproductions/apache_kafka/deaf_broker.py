@@ -18,9 +18,9 @@ from logproof.systems.brokers.kafka_cluster import Broker
 from logproof.systems.kafka_client import requests
 
 OFFSETS = "__consumer_offsets"
-ORDINARY = 3
+ORDINARY_DELETIONS = 3
 """How many deletions show what is ordinary."""
-PATIENCE = 3
+PATIENCE_FACTOR = 3
 ORDINARY_SECONDS_MIN = 0.2
 """Shorter delays are regarded as this long, so that no short interruption of a process looks like a fault."""
 
@@ -38,14 +38,14 @@ def play(stage: Stage) -> None:
 
     broker_1.kill()
     stage.cluster.delete_topic(last, broker_0)
-    has = "no" if stage.is_control else "a"
-    stage.report(f"broker 1 crashes, and a topic is deleted for which a group has {has} committed offset")
+    article = "no" if stage.is_control else "a"
+    stage.report(f"broker 1 crashes, and a topic is deleted for which a group has {article} committed offset")
     begin = now()
 
     def elect_and_wait() -> None:
         elect(stage, 2)
         wait_for_leader(stage, 2, broker_2)
-        wait_until(lambda: find_leader(stage, broker_0) == 2, PATIENCE * ordinary - (now() - begin))
+        wait_until(lambda: find_leader(stage, broker_0) == 2, PATIENCE_FACTOR * ordinary - (now() - begin))
 
     stage.write("controller", register, 2, elect_and_wait)
     for broker in (broker_2, broker_0):
@@ -65,11 +65,11 @@ def prepare(stage: Stage) -> list[str]:
     """
     broker_0, _, broker_2 = stage.brokers
     group = f"group-of-{stage.topic}"
-    names = [f"{stage.topic}-old-{number}" for number in range(ORDINARY + 1)]
+    names = [f"{stage.topic}-old-{number}" for number in range(ORDINARY_DELETIONS + 1)]
     for name in (stage.topic, *names):
         stage.create_topic((0, 2), name=name)
     coordinators.retry(lambda: requests.find_coordinator(broker_2.port, group))
-    stage.cluster.wait_for_isr((OFFSETS, 0), 3, broker_2)
+    stage.cluster.wait_for_isr((OFFSETS, 0), size=3, through=broker_2)
     stage.cluster.move_leadership((OFFSETS, 0), (0, 1, 2), broker_2)
     coordinators.retry(lambda: requests.commit_offsets(broker_0.port, group, stage.topic, [1]))
     if not stage.is_control:
@@ -82,15 +82,20 @@ def measure_delay(stage: Stage, topic: str) -> float:
     broker_0 = stage.brokers[0]
     stage.cluster.delete_topic(topic, broker_0)
     begin = now()
-    leader = 2 - find_leader(stage, broker_0)  # the other one of the brokers 0 and 2
+    leader = other_replica(find_leader(stage, broker_0))
     elect(stage, leader)
     wait_for_leader(stage, leader, broker_0)
     return now() - begin
 
 
+def other_replica(broker: int) -> int:
+    """The other one of the brokers 0 and 2."""
+    return 2 - broker
+
+
 def elect(stage: Stage, leader: int) -> None:
     """Make broker 0 or 2 the leader."""
-    stage.cluster.move_leadership((stage.topic, 0), (leader, 2 - leader), stage.brokers[2])
+    stage.cluster.move_leadership((stage.topic, 0), (leader, other_replica(leader)), stage.brokers[2])
 
 
 def find_leader(stage: Stage, broker: Broker) -> int:

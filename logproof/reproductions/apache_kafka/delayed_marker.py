@@ -9,9 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import replace
-from threading import Event as Flag
 
 from logproof.checkers.history.formats.json_lines_writer import Event
+from logproof.checkers.host.clock import sleep
 from logproof.reproductions.apache_kafka.reproduction import KafkaReproduction
 from logproof.reproductions.apache_kafka.stage import CLIENT, Stage
 from logproof.reproductions.rounds import NoVerdict
@@ -19,7 +19,8 @@ from logproof.systems.workload.operations import Outcome, invoke_value, run_send
 from logproof.systems.workload.schedule import Operation
 
 TRANSACTIONS = "__transaction_state"
-WRITE_TXN_MARKERS = 27
+WRITE_TXN_MARKERS_API_KEY = 27
+# The values that the three transactions write.
 ABORTED = 0
 COMMITTED = 1
 LATER = 2
@@ -63,7 +64,7 @@ def play(stage: Stage) -> None:
     begin = broker_0.log.end()
 
     proxy = stage.cluster.proxies[0]
-    proxy.hold_next(WRITE_TXN_MARKERS)
+    proxy.hold_next(WRITE_TXN_MARKERS_API_KEY)
     producer.transact(stage.key, [ABORTED], abort=True)
     proxy.wait_until_held(HOLD_SECONDS)
     stage.report("a transaction is aborted; the network delays the marker on its way to broker 0")
@@ -74,8 +75,9 @@ def play(stage: Stage) -> None:
             return
         proxy.deliver()
         if stage.has_remedy:
-            Flag().wait(MARKER_SECONDS)
+            sleep(MARKER_SECONDS)
         else:
+            # The log then has four entries: the aborted record, its marker, the next record and the delayed marker.
             broker_0.log.wait_for(rf"{stage.topic}-0 .*Recorded replica 1 log end offset \(LEO\) position 4\D", begin)
         stage.report("the delayed marker arrives, too")
 

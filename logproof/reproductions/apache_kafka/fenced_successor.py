@@ -20,8 +20,8 @@ from logproof.systems.workload.operations import Outcome
 
 TRANSACTIONS = "__transaction_state"
 OWNER = "owner"
-PRODUCE = 0
-INIT_PRODUCER_ID = 22
+PRODUCE_API_KEY = 0
+INIT_PRODUCER_ID_API_KEY = 22
 PRODUCER = replace(CLIENT, transactional=True, timeout_seconds=15.0, transaction_timeout_seconds=120.0)
 """A client that gives up a record long before the coordinator would abort its transaction."""
 HOLD_SECONDS = 60.0
@@ -35,8 +35,8 @@ def play(stage: Stage) -> None:
     settings = replace(PRODUCER, name=stage.topic)
     with closing(connect(stage.cluster.endpoint, settings)) as old:
         stage.cluster.move_leadership((TRANSACTIONS, 0), (1, 0, 2), stage.brokers[2])
-        stage.cluster.proxies[0].hold_next(PRODUCE)
-        stage.cluster.proxies[1].hold_next(INIT_PRODUCER_ID)
+        stage.cluster.proxies[0].hold_next(PRODUCE_API_KEY)
+        stage.cluster.proxies[1].hold_next(INIT_PRODUCER_ID_API_KEY)
         aborting = stage.in_background(lambda: give_up_record(stage, old))
         stage.cluster.proxies[1].wait_until_held(HOLD_SECONDS)
         stage.report(

@@ -46,7 +46,7 @@ def play(stage: Stage) -> None:
     consumer = stage.client(replace(CLIENT, group=group, offset_reset="earliest" if stage.has_remedy else "latest"))
     producer.send(stage.key, range(50))
     consumer.assign(stage.key, 0)
-    if not consumer.poll_until(stage.key, 50, 30) or consumer.commit().type != "ok":
+    if not consumer.poll_until(stage.key, end=50, seconds=30) or consumer.commit().type != "ok":
         raise NoVerdict("offset 50 could not be committed")
     producer.send(stage.key, range(50, 100))
     stage.report("the group has committed offset 50; records 50 to 99 wait for it")
@@ -57,10 +57,10 @@ def play(stage: Stage) -> None:
     offset = consumer.fetch(stage.key)
     consumer.assign(stage.key)
     stage.report(f"the consumer starts again; the coordinator says that the group has committed {offset}")
-    if not consumer.poll_until(stage.key, 100, 60):
+    if not consumer.poll_until(stage.key, end=100, seconds=60):
         raise NoVerdict("the consumer has not come to the end of the log")
     producer.send(stage.key, range(100, 110))
-    consumer.poll_until(stage.key, 110, 30)
+    consumer.poll_until(stage.key, end=110, seconds=30)
     stage.read_everything()
     coordinators.bring_home(stage.cluster, OFFSETS)
 

@@ -39,6 +39,7 @@ def prepare(cluster: KafkaCluster) -> None:
     coordinators.bring_home(cluster, STATE)
     coordinators.retry(lambda: share_state.initialize(port, FILLER, topic, FILLER_PARTITIONS))
     for partition in FILLER_PARTITIONS:
+        # The delivery counts alternate, so that no two neighbours can be merged into one batch of the state.
         records = [(offset, 1 + offset % 2) for offset in range(RECORDS)]
         share_state.write(port, FILLER, topic, {partition: records})
 
@@ -47,7 +48,7 @@ def change_large_state(cluster: KafkaCluster) -> None:
     """Change the state of the other group so often that it takes seconds to load."""
     topic = share_state.topic_id(cluster.endpoint, FILLER)
     for number in range(CHANGES):
-        change = [(number % RECORDS, 3 + number % 5)]
+        change = [(number % RECORDS, 3 + number % 5)]  # an offset, and a delivery count above those of `prepare`
         share_state.write(cluster.brokers[HOME].port, FILLER, topic, dict.fromkeys(FILLER_PARTITIONS, change))
 
 
@@ -64,7 +65,7 @@ def play(stage: Stage) -> None:
     first = stage.begin_share_group(group, home)
     change_large_state(stage.cluster)
     stage.enqueue((*ACCEPTED, *LEFT))
-    if not first.accept(ACCEPTED, 60):
+    if not first.accept(ACCEPTED, seconds=60):
         raise NoVerdict("records were not accepted")
     first.close()
     stage.report("the share group has accepted records 0 to 9; 10 to 29 wait for it")

@@ -14,6 +14,7 @@ from logproof.reproductions.apache_kafka.stage import CLIENT, READ_SECONDS, Stag
 from logproof.reproductions.rounds import NoVerdict, wait_until
 from logproof.systems.brokers.kafka_cluster import STOP_SECONDS
 
+# The values that the three transactions write.
 FIRST_ABORTED = 0
 HIDDEN = 1
 COMMITTED = 2
@@ -27,11 +28,11 @@ def play(stage: Stage) -> None:
 
     def bring_back() -> None:
         stage.cluster.wait_until_up()
-        stage.cluster.wait_for_isr((stage.topic, 0), 3, broker_0)
+        stage.cluster.wait_for_isr((stage.topic, 0), size=3, through=broker_0)
 
     if not stage.is_control:
         broker_1.stop(STOP_SECONDS)
-        stage.cluster.wait_for_isr((stage.topic, 0), 2, broker_0)
+        stage.cluster.wait_for_isr((stage.topic, 0), size=2, through=broker_0)
         stage.report("the follower on broker 1 shuts down")
     outcomes = [first.transact(stage.key, [value], abort=True) for value in (FIRST_ABORTED, HIDDEN)]
     outcomes.append(second.transact(stage.key, [COMMITTED]))

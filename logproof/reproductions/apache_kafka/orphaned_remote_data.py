@@ -19,7 +19,7 @@ SEGMENTS = 5
 TIERED = {"remote.storage.enable": "true", "segment.ms": "1"}
 """Each record gets a segment of its own, and all but the last segment are copied."""
 COPY_SECONDS = 120.0
-PATIENCE = 3
+PATIENCE_FACTOR = 3
 PATIENCE_SECONDS_MIN = 10.0
 
 
@@ -54,7 +54,7 @@ def play(stage: Stage) -> None:
             raise NoVerdict("the segments of another topic, whose leader was up, were not deleted either")
         delay = now() - start
         stage.report(f"all brokers are up; another topic is deleted, and loses its remote segments after {delay:.1f} s")
-        wait_until(lambda: not segments(stage.topic), max(PATIENCE * delay, PATIENCE_SECONDS_MIN))
+        wait_until(lambda: not segments(stage.topic), max(PATIENCE_FACTOR * delay, PATIENCE_SECONDS_MIN))
 
     stage.write("operator", register, 0, delete)
     left = stage.read("operator", register, lambda: segments(stage.topic))

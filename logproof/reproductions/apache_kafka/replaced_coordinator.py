@@ -17,11 +17,14 @@ from logproof.reproductions.rounds import NoVerdict
 from logproof.systems.kafka_client import requests
 
 TRANSACTIONS = "__transaction_state"
-PRODUCE = 0
-END_TXN = 26
+PRODUCE_API_KEY = 0
+END_TXN_API_KEY = 26
+# The values that the three transactions write.
 BEFORE = 0
 LATE = 1
 NEXT = 2
+END_AFTER_ABORT = 3
+"""The log end offset after the first record, its commit marker, and the abort marker."""
 HOLD_SECONDS = 60.0
 PRODUCER = replace(CLIENT, transactional=True, timeout_seconds=15.0, transaction_timeout_seconds=120.0)
 """A client that gives up a record long before the coordinator would abort its transaction."""
@@ -35,12 +38,12 @@ def play(stage: Stage) -> None:
     stage.create_topic((0, 1, 2))
     producer = stage.client(PRODUCER)
     requests.reassign(broker_2.port, TRANSACTIONS, 0, (0, 1, 2))
-    stage.cluster.wait_for_isr((TRANSACTIONS, 0), 3, broker_2)
+    stage.cluster.wait_for_isr((TRANSACTIONS, 0), size=3, through=broker_2)
     requests.elect_preferred_leader(broker_2.port, TRANSACTIONS, 0)
     if producer.transact(stage.key, [BEFORE]).type != "ok":
         raise NoVerdict("the first transaction was not committed")
 
-    stage.cluster.proxies[0].hold_next(PRODUCE)
+    stage.cluster.proxies[0].hold_next(PRODUCE_API_KEY)
     aborting = stage.in_background(lambda: producer.transact(stage.key, [LATE], abort=True))
     stage.cluster.proxies[0].wait_until_held(HOLD_SECONDS)
     stage.report("the next transaction writes a record, which the network delays on its way to broker 0")
@@ -51,7 +54,7 @@ def play(stage: Stage) -> None:
         stage.report("the controller pauses")
     broker_0.resume()
     stage.cluster.proxies[0].accept()
-    wait_for_end(stage, 3, begin)
+    wait_for_end(stage, END_AFTER_ABORT, begin)
     stage.report("broker 0 goes on, and writes the abort marker")
     deliver_late_record(stage, begin)
     aborting.result()
@@ -65,7 +68,7 @@ def replace_coordinator(stage: Stage) -> None:
     broker_0, broker_1, broker_2 = stage.brokers
     begin = broker_1.log.end()
     # The client gives up the record, and only then aborts the transaction.
-    stage.cluster.proxies[1].hold_next(END_TXN)
+    stage.cluster.proxies[1].hold_next(END_TXN_API_KEY)
     broker_0.pause()
     stage.cluster.proxies[0].refuse()
     sleep(PARKED_SECONDS)
@@ -85,7 +88,7 @@ def deliver_late_record(stage: Stage, since: int) -> None:
         sleep(PARKED_SECONDS)
     else:
         stage.cluster.proxies[0].deliver()
-        wait_for_end(stage, 4, since)
+        wait_for_end(stage, END_AFTER_ABORT + 1, since)
         stage.cluster.controller.resume()
         wait_for_successor(stage)
     stage.report("the delayed record arrives")

@@ -62,7 +62,7 @@ def play(stage: Stage) -> None:
     stage.report("broker 0 crashes")
     broker_2.log.wait_for(rf"Leader {partition} .*starts at leader epoch 3", begin[2])
     stage.cluster.wait_until_up()
-    stage.cluster.wait_for_isr((stage.topic, 0), 2, broker_2)
+    stage.cluster.wait_for_isr((stage.topic, 0), size=2, through=broker_2)
     if stage.client().send(stage.key, [2]).type != "ok":
         raise NoVerdict("the last record was not acknowledged")
     stage.read_everything()

@@ -18,8 +18,8 @@ from logproof.systems.kafka_client import requests
 from logproof.systems.kafka_client.client import connect
 from logproof.systems.system import ClientSettings, Refused
 
-OLD = 50
-NEW = range(100)
+OLD_OFFSET = 50
+NEW_RECORDS = range(100)
 
 
 def play(stage: Stage) -> None:
@@ -31,8 +31,8 @@ def play(stage: Stage) -> None:
     stage.create_topic((0, 1, 2))
     port = stage.brokers[0].port
     coordinator = stage.brokers[coordinators.retry(lambda: requests.find_coordinator(port, settings.group))]
-    coordinators.retry(lambda: requests.commit_offsets(coordinator.port, settings.group, stage.topic, [OLD]))
-    stage.report(f"the group has committed offset {OLD}; broker {coordinator.number} coordinates it")
+    coordinators.retry(lambda: requests.commit_offsets(coordinator.port, settings.group, stage.topic, [OLD_OFFSET]))
+    stage.report(f"the group has committed offset {OLD_OFFSET}; broker {coordinator.number} coordinates it")
 
     if stage.is_control:
         stage.cluster.delete_topic(stage.topic, *stage.brokers)
@@ -49,18 +49,18 @@ def play(stage: Stage) -> None:
     coordinators.retry(lambda: requests.find_coordinator(port, settings.group))
     stage.report("all brokers are up, and the topic is made again under the same name")
     if stage.has_remedy:
-        if peek_at_offset(stage, settings) != OLD:
+        if peek_at_offset(stage, settings) != OLD_OFFSET:
             raise NoVerdict("the offset has not survived, so the remedy had nothing to avert")
         coordinators.retry(lambda: delete_offset(stage, settings.group))
-        stage.report(f"remedy: offset {OLD} has survived, and is deleted before a consumer starts")
+        stage.report(f"remedy: offset {OLD_OFFSET} has survived, and is deleted before a consumer starts")
 
     producer = stage.client()
     consumer = stage.client(settings)
-    if producer.send(stage.key, NEW).type != "ok":
+    if producer.send(stage.key, NEW_RECORDS).type != "ok":
         raise NoVerdict("the records of the new topic were not acknowledged")
     offset = consumer.fetch(stage.key)
     consumer.assign(stage.key)
-    if not consumer.poll_until(stage.key, NEW.stop, READ_SECONDS):
+    if not consumer.poll_until(stage.key, NEW_RECORDS.stop, READ_SECONDS):
         raise NoVerdict("the consumer has not come to the end of the log")
     stage.report(f"of the new topic the group is told the committed offset {offset}, and begins there")
     stage.read_everything()

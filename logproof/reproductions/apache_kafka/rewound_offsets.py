@@ -39,7 +39,7 @@ class Member:
         self._name = name
         self._group = group
         self._stage = stage
-        self._next: dict[int, int] = {}
+        self._positions: dict[int, int] = {}
         settings = {"group.id": group, "group.protocol": "consumer", "enable.auto.commit": False}
         self._consumer = library().Consumer(stage.cluster.endpoint.config() | settings)
         if not is_slow:
@@ -54,27 +54,27 @@ class Member:
         self._thread.join()
 
     def _run(self) -> None:
-        self._consumer.subscribe([self._stage.topic], on_assign=self._take, on_revoke=self._give_up)
+        self._consumer.subscribe([self._stage.topic], on_assign=self._on_assign, on_revoke=self._on_revoke)
         while not self.stop.is_set():
             message = self._consumer.poll(0.1)
             if message is not None and message.error() is None:
-                self._next[message.partition()] = message.offset() + 1
+                self._positions[message.partition()] = message.offset() + 1
                 if message.offset() + 1 == RECORDS:
                     self._commit(message.partition())
                     self.is_done.set()
         self._consumer.close()
 
-    def _take(self, consumer: Foreign, partitions: Foreign) -> None:
+    def _on_assign(self, consumer: Foreign, partitions: Foreign) -> None:
         """Prepare for new partitions, which may take long, and go on where the group has committed."""
         if not partitions:
             return
         for partition in consumer.committed(partitions, timeout=WAIT_SECONDS):
-            self._next[partition.partition] = partition.offset
+            self._positions[partition.partition] = partition.offset
         self.has_begun.set()
         self.may_go_on.wait()
         consumer.incremental_assign(partitions)
 
-    def _give_up(self, consumer: Foreign, partitions: Foreign) -> None:
+    def _on_revoke(self, consumer: Foreign, partitions: Foreign) -> None:
         """Commit before partitions are given up."""
         for partition in partitions:
             self._commit(partition.partition)
@@ -83,7 +83,7 @@ class Member:
 
     def _commit(self, partition: int) -> None:
         kafka = library()
-        offset = self._next[partition]
+        offset = self._positions[partition]
         value = {format_key(self._stage.topic, partition): offset}
         fields = {"group": self._group}
         self._stage.recorder.record(Event("invoke", self._name, "commit", dict(value), fields=dict(fields)))
@@ -102,7 +102,7 @@ def play(stage: Stage) -> None:
     _, broker_1, broker_2 = stage.brokers
     group = f"group-of-{stage.topic}"
     requests.create_topic(broker_2.port, stage.topic, [(0, 1, 2), (0, 1, 2)])
-    stage.cluster.wait_for_isr((stage.topic, 1), 3, broker_2)
+    stage.cluster.wait_for_isr((stage.topic, 1), size=3, through=broker_2)
     coordinators.retry(lambda: requests.find_coordinator(broker_1.port, group))
     stage.cluster.move_leadership((OFFSETS, 0), (1, 0, 2), broker_2)
     for partition in (0, 1):

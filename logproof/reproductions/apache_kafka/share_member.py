@@ -28,10 +28,10 @@ IDLE_SECONDS = 40.0
 class ShareMember:
     """A member that reads a topic with a single partition, which is the queue. Used by one thread."""
 
-    def __init__(self, at: Endpoint, group: str, topic: str, recorder: Recorder) -> None:
+    def __init__(self, endpoint: Endpoint, group: str, topic: str, recorder: Recorder) -> None:
         self._library = library()
         settings = {"group.id": group, "share.acknowledgement.mode": "explicit"}
-        self._consumer = self._library.ShareConsumer(at.config() | settings)
+        self._consumer = self._library.ShareConsumer(endpoint.config() | settings)
         self._consumer.subscribe([topic])
         self._key = format_key(topic, 0)
         self._recorder = recorder

@@ -12,6 +12,7 @@ from logproof.reproductions.apache_kafka.stage import CLIENT, Stage
 from logproof.reproductions.rounds import NoVerdict
 from logproof.systems.brokers.kafka_cluster import STOP_SECONDS
 
+# The values that the three transactions write.
 COMMITTED = 0
 ABORTED = 1
 LATER = 2
@@ -23,11 +24,11 @@ def play(stage: Stage) -> None:
     stage.create_topic((0, 1, 2) if stage.has_remedy else (0,), {"min.insync.replicas": "1"})
     producer = stage.client(replace(CLIENT, transactional=True), broker_0)
 
-    def wait_for_leader(*, is_zero: bool) -> None:
+    def wait_for_leader(*, is_broker_0: bool) -> None:
         for through in others:
             stage.cluster.wait_for_metadata(
                 stage.topic,
-                lambda partitions: (partitions[0].leader == 0) == is_zero,
+                lambda partitions: (partitions[0].leader == 0) == is_broker_0,
                 through,
                 "another leader, or none",
             )
@@ -35,12 +36,12 @@ def play(stage: Stage) -> None:
     def bring_back() -> None:
         stage.cluster.wait_until_up()
         if not stage.has_remedy:
-            wait_for_leader(is_zero=True)
+            wait_for_leader(is_broker_0=True)
         stage.report("broker 0 is back")
 
     def shut_down() -> None:
         broker_0.stop(STOP_SECONDS)
-        wait_for_leader(is_zero=False)
+        wait_for_leader(is_broker_0=False)
         stage.report("a transaction has written a record to broker 0, which then shuts down")
         if stage.is_control:
             bring_back()

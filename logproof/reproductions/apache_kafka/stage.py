@@ -177,11 +177,11 @@ class Stage:
         change()
         self.recorder.record(Event("ok", process, "write", value, fields=fields))
 
-    def read(self, process: str, register: str, look: Callable[[], Json]) -> Json:
+    def read(self, process: str, register: str, get_value: Callable[[], Json]) -> Json:
         """Look at a part of the cluster that the history describes as a register."""
         fields: dict[str, Json] = {"key": register}
         self.recorder.record(Event("invoke", process, "read", fields=fields))
-        value = look()
+        value = get_value()
         self.recorder.record(Event("ok", process, "read", value, fields=fields))
         return value
 

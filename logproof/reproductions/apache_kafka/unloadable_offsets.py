@@ -42,15 +42,15 @@ class Member:
         settings = {"group.id": group, "group.protocol": protocol, "enable.auto.commit": False}
         self._consumer = library().Consumer(stage.cluster.endpoint.config() | settings | static)
         self._consumer.subscribe([topic])
-        self._count = 0
+        self._partition_count = 0
         self._is_stopped = Event()
         self._thread = Thread(target=self._run, daemon=True)
         self._thread.start()
 
     def wait_for_partitions(self, count: int) -> None:
         """Wait until the member has this many partitions. Raises NoVerdict if it never does."""
-        if not wait_until(lambda: self._count == count, WAIT_SECONDS):
-            raise NoVerdict(f"a member has {self._count} partitions, and not {count}")
+        if not wait_until(lambda: self._partition_count == count, WAIT_SECONDS):
+            raise NoVerdict(f"a member has {self._partition_count} partitions, and not {count}")
 
     def close(self) -> None:
         """Leave the group. A static member only says that it is away for a while."""
@@ -60,7 +60,7 @@ class Member:
     def _run(self) -> None:
         while not self._is_stopped.is_set():
             self._consumer.poll(0.1)
-            self._count = len(self._consumer.assignment())
+            self._partition_count = len(self._consumer.assignment())
         self._consumer.close()
 
 
@@ -98,7 +98,7 @@ def play_absence(stage: Stage, protocol: GroupProtocol, meanwhile: Change) -> No
         first.wait_for_partitions(2)
         stage.report("a member has both partitions of a topic; broker 1 is the coordinator, and broker 0 follows it")
         broker_0.kill()
-        stage.cluster.wait_for_isr((OFFSETS, 0), 2, broker_2)
+        stage.cluster.wait_for_isr((OFFSETS, 0), size=2, through=broker_2)
         stage.report("broker 0 crashes")
         meanwhile(stage, members, group, work)
         compact(stage)
@@ -106,7 +106,7 @@ def play_absence(stage: Stage, protocol: GroupProtocol, meanwhile: Change) -> No
         for member in members:
             member.close()
     stage.cluster.wait_until_up()
-    stage.cluster.wait_for_isr((OFFSETS, 0), 3, broker_2)
+    stage.cluster.wait_for_isr((OFFSETS, 0), size=3, through=broker_2)
     begin = broker_0.log.end()
     stage.cluster.move_leadership((OFFSETS, 0), (0, 1, 2), broker_2)
     line = broker_0.log.wait_for(
@@ -128,9 +128,9 @@ def copy_anew(stage: Stage) -> None:
     """Give broker 0 a new copy of the offsets, since it may still have the log of the last round. Broker 1 leads."""
     broker_2 = stage.brokers[2]
     requests.reassign(broker_2.port, OFFSETS, 0, (1, 2))
-    stage.cluster.wait_for_isr((OFFSETS, 0), 2, broker_2)
+    stage.cluster.wait_for_isr((OFFSETS, 0), size=2, through=broker_2)
     stage.cluster.move_leadership((OFFSETS, 0), (1, 2, 0), broker_2)
-    stage.cluster.wait_for_isr((OFFSETS, 0), 3, broker_2)
+    stage.cluster.wait_for_isr((OFFSETS, 0), size=3, through=broker_2)
 
 
 def change_members(stage: Stage, members: list[Member], group: str, topic: str) -> None:

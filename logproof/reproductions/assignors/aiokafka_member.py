@@ -35,4 +35,5 @@ async def consume(servers: str, group: str, topics: list[str]) -> None:
 
 if __name__ == "__main__":
     print("ready")
-    asyncio.run(consume(sys.argv[1], sys.argv[2], input().split()[1:]))
+    _subscribe, *subscribed = input().split()
+    asyncio.run(consume(servers=sys.argv[1], group=sys.argv[2], topics=subscribed))

@@ -18,6 +18,12 @@ REVOCATION_SECONDS = 3.0
 """The time that it takes to finish the work on a partition."""
 
 
+def has_input() -> bool:
+    """Whether the next command is waiting."""
+    readable, _, _ = select.select([sys.stdin], [], [], 0)
+    return bool(readable)
+
+
 def main(servers: str, group: str, assignor: str, instance: str) -> None:
     """Consume until the process is killed."""
     import kafka  # noqa: PLC0415 - logproof does not depend on it
@@ -51,7 +57,7 @@ def main(servers: str, group: str, assignor: str, instance: str) -> None:
             Listener().on_partitions_lost(consumer.assignment())  # the client does not report this
             consumer.unsubscribe()
         print("done")
-        while command in ("subscribe", "resume") and not select.select([sys.stdin], [], [], 0)[0]:
+        while command in ("subscribe", "resume") and not has_input():
             try:
                 consumer.poll(10_000)
             except Exception as error:  # noqa: BLE001 - the story reports it

@@ -20,7 +20,8 @@ def main(rack: str, servers: str, group: str, assignor: str, _instance: str) -> 
     settings["client.id"] = os.environ["MEMBER"]  # member ids begin with it, and their order matters
     consumer = import_module("confluent_kafka").Consumer({"bootstrap.servers": servers, "group.id": group, **settings})
     print("ready")
-    consumer.subscribe(input().split()[1:], on_assign=partial(report, "takes"), on_revoke=partial(report, "releases"))
+    _subscribe, *topics = input().split()
+    consumer.subscribe(topics, on_assign=partial(report, "takes"), on_revoke=partial(report, "releases"))
     print("done")
     while True:
         consumer.poll(1)

@@ -35,7 +35,9 @@ class Members:
         """Start a member for each letter. It does not subscribe yet."""
         for name in names:
             command = [*self._command, name if name in static else ""]
-            self.processes[name] = Process(command, {"MEMBER": name}, self._trial.directory / name, 0, takes_input=True)
+            self.processes[name] = Process(
+                command, {"MEMBER": name}, self._trial.directory / name, kept_bytes=0, takes_input=True
+            )
         self.wait_until(lambda: all("ready" in self.lines(name) for name in names))
 
     def send(self, name: str, *words: str) -> None:

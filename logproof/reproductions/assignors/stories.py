@@ -33,7 +33,7 @@ SETTINGS = {"group.initial.rebalance.delay.ms": "0", "auto.create.topics.enable"
 WATCH_SECONDS = 20.0
 JOIN_SECONDS = 3.0
 STALLS_MAX = 8
-"""A member returns with a random id, which decides where the coordinator lists it."""
+"""How often a stall is tried. A member returns with a random id, which decides where the coordinator lists it."""
 
 
 def record(trial: Trial, members: Members, key: str, promised: int, seen: int) -> None:
@@ -56,7 +56,7 @@ def play_different_topics(trial: Trial) -> None:
         topics_of_b = topics if trial.case == "control" else topics[1:]
         members.send("b", "subscribe", *topics_of_b)
         wait_until(lambda: members.loads() == [2, 2], WATCH_SECONDS)
-        record(trial, members, "partitions with an owner", 4, sum(members.loads()))
+        record(trial, members, "partitions with an owner", promised=4, seen=sum(members.loads()))
 
 
 def play_static_and_dynamic(trial: Trial) -> None:
@@ -69,7 +69,7 @@ def play_static_and_dynamic(trial: Trial) -> None:
             members.send(name, "subscribe", topic)
         wait_until(lambda: all(members.loads()), WATCH_SECONDS)
         members.wait_until(lambda: sum(members.loads()) == len(names))
-        record(trial, members, "idle members", 0, members.loads().count(0))
+        record(trial, members, "idle members", promised=0, seen=members.loads().count(0))
 
 
 def play_return_with_other_topic(program: Sequence[str], trial: Trial, *, shares_y: bool = True) -> None:
@@ -94,10 +94,10 @@ def play_return_with_other_topic(program: Sequence[str], trial: Trial, *, shares
         with_subscribers = [
             partition for partition in members.owned("a") | members.owned("c") if partition.startswith(x)
         ]
-        record(trial, members, "partitions of x that its subscribers have", 2, len(with_subscribers))
+        record(trial, members, "partitions of x that its subscribers have", promised=2, seen=len(with_subscribers))
         errors = [line for name in "abc" for line in members.lines(name) if line.startswith("fails NullPointer")]
         if errors:
-            record(trial, members, "errors of the assignor", 0, len(errors))
+            record(trial, members, "errors of the assignor", promised=0, seen=len(errors))
 
 
 def play_return_after_stall(trial: Trial) -> None:
@@ -115,7 +115,7 @@ def play_return_after_stall(trial: Trial) -> None:
             members.processes["b"].send_signal(signal.SIGSTOP)
             members.wait_until(lambda: len(members.owned("a")) == 4)
             shared = count_shared_after(members, partial(members.processes["b"].send_signal, signal.SIGCONT))
-        record(trial, members, "partitions with two owners", 0, shared)
+        record(trial, members, "partitions with two owners", promised=0, seen=shared)
 
 
 def count_shared_after(members: Members, let_b_join: Callable[[], None]) -> int:
@@ -129,7 +129,8 @@ def count_shared_after(members: Members, let_b_join: Callable[[], None]) -> int:
 def play_one_rack(trial: Trial) -> None:
     """Two members share one of three racks. In the control, each rack has all replicas. The remedy is to name none."""
     assert trial.cluster is not None
-    program = sys.executable, str(HERE / "librdkafka_member.py"), "" if trial.case == "remedy" else "r0"
+    rack = "" if trial.case == "remedy" else "r0"
+    program = sys.executable, str(HERE / "librdkafka_member.py"), rack
     topic = trial.directory.name
     replicas = [(0, 1, 2) if trial.case == "control" else (number % 3,) for number in range(7)]
     requests.create_topic(trial.cluster.brokers[0].port, topic, replicas)
@@ -146,7 +147,7 @@ def play_one_rack(trial: Trial) -> None:
         sleep(JOIN_SECONDS)
         before = revocations()
         sleep(WATCH_SECONDS)
-        record(trial, members, "revocations in an unchanged group", 0, revocations() - before)
+        record(trial, members, "revocations in an unchanged group", promised=0, seen=revocations() - before)
 
 
 def play_missing_topic(trial: Trial) -> None:
@@ -162,7 +163,7 @@ def play_missing_topic(trial: Trial) -> None:
         members.wait_until(lambda: "joined" in members.lines("a"))
         wait_until(lambda: members.owned("a"), WATCH_SECONDS)
         owned = [partition for partition in members.owned("a") if partition.startswith(existing)]
-        record(trial, members, "partitions of x with an owner", 2, len(owned))
+        record(trial, members, "partitions of x with an owner", promised=2, seen=len(owned))
 
 
 def play_growing_group(trial: Trial) -> None:
@@ -170,7 +171,7 @@ def play_growing_group(trial: Trial) -> None:
     program = build_go_member(trial, "sarama" if trial.case == "control" else "franz-go")
     with closing(Members(trial, program, "cooperative-sticky" if trial.case == "remedy" else "sticky")) as members:
         moves = count_needless_moves(members, [members.create_topic("x", 12)])
-        record(trial, members, "moves between members that were already there", 0, moves)
+        record(trial, members, "moves between members that were already there", promised=0, seen=moves)
 
 
 def play_order_of_topics(trial: Trial) -> None:
@@ -178,12 +179,12 @@ def play_order_of_topics(trial: Trial) -> None:
     hash_seed = "0" if trial.case == "remedy" else "random"
     names = "x" if trial.case == "control" else "uvwxyz"
     for client, program in (("aiokafka", AIOKAFKA), ("kafka-python", KAFKA_PYTHON)):
-        of_client = replace(trial, directory=trial.directory / f"{trial.directory.name}-{client}")
-        of_client.directory.mkdir()
-        with closing(Members(of_client, ("env", f"PYTHONHASHSEED={hash_seed}", *program), "sticky")) as members:
+        client_trial = replace(trial, directory=trial.directory / f"{trial.directory.name}-{client}")
+        client_trial.directory.mkdir()
+        with closing(Members(client_trial, ("env", f"PYTHONHASHSEED={hash_seed}", *program), "sticky")) as members:
             topics = [members.create_topic(name, 12 // len(names)) for name in names]
             moves = count_needless_moves(members, topics)
-            record(trial, members, f"moves between members of {client} that were already there", 0, moves)
+            record(trial, members, f"moves between members of {client} that were already there", promised=0, seen=moves)
 
 
 def count_needless_moves(members: Members, topics: Sequence[str]) -> int:
@@ -227,7 +228,7 @@ def play_topics_of_the_leader(trial: Trial) -> None:
         members.send("b", "subscribe", *topics_of_b)
         members.wait_until(lambda: "joined" in members.lines("b"))
         wait_until(lambda: members.loads() == [2, 2], WATCH_SECONDS)
-        record(trial, members, "partitions with an owner", 4, sum(members.loads()))
+        record(trial, members, "partitions with an owner", promised=4, seen=sum(members.loads()))
 
 
 def install_kafkajs_member(trial: Trial) -> tuple[str, str]:
@@ -269,17 +270,17 @@ def python_clients() -> str:
     return f"{installed_package('aiokafka', '0.15.0')} and {installed_package('kafka-python', '3.0.13')}"
 
 
-def of_kafka_python(play: Callable[[Trial], None]) -> Story:
+def kafka_python_story(play: Callable[[Trial], None]) -> Story:
     """A story whose members use kafka-python."""
     return Story(play, "register", partial(installed_package, "kafka-python", "3.0.13"), SETTINGS)
 
 
 STORIES = {
     "former-owner": Story(play_return_with_java, "register", lambda: "the Java consumer", SETTINGS),
-    "kafka-python-round-robin": of_kafka_python(play_different_topics),
-    "kafka-python-idle-members": of_kafka_python(play_static_and_dynamic),
-    "kafka-python-former-owner": of_kafka_python(partial(play_return_with_other_topic, KAFKA_PYTHON)),
-    "kafka-python-two-owners": of_kafka_python(play_return_after_stall),
+    "kafka-python-round-robin": kafka_python_story(play_different_topics),
+    "kafka-python-idle-members": kafka_python_story(play_static_and_dynamic),
+    "kafka-python-former-owner": kafka_python_story(partial(play_return_with_other_topic, KAFKA_PYTHON)),
+    "kafka-python-two-owners": kafka_python_story(play_return_after_stall),
     "aiokafka-topic-order": Story(play_order_of_topics, "register", python_clients, SETTINGS),
     "librdkafka-endless-rebalance": Story(
         play_one_rack, "register", partial(installed_package, "confluent-kafka", "2.16.2"), SETTINGS

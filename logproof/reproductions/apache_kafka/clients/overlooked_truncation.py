@@ -15,9 +15,9 @@ from logproof.reproductions.apache_kafka.stage import Stage
 from logproof.systems.brokers.kafka_cluster import STOP_SECONDS, Broker
 
 # The records that both brokers have, those of one broker only, and those that come after the last election.
-BOTH = range(5)
-ONLY_ZERO = range(5, 10)
-ONLY_ONE = range(10, 12)
+ON_BOTH = range(5)
+ONLY_ON_0 = range(5, 10)
+ONLY_ON_1 = range(10, 12)
 LATER = range(12, 14)
 SETTINGS = {"unclean.leader.election.enable": "true", "min.insync.replicas": "1"}
 
@@ -29,17 +29,17 @@ def play(stage: Stage) -> None:
     """
     broker_0, broker_1, broker_2 = stage.brokers
     stage.create_topic((0, 1), SETTINGS)
-    stage.enqueue(BOTH)
+    stage.enqueue(ON_BOTH)
     broker_1.stop(STOP_SECONDS)
-    stage.cluster.wait_for_isr((stage.topic, 0), 1, broker_2)
+    stage.cluster.wait_for_isr((stage.topic, 0), size=1, through=broker_2)
     if not stage.is_control:
-        stage.enqueue(ONLY_ZERO)
-        stage.report(f"broker 1 is down; broker 0 acknowledges the records {ONLY_ZERO.start} to {ONLY_ZERO.stop - 1}")
+        stage.enqueue(ONLY_ON_0)
+        stage.report(f"broker 1 is down; broker 0 acknowledges the records {ONLY_ON_0.start} to {ONLY_ON_0.stop - 1}")
 
     replace_leader(stage, broker_0, broker_1)
-    stage.enqueue(ONLY_ONE)
+    stage.enqueue(ONLY_ON_1)
     consumer = stage.java_consumer()
-    first = consumer.read_until(ONLY_ONE[-1])
+    first = consumer.read_until(ONLY_ON_1[-1])
     record_reads(stage, first)
     stage.report(f"broker 0 is down; broker 1 is elected, and a consumer reads {first}")
 
@@ -51,7 +51,8 @@ def play(stage: Stage) -> None:
         consumer.log.path.unlink()
         consumer.start()
         stage.report("remedy: the consumer starts again at the beginning of the log")
-    rest = consumer.read_until(LATER[-1])[0 if stage.has_remedy else len(first) :]
+    already_recorded = 0 if stage.has_remedy else len(first)
+    rest = consumer.read_until(LATER[-1])[already_recorded:]
     record_reads(stage, rest)
     record_end(stage)
     stage.report(f"the consumer goes on with {rest}")

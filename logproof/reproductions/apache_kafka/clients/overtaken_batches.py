@@ -28,7 +28,7 @@ SETTINGS: Mapping[str, str] = {
 }
 """Shorter times than the defaults of five minutes, 30 s and two minutes, so that a round takes about a minute."""
 REMEDY_IN_FLIGHT = 1
-PRODUCE = 0
+PRODUCE_API_KEY = 0
 APART_SECONDS = 3.0
 """The time between the oldest batch in flight and the others. The oldest times out so much earlier."""
 RESPONSE_SECONDS = 0.7
@@ -77,7 +77,7 @@ def send_without_responses(
     begin = leader.log.end()
     producer.log.wait_for("^in flight 1$", producer.log.end())
     sleep(RESPONSE_SECONDS)
-    stage.cluster.proxies[0].lose_responses(PRODUCE)
+    stage.cluster.proxies[0].lose_responses(PRODUCE_API_KEY)
     try:
         oldest = stage.in_background(lambda: stage.send(producer, OLDEST, "oldest"))
         sleep(APART_SECONDS)

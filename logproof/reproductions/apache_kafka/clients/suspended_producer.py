@@ -33,9 +33,9 @@ def play(stage: Stage) -> None:
 
     broker_0.pause()
     begin = broker_0.log.end()
-    sent = producer.log.end()
+    producer_begin = producer.log.end()
     sending = stage.in_background(lambda: stage.send(producer, IN_FLIGHT))
-    producer.log.wait_for(f"^in flight {in_flight}$", sent)
+    producer.log.wait_for(f"^in flight {in_flight}$", producer_begin)
     producer.pause()
     suspended = now()
     broker_0.resume()
@@ -47,7 +47,7 @@ def play(stage: Stage) -> None:
     if not stage.is_control:
         broker_1.restart()
         stage.cluster.wait_until_up()
-        stage.cluster.wait_for_isr((stage.topic, 0), 3, broker_2)
+        stage.cluster.wait_for_isr((stage.topic, 0), size=3, through=broker_2)
         stage.report("broker 1 restarts cleanly and is back in sync")
     begin = broker_1.log.end()
     stage.reassign((1, 0, 2), broker_2)

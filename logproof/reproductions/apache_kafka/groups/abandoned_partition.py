@@ -22,6 +22,7 @@ from logproof.systems.system import format_key
 
 PARTITIONS = 3
 OLD = 10
+"""How many records each partition has at first."""
 NEW = range(OLD, 2 * OLD)
 """The records that come after the restart. Their values are their offsets."""
 WAIT_SECONDS = 120.0

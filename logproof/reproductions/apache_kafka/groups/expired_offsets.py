@@ -8,8 +8,8 @@ Source: ConsumerGroup.offsetExpirationCondition of Apache Kafka, and ClassicGrou
 from __future__ import annotations
 
 from dataclasses import replace
-from threading import Event as Flag
 
+from logproof.checkers.host.clock import sleep
 from logproof.reproductions.apache_kafka.reproduction import KafkaReproduction
 from logproof.reproductions.apache_kafka.stage import CLIENT, Stage
 from logproof.reproductions.rounds import NoVerdict
@@ -36,19 +36,19 @@ def play(stage: Stage) -> None:
         raise NoVerdict("offset 10 could not be committed")
     stage.report(f"a consumer with group.protocol={protocol} has read all records, and has committed offset 10")
 
-    Flag().wait(QUIET_SECONDS / 2)
+    sleep(QUIET_SECONDS / 2)
     if stage.has_remedy:
         if consumer.commit().type != "ok":
             raise NoVerdict("offset 10 could not be committed again")
         stage.report("remedy: after half of the retention time, the consumer commits the same offset again")
-    Flag().wait(QUIET_SECONDS / 2)
+    sleep(QUIET_SECONDS / 2)
     if consumer.fetch(stage.key) != 10:
         raise NoVerdict("the committed offset was gone before the restart")
     stage.report(f"no records come for {QUIET_SECONDS:.0f} s; the committed offset is still 10")
 
     consumer.reopen()  # leaves the group
     producer.send(stage.key, range(10, 20))
-    Flag().wait(DOWN_SECONDS)
+    sleep(DOWN_SECONDS)
     restarted = stage.client(settings)
     offset = restarted.fetch(stage.key)
     stage.report(

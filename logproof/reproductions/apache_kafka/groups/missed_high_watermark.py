@@ -15,6 +15,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 from threading import Event as Flag
 
+from logproof.checkers.host.clock import sleep
 from logproof.reproductions.apache_kafka import coordinators
 from logproof.reproductions.apache_kafka.groups import last_commit
 from logproof.reproductions.apache_kafka.groups.last_commit import OFFSETS
@@ -81,7 +82,7 @@ def play(stage: Stage) -> None:
         + ("afterwards" if stage.is_control else "just before the new coordinator is active")
     )
 
-    Flag().wait(QUIET_SECONDS)
+    sleep(QUIET_SECONDS)
     default = stage.client(replace(CLIENT, group=f"group-of-{stage.topic}", timeout_seconds=RESPONSE_SECONDS))
     outcome = default.run(Operation("fetch", keys=(stage.key,)))
     stage.report(f"a consumer with default settings asks for the committed offset: {outcome.error or outcome.value}")

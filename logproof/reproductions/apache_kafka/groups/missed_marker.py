@@ -65,7 +65,8 @@ def records_at(stage: Stage, broker: int) -> list[StoredRecord]:
 
 def ended_at(stage: Stage, broker: int) -> set[int]:
     """The producers of transactions whose end a broker has in its log."""
-    return {record.producer_id for record in records_at(stage, broker) if isinstance(record.key, str)}
+    markers = [record for record in records_at(stage, broker) if isinstance(record.key, str)]
+    return {marker.producer_id for marker in markers}
 
 
 def open_at(stage: Stage, broker: int) -> set[int]:
@@ -94,7 +95,7 @@ def play(stage: Stage) -> None:
         if not wait_until(lambda: not open_at(stage, 0), WAIT_SECONDS):
             raise NoVerdict("broker 0 did not get the end of the transaction")
     broker_0.kill()
-    stage.cluster.wait_for_isr((OFFSETS, 0), 2, broker_2)
+    stage.cluster.wait_for_isr((OFFSETS, 0), size=2, through=broker_2)
     if not stage.is_control:
         first.commit()
     stage.report(f"broker 0 crashes, {'after' if stage.is_control else 'and then'} the transaction is committed")
@@ -103,7 +104,7 @@ def play(stage: Stage) -> None:
     remove_marker(stage)
 
     stage.cluster.wait_until_up()
-    stage.cluster.wait_for_isr((OFFSETS, 0), 3, broker_2)
+    stage.cluster.wait_for_isr((OFFSETS, 0), size=3, through=broker_2)
     begin = broker_0.log.end()
     stage.cluster.move_leadership((OFFSETS, 0), (0, 1, 2), broker_2)
     if not broker_0.log.wait_for(rf"Finished loading of metadata from {OFFSETS}-0 ", begin, WAIT_SECONDS):

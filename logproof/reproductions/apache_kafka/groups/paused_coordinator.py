@@ -8,8 +8,8 @@ Source: GroupCoordinatorService.fetchOffsets of Apache Kafka.
 from __future__ import annotations
 
 from dataclasses import replace
-from threading import Event as Flag
 
+from logproof.checkers.host.clock import sleep
 from logproof.reproductions.apache_kafka import coordinators
 from logproof.reproductions.apache_kafka.groups.last_commit import (
     COMMITTED,
@@ -67,7 +67,7 @@ def play(stage: Stage) -> None:
         stage.report("remedy: the consumer that takes over subscribes")
     else:
         starting.assign(stage.key)
-    Flag().wait(SEND_SECONDS)
+    sleep(SEND_SECONDS)
     broker_0.resume()
     stage.report(f"the old coordinator goes on; a consumer that has asked meanwhile is told {response.result().value}")
     if not starting.poll_until(stage.key, END, READ_SECONDS):
