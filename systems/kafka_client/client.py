@@ -38,6 +38,7 @@ NO_OFFSET = -1001
 COMMITTED = -1000
 """librdkafka's value for starting at the committed offset of the group, or else according to `offset_reset`."""
 GROUP_METADATA = b"CGMDv2:"
+"""How serialized group metadata begins. An int32 generation follows, and then strings that end with a zero byte."""
 BEGIN_SECONDS = 20.0
 """A new producer may have to wait until the last transaction of its transactional id is aborted."""
 COMMIT_TRIES = 3
@@ -196,12 +197,10 @@ class KafkaClient:
     def subscribe(self, topics: Sequence[str]) -> None:
         """Consume the keys of these topics that the group assigns."""
         names = [self._prefix + topic for topic in topics]
-        callbacks = (
-            self._rebalance_callback("assigned"),
-            self._rebalance_callback("revoked"),
-            self._rebalance_callback("revoked", lost=True),
-        )
-        self._call(self._consumer.subscribe, names, *callbacks)
+        on_assign = self._rebalance_callback("assigned")
+        on_revoke = self._rebalance_callback("revoked")
+        on_lost = self._rebalance_callback("revoked", lost=True)
+        self._call(self._consumer.subscribe, names, on_assign, on_revoke, on_lost)
         self._is_subscribed = True
 
     def _rebalance_callback(

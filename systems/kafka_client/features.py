@@ -22,7 +22,7 @@ from logproof.systems.kafka_client.scram import log_in_by_scram
 from logproof.systems.kafka_client.security import HOST_CHECK, PROTOCOL
 
 VERSIONS: Final = 4, 3
-"""Brokers that know neither have no features."""
+"""The versions of ApiVersions that are tried. Brokers that know neither have no features."""
 CLIENT: Final = {"client_software_name": "logproof", "client_software_version": "0"}
 UNSUPPORTED_VERSION: Final = 35
 
@@ -58,7 +58,7 @@ def log_in(connection: socket.socket, settings: Mapping[str, str]) -> None:
         raise UserError(f"sasl.mechanism={mechanism}: this command logs in with PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512")
 
     def send_request(api: str, fields: Mapping[str, object]) -> str:
-        response = exchange(connection, api, 1, fields)
+        response = exchange(connection, api, version=1, fields=fields)
         if response["error_code"]:
             raise UserError(f"the login of {user} with {mechanism} is refused with error {response['error_code']}")
         return str(response.get("auth_bytes", b"").decode(errors="replace"))
@@ -81,7 +81,7 @@ def tls_context(settings: Mapping[str, str]) -> ssl.SSLContext:
     is_verified = settings.get("enable.ssl.certificate.verification", "").lower() not in ("false", "f", "0")
     context.check_hostname = is_verified and settings.get(HOST_CHECK) != "none"
     context.verify_mode = ssl.CERT_REQUIRED if is_verified else ssl.CERT_NONE
-    location = settings.get("ssl.ca.location", "probe")
+    location = settings.get("ssl.ca.location", "probe")  # librdkafka's word for the system's certificates
     if "ssl.ca.pem" in settings:
         context.load_verify_locations(cadata=settings["ssl.ca.pem"])
     elif location == "probe":

@@ -33,4 +33,5 @@ class JavaConsumer(Service):
         Raises TimeoutError if the value does not come.
         """
         self.log.wait_for(rf"^\d+ {value}$", seconds=READ_SECONDS)
-        return [int(line.split()[1]) for line in self.log.lines(r"^\d+ \d+$")]
+        records = map(str.split, self.log.lines(r"^\d+ \d+$"))
+        return [int(text) for _offset, text in records]

@@ -52,10 +52,11 @@ def read_pem(text: str) -> Store:
     """The blocks of a text. In a properties file, their lines have been joined."""
     blocks = {"CERTIFICATE": "", "KEY": ""}
     for label, body in PEM.findall(text):
+        # PEM has lines of 64 characters. A key with headers, such as Proc-Type, must keep its own lines.
         lines = body.strip() if "Proc-Type" in body else "\n".join(re.findall(".{1,64}", "".join(body.split())))
         if (kind := label.split()[-1]) in blocks:
             blocks[kind] += f"-----BEGIN {label}-----\n{lines}\n-----END {label}-----\n"
-    return Store(*blocks.values())
+    return Store(blocks["CERTIFICATE"], blocks["KEY"])
 
 
 def read_pkcs12(data: bytes, password: str) -> Store:
@@ -72,29 +73,29 @@ def read_pkcs12(data: bytes, password: str) -> Store:
 def read_jks(stream: BytesIO, password: str | None) -> Store:
     """With a password, the first key and its chain; otherwise the trusted certificates. Raises ValueError."""
 
-    def take(size: int) -> bytes:
+    def read_exactly(size: int) -> bytes:
         data = stream.read(size)
         if len(data) < size:
             raise ValueError
         return data
 
     def field(length_bytes: int) -> bytes:
-        return take(int.from_bytes(take(length_bytes)))
+        return read_exactly(int.from_bytes(read_exactly(length_bytes)))
 
     def certificate() -> str:
         field(2)  # its type
         return ssl.DER_cert_to_PEM_cert(field(4))
 
     trusted = ""
-    for _ in range(int.from_bytes(take(4))):
-        tag = int.from_bytes(take(4))
+    for _ in range(int.from_bytes(read_exactly(4))):
+        tag = int.from_bytes(read_exactly(4))
         _alias = field(2)
-        _created = take(8)
+        _created = read_exactly(8)
         if tag != KEY_ENTRY:
             trusted += certificate()
             continue
         protected = field(4)
-        chain = "".join(certificate() for _ in range(int.from_bytes(take(4))))
+        chain = "".join(certificate() for _ in range(int.from_bytes(read_exactly(4))))
         if password is not None:
             key = ssl.DER_cert_to_PEM_cert(unprotect(protected, password.encode("utf-16-be")))
             return Store(chain, key.replace("CERTIFICATE-----", "PRIVATE KEY-----"))
@@ -122,8 +123,12 @@ def unprotect(info: bytes, password: bytes) -> bytes:
 def split_der(data: bytes) -> tuple[bytes, bytes]:
     """The content of the first element, and what follows the element."""
     # After the tag, one byte has the length, or 0x80 plus the number of further bytes that have it.
-    start = 2 + max(data[1] - 0x80, 0)
-    end = start + (int.from_bytes(data[2:start]) if start > 2 else data[1])
+    length = data[1]
+    start = 2
+    if length > 0x80:
+        start += length - 0x80
+        length = int.from_bytes(data[2:start])
+    end = start + length
     return data[start:end], data[end:]
 
 

@@ -52,7 +52,7 @@ class Endpoint:
         """An error about the cluster. The library and brokers may quote settings, so secrets are blanked out."""
         secrets = (value for name, value in self.settings.items() if value and SECRET.search(name))
         message = str(text)
-        for secret in sorted(secrets, key=len, reverse=True):
+        for secret in sorted(secrets, key=len, reverse=True):  # the longest first, since it may contain another
             message = message.replace(secret, "***")
         return UserError(f"{self.bootstrap}: {message}")
 
@@ -109,7 +109,7 @@ def make_topics(at: Endpoint, topics: Topics, seconds: float = 30.0) -> None:
         admin_library().NewTopic(at.prefix + name, topics.partitions, topics.replication, config=dict(topics.settings))
         for name in topics.names
     ]
-    place: str | None = ", ".join(topics.names)
+    place: str | None = ", ".join(topics.names)  # the topic that an error names
     try:
         creations = admin.create_topics(new_topics, operation_timeout=seconds, request_timeout=seconds)
         for name, creation in creations.items():
@@ -192,7 +192,7 @@ def defaults_of(endpoint: Endpoint) -> tuple[int, dict[str, str]]:
     name = "defaults"
     admin = admin_client(endpoint)
     try:
-        make_topics(endpoint, Topics((name,), 1, DEFAULT))
+        make_topics(endpoint, Topics((name,), partitions=1, replication=DEFAULT))
         end = now() + 30
         while True:
             try:

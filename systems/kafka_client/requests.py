@@ -116,21 +116,23 @@ def create_topic(
     configs = [{"name": name, "value": value} for name, value in (settings or {}).items()]
     new_topic = {
         "name": topic,
-        "num_partitions": -1,
+        "num_partitions": -1,  # both follow from the assignments
         "replication_factor": -1,
         "assignments": placed,
         "configs": configs,
     }
-    require_success(send_request(port, "CreateTopics", 4, topics=[new_topic]), f"creation of {topic}")
+    require_success(send_request(port, "CreateTopics", version=4, topics=[new_topic]), f"creation of {topic}")
 
 
 def delete_topic(port: int, topic: str) -> None:
-    require_success(send_request(port, "DeleteTopics", 1, topic_names=[topic]), f"deletion of {topic}")
+    require_success(send_request(port, "DeleteTopics", version=1, topic_names=[topic]), f"deletion of {topic}")
 
 
 def elect_preferred_leader(port: int, topic: str, partition: int) -> None:
     """Make the first replica the leader, if it is in sync. Does nothing if it is the leader already."""
-    response = send_request(port, "ElectLeaders", 1, topic_partitions=[{"topic": topic, "partitions": [partition]}])
+    response = send_request(
+        port, "ElectLeaders", version=1, topic_partitions=[{"topic": topic, "partitions": [partition]}]
+    )
     require_success(response, f"election for {topic}-{partition}", ELECTION_NOT_NEEDED)
 
 
@@ -138,13 +140,14 @@ def reassign(port: int, topic: str, partition: int, replicas: Sequence[int]) -> 
     """Assign these replicas to a partition, preferred leader first."""
     topics = [{"name": topic, "partitions": [{"partition_index": partition, "replicas": replicas}]}]
     require_success(
-        send_request(port, "AlterPartitionReassignments", 0, topics=topics), f"reassignment of {topic}-{partition}"
+        send_request(port, "AlterPartitionReassignments", version=0, topics=topics),
+        f"reassignment of {topic}-{partition}",
     )
 
 
 def describe_topic(port: int, topic: str | None) -> tuple[tuple[int, ...], dict[int, PartitionState]]:
     """The brokers that a broker knows, and the partitions of a topic (none if `topic` is None)."""
-    response = send_request(port, "Metadata", 1, topics=[] if topic is None else [{"name": topic}])
+    response = send_request(port, "Metadata", version=1, topics=[] if topic is None else [{"name": topic}])
     partitions = {
         partition["partition_index"]: PartitionState(
             partition["leader_id"], tuple(partition["replica_nodes"]), tuple(partition["isr_nodes"])
@@ -157,20 +160,24 @@ def describe_topic(port: int, topic: str | None) -> tuple[tuple[int, ...], dict[
 
 def find_coordinator(port: int, group: str) -> int:
     """The id of the broker that coordinates a group."""
-    response = send_request(port, "FindCoordinator", 1, key=group)
+    response = send_request(port, "FindCoordinator", version=1, key=group)
     return int(require_success(response, f"search for the coordinator of {group}")["node_id"])
 
 
 def commit_offsets(port: int, group: str, topic: str, offsets: Sequence[int], partition: int = 0) -> None:
     """Commit several offsets of a partition in one request, for a group without members."""
     entries = [{"partition_index": partition, "committed_offset": offset} for offset in offsets]
-    response = send_request(port, "OffsetCommit", 5, group_id=group, topics=[{"name": topic, "partitions": entries}])
+    response = send_request(
+        port, "OffsetCommit", version=5, group_id=group, topics=[{"name": topic, "partitions": entries}]
+    )
     require_success(response, f"commit of {group}")
 
 
 def delete_offset(port: int, group: str, topic: str) -> None:
     """Delete the committed offset of partition 0, as `kafka-consumer-groups.sh --delete-offsets` does."""
-    response = send_request(port, "OffsetDelete", 0, group_id=group, topics=[{"name": topic, "partitions": [{}]}])
+    response = send_request(
+        port, "OffsetDelete", version=0, group_id=group, topics=[{"name": topic, "partitions": [{}]}]
+    )
     require_success(response, f"deletion of the offset of {group} for {topic}")
 
 
@@ -178,10 +185,10 @@ def configure_group(port: int, group: str, name: str, value: str) -> None:
     """Change a setting of a group, as `kafka-configs.sh --group` does."""
     resource = {"resource_type": GROUP_RESOURCE, "resource_name": group, "configs": [{"name": name, "value": value}]}
     require_success(
-        send_request(port, "IncrementalAlterConfigs", 0, resources=[resource]), f"{name}={value} for {group}"
+        send_request(port, "IncrementalAlterConfigs", version=0, resources=[resource]), f"{name}={value} for {group}"
     )
 
 
 def fetch_all_offsets(port: int, groups: Sequence[str]) -> None:
     """Fetch all committed offsets of many groups in one request, as monitors do. The response is dropped."""
-    send_request(port, "OffsetFetch", 8, groups=[{"group_id": group, "topics": None} for group in groups])
+    send_request(port, "OffsetFetch", version=8, groups=[{"group_id": group, "topics": None} for group in groups])

@@ -17,12 +17,12 @@ ITERATIONS: Final = range(4096, 1_000_001)
 
 def log_in_by_scram(mechanism: str, user: str, password: str, exchange: Callable[[str], str]) -> None:
     """Log in. `exchange` sends a message, and returns the server's. Raises ValueError if that is wrong."""
-    digest = f"sha{mechanism[-3:]}"
+    digest = f"sha{mechanism[-3:]}"  # the name ends with 256 or 512
     nonce = os.urandom(16).hex()
     name = user.replace("=", "=3D").replace(",", "=2C")
     client_first = f"n={name},r={nonce}"
     server_first = exchange(f"n,,{client_first}")
-    challenge = {part[:1]: part[2:] for part in server_first.split(",")}
+    challenge = {part[:1]: part[2:] for part in server_first.split(",")}  # r=NONCE,s=SALT,i=ITERATIONS
     iterations = int(challenge.get("i", 0))
     if not challenge.get("r", "").startswith(nonce) or "s" not in challenge or iterations not in ITERATIONS:
         raise ValueError(f"the challenge {server_first!r:.200} has a wrong nonce, salt or number of iterations")

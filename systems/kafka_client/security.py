@@ -20,7 +20,7 @@ CHOICES: Final[Mapping[str, tuple[str, ...]]] = {
     PROTOCOL: ("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"),
     "sasl.mechanism": ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "GSSAPI", "OAUTHBEARER"),
 }
-PASSED_ON: Final = re.compile(
+UNCHANGED_SETTINGS: Final = re.compile(
     r"sasl\.(username|password|kerberos\.(service\.name|principal|keytab))|https\.ca\.(location|pem)"
     r"|sasl\.oauthbearer\.(method|config|client\.(id|secret|credentials\..*)|scope|extensions|token\.endpoint\.url)"
     r"|ssl\.(ca\.(location|pem)|key\.password|crl\.location)|enable\.ssl\.certificate\.verification"
@@ -44,15 +44,19 @@ LOGIN_MODULES: Final[Mapping[str, Mapping[str, str]]] = {
     },
 }  # fmt: skip
 """For each module of JAAS, librdkafka's names of its options."""
-OPTION: Final = re.compile(r"""(\w+)\s*=\s*(?:"((?:\\.|[^"\\])*)"|'((?:\\.|[^'\\])*)'|([^\s;"']+))""")
-ENTRY: Final = re.compile(
-    rf"\s*([\w.$]+)\s+(?i:required|requisite|sufficient|optional)((?:\s*+{OPTION.pattern})*+)\s*;?\s*"
+JAAS_OPTION: Final = re.compile(r"""(\w+)\s*=\s*(?:"((?:\\.|[^"\\])*)"|'((?:\\.|[^'\\])*)'|([^\s;"']+))""")
+"""NAME=VALUE. The value is in one of three groups: in double quotes, in single quotes, or bare."""
+JAAS_ENTRY: Final = re.compile(
+    rf"\s*([\w.$]+)\s+(?i:required|requisite|sufficient|optional)((?:\s*+{JAAS_OPTION.pattern})*+)\s*;?\s*"
 )
+"""The class of a login module (group 1), its flag, and its options (group 2)."""
 WITHOUT_EFFECT: Final = re.compile(
     r"\w+ debug=.*|PlainLoginModule user_.*|OAuthBearerLoginModule extension_.*|ScramLoginModule tokenauth=false"
     r"|Krb5LoginModule (useKeyTab|storeKey|useTicketCache|renewTicket|renewTGT|doNotPrompt|refreshKrb5Config)=.*"
 )
 """The other options that are understood: they don't change who logs in, or are passed on in another way."""
+PLACEHOLDER: Final = re.compile(r"\$\{\w+:[^}]*\}")
+"""A reference to a config provider, as in ${env:PASSWORD}."""
 HOST_CHECK: Final = "ssl.endpoint.identification.algorithm"
 
 
@@ -64,7 +68,7 @@ def has_security(properties: Properties) -> bool:
 def security_settings(properties: Properties) -> dict[str, str]:
     """The settings of librdkafka with which it connects as the client of a file does. Raises UserError."""
     given = {SYNONYMS.get(name, name): setting for name, setting in properties.items()}
-    settings = {name: setting.value for name, setting in given.items() if PASSED_ON.fullmatch(name)}
+    settings = {name: setting.value for name, setting in given.items() if UNCHANGED_SETTINGS.fullmatch(name)}
     for name, choices in CHOICES.items():
         if name in given:
             if given[name].value.upper() not in choices:
@@ -75,28 +79,32 @@ def security_settings(properties: Properties) -> dict[str, str]:
         settings |= login_of(given["sasl.jaas.config"])
     if "sasl.oauthbearer.token.endpoint.url" in settings:
         settings.setdefault("sasl.oauthbearer.method", "oidc")
-    return settings | tls_settings(given) if "SSL" in protocol else settings
+    if "SSL" in protocol:
+        settings |= tls_settings(given)
+    return settings
 
 
 def login_of(jaas: Property) -> dict[str, str]:
     """The credentials in sasl.jaas.config."""
-    entry = ENTRY.fullmatch(jaas.value)
+    entry = JAAS_ENTRY.fullmatch(jaas.value)
     module = entry[1].rpartition(".")[2] if entry else ""
-    if entry is None or module not in LOGIN_MODULES or re.search(r"\$\{\w+:[^}]*\}", jaas.value):
+    if entry is None or module not in LOGIN_MODULES or PLACEHOLDER.search(jaas.value):
         requirement = (
             f"must have one of {', '.join(LOGIN_MODULES)}, a flag like required, and options without placeholders"
         )
         raise UserError(f"{jaas.place}: sasl.jaas.config {requirement}")
-    options = {name: re.sub(r"\\(.)", r"\1", "".join(forms)) for name, *forms in OPTION.findall(entry[2])}
+    options = {name: re.sub(r"\\(.)", r"\1", "".join(forms)) for name, *forms in JAAS_OPTION.findall(entry[2])}
     for name, value in options.items():
         if name not in LOGIN_MODULES[module] and not WITHOUT_EFFECT.fullmatch(f"{module} {name}={value}"):
             known = ", ".join(LOGIN_MODULES[module])
             raise UserError(f"{jaas.place}: sasl.jaas.config: librdkafka has no option {name[:40]}; it takes {known}")
-    settings = {own: options[name] for name, own in LOGIN_MODULES[module].items() if name in options}
+    settings = {setting: options[name] for name, setting in LOGIN_MODULES[module].items() if name in options}
     extensions = [
-        f"{name.partition('_')[2]}={value}" for name, value in options.items() if name.startswith("extension_")
+        f"{name.removeprefix('extension_')}={value}" for name, value in options.items() if name.startswith("extension_")
     ]
-    return settings | ({"sasl.oauthbearer.extensions": ",".join(extensions)} if extensions else {})
+    if extensions:
+        settings["sasl.oauthbearer.extensions"] = ",".join(extensions)
+    return settings
 
 
 def tls_settings(given: Properties) -> dict[str, str]:

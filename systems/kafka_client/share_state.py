@@ -40,7 +40,7 @@ def topic_id(endpoint: Endpoint, topic: str) -> str:
 
 def find_share_coordinator(port: int, key: str) -> int:
     """The broker that stores the state for GROUP:TOPIC_ID:PARTITION. Creates the internal topic if it doesn't exist."""
-    response = send_request(port, "FindCoordinator", 6, key_type=SHARE_KEY, coordinator_keys=[key])
+    response = send_request(port, "FindCoordinator", version=6, key_type=SHARE_KEY, coordinator_keys=[key])
     return int(require_success(response, f"search for the share coordinator of {key}")["coordinators"][0]["node_id"])
 
 
@@ -62,4 +62,4 @@ def write(port: int, group: str, topic: str, deliveries: dict[int, Deliveries]) 
 
 def _send(port: int, api: str, group: str, topic: str, partitions: Sequence[dict[str, Any]]) -> None:
     topics = [{"topic_id": UUID(bytes=base64.urlsafe_b64decode(f"{topic}==")), "partitions": partitions}]
-    require_success(send_request(port, api, 0, group_id=group, topics=topics), f"state of {group}")
+    require_success(send_request(port, api, version=0, group_id=group, topics=topics), f"state of {group}")

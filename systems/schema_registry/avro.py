@@ -57,7 +57,8 @@ def read_schemas(options: Iterable[str], topics: Sequence[str]) -> dict[str, str
     schemas = {}
     for option in options:
         name, has_name, path = option.partition("=")
-        if not (name and path) and (has_name or not topics):
+        is_complete = bool(name and path) if has_name else bool(topics)
+        if not is_complete:
             raise UserError(f"--schema {option}: must name a topic and a file, as in orders=order.avsc")
         data = b"".join(read_chunks(Path(path or option), bytes_max=SCHEMA_BYTES_MAX))
         try:
@@ -111,7 +112,7 @@ def decode(registry: SchemaRegistry, payload: bytes) -> bytes | None:
     parsed = parse_schema(registry, schema)
     with suppress(Exception):
         datum = fastavro().schemaless_reader(body, parsed)
-        if not body.read(1):
+        if not body.read(1):  # with bytes left over, it does not fit
             return json.dumps(datum, default=as_text).encode()
     return None
 

@@ -83,7 +83,7 @@ class SchemaRegistry:
         return ids[version - 1]
 
     def id_of_schema(self, subject: str, schema: Schema) -> int:
-        schema_id = self._ids.get(schema.normalized(), 0)
+        schema_id = self._ids.get(schema.normalized(), 0)  # no schema has the id 0
         if schema_id not in self.ids_of(subject):
             raise NotFound(SCHEMA_NOT_FOUND, "Schema not found")
         return schema_id

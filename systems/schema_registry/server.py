@@ -29,7 +29,7 @@ INVALID_SCHEMA: Final = 42201
 
 
 class PostedReference(msgspec.Struct):
-    """See `Reference`."""
+    """Another schema that a posted schema uses."""
 
     name: str
     subject: str
