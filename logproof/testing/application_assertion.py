@@ -59,13 +59,19 @@ def assert_app_holds(  # noqa: PLR0913 - those of the command
 
     __tracebackhide__ = True
     lines = None if records is None else lines_of_records(records)
-    task = Task(as_tuple(input), as_tuple(output), as_tuple(promise), (), id, expect, topics or {})
+    task = Task(as_tuple(input), as_tuple(output), as_tuple(promise), id_field=id, expect=expect, topics=topics or {})
     task = replace(task, output_id_field=output_id, schemas=read_schemas(as_tuple(schema), task.inputs))
     words = tuple(split(command) if isinstance(command, str) else (os.fspath(word) for word in command))
     application = Application(
         words, effects, env or {}, patience, port, feed, decode, health_check, registry_port=registry_port
     )
-    options = SearchOptions(jobs, thorough, None, budget, keep_going, None if keep is None else Path(keep))
+    options = SearchOptions(
+        jobs=jobs,
+        is_thorough=thorough,
+        budget=budget,
+        keeps_going=keep_going,
+        keep=None if keep is None else Path(keep),
+    )
     return require_holds(application, with_input(task, lines, key, decode), options)
 
 

@@ -65,6 +65,7 @@ class SimulatedBrokers:
             while not task.done():
                 self._world.skip_to(self._loop.deadline)
                 self._loop.take_turn()
+        # The call may have stopped or started brokers.
         self._network.closed.difference_update(self._ports)
         self._network.closed.update(self._ports[broker] for broker in self._down)
         return task.result()
@@ -82,6 +83,7 @@ class SimulatedBrokers:
         self._loop.close()
 
     def _wait(self, deadline: float) -> None:
+        """Serve while the test waits for its next timer, which is at infinity if it has none. Raises Deadlock."""
         world = self._world
         end = world.now + SILENCE_SECONDS if deadline == inf else deadline
         if self._loop.deadline <= end and self._serve_until(end):
@@ -104,6 +106,7 @@ class SimulatedBrokers:
 
     @contextmanager
     def _as_running_loop(self) -> Iterator[None]:
+        """Make the brokers' loop the running one. asyncio allows one per thread, so that of the test steps aside."""
         outer: asyncio.AbstractEventLoop | None = asyncio._get_running_loop()
         task = asyncio.current_task(outer) if outer is not None else None
         if task is not None:

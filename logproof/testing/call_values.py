@@ -114,8 +114,9 @@ OBJECTS: Mapping[str, tuple[tuple[str, ...], Result]] = {
 
 def call_object(names: Sequence[str], result: Result, arguments: Sequence[Any]) -> Invocation:
     """The first argument is the key, unless there is only one object and the key is left out."""
-    fields = {"key": arguments[0]} if len(arguments) > len(names) else {}
-    values = list(arguments[len(fields) :])
+    has_key = len(arguments) > len(names)
+    fields = {"key": arguments[0]} if has_key else {}
+    values = list(arguments[1:] if has_key else arguments)
     value: Json = values if len(values) > 1 else next(iter(values), None)
     return Invocation(value, repeat(value) if result == "none" else return_result, fields, result)
 
@@ -159,7 +160,10 @@ def plain_value(value: Any) -> Any:
 
 
 def encode_if_possible(result: Any) -> Json:
-    """Only a class looks at the result of a write. For other models it may be anything, such as a row with cycles."""
+    """The result of a write as JSON, or a placeholder if it can't be encoded or is too large.
+
+    Only a model that is a class looks at it. For other models it may be anything, such as a row with cycles.
+    """
     with suppress(Exception):
         encoded = encode(result)
         if len(json.dumps(encoded, ensure_ascii=False).encode()) <= RESULT_BYTES_MAX:

@@ -27,13 +27,13 @@ def draw_crash(program: RecordedProgram, crash: Crash, broken: int | None = None
         earlier = len(program.acknowledged_before(skipped))
         yield f"        ... {quantity(skipped, 'change')} and {quantity(earlier, 'acknowledgement')}"
     for number, change in enumerate(program.changes[skipped : crash.change], skipped + 1):
-        while acknowledged and acknowledged[0][0] < number:
-            yield f"        acknowledged: {acknowledged.pop(0)[1]!r}"
+        yield from (f"        acknowledged: {value!r}" for changes, value in acknowledged if changes < number)
+        acknowledged = [(changes, value) for changes, value in acknowledged if changes >= number]
         yield f"  {'→' if number == crash.change else ' '} {number:>3} {format_change(change)}"
     yield from (f"        acknowledged: {value!r}" for _, value in acknowledged)
     yield "left on the disk:"
     written = program.files_after(crash.change)
-    if broken is not None and program.acknowledged[broken][0] == 0:
+    if broken is not None and changes_before(program, broken) == 0:
         # Files that were only begun after the acknowledgement would look like the cause.
         relevant = {path for path, _ in (*program.before, *crash.left)}
         written = tuple((path, content) for path, content in written if path in relevant)
@@ -42,10 +42,16 @@ def draw_crash(program: RecordedProgram, crash: Crash, broken: int | None = None
         yield describe_broken(program, broken)
 
 
+def changes_before(program: RecordedProgram, index: int) -> int:
+    """How many changes the program had made when it gave an acknowledgement."""
+    changes, _ = program.acknowledged[index]
+    return changes
+
+
 def describe_broken(program: RecordedProgram, index: int) -> str:
     """An acknowledgement, and the changes that the program has made since the one before."""
     last, value = program.acknowledged[index]
-    first = program.acknowledged[index - 1][0] + 1 if index else 1
+    first = changes_before(program, index - 1) + 1 if index else 1
     if last == 0:
         when = "before anything was written"
     elif first > last:
@@ -95,8 +101,8 @@ def format_difference(left: bytes, written: bytes) -> str:
     differing = [position for position, (one, other) in enumerate(zip(left, written, strict=False)) if one != other]
     start = differing[0] if differing else min(len(left), len(written))
     end = differing[-1] + 1 if len(left) == len(written) else None
-    actual, right = (format_bytes(data[start:end]) if data[start:end] else "the end" for data in (left, written))
-    return f"at byte {start}: {actual}, where the program had {right}"
+    actual, expected = (format_bytes(data[start:end]) if data[start:end] else "the end" for data in (left, written))
+    return f"at byte {start}: {actual}, where the program had {expected}"
 
 
 def format_bytes(data: bytes) -> str:

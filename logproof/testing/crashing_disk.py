@@ -123,15 +123,15 @@ class CrashingDisk:
     ) -> Crashes:
         """Check the simple crashes of a program, and then all, except those that are in `checked` already.
 
-        If even that takes a coarser disk than the first, or is refused, some random crashes of the first are checked.
+        The first of `media` is the finest disk. If it has too many crashes to try all, some random ones are checked.
         """
         __tracebackhide__ = True
 
         def check_new(crashes: Iterable[Crash]) -> None:
             __tracebackhide__ = True
             for crash in crashes:
-                if outcome_of(crash) not in checked:
-                    checked.add(outcome_of(crash))
+                if state_of(crash) not in checked:
+                    checked.add(state_of(crash))
                     write_folder(self.folder, crash.left)
                     check(crash)
 
@@ -173,10 +173,11 @@ class CrashingDisk:
     ) -> None:
         """Let power fail during the recovery from each crash. What was checked before is not checked again."""
         __tracebackhide__ = True
-        checked = set(map(outcome_of, crashes.crashes))
+        checked = set(map(state_of, crashes.crashes))
         for first in crashes.crashes:
             write_folder(self.folder, first.left)
             recovery = record_program(self.folder, partial(self._recover, check, (program, first)))
+            # All that the program has acknowledged counts from before the first change of the recovery.
             recovery = replace(recovery, acknowledged=[(0, value) for value in first.acknowledged])
             with without_flushes():
                 self._try_crashes(
@@ -196,14 +197,14 @@ class CrashingDisk:
     def _check(self, check: RecoveryCheck, crashes: Sequence[tuple[RecordedProgram, Crash]]) -> None:
         """Check what some crashes, one after the other, have left in the folder."""
         __tracebackhide__ = True
-        first_program, _ = crashes[0]
+        first_program, first_crash = crashes[0]
         _, last = crashes[-1]
         try:
             run_check(check, first_program, last.acknowledged)
         except Exception as error:
             self._kept.mkdir(exist_ok=True)
             write_folder(self._kept, last.left)
-            broken = self._find_broken(check, *crashes[0]) if len(crashes) == 1 else None
+            broken = self._find_broken(check, first_program, first_crash) if len(crashes) == 1 else None
             drawings = [line for program, crash in crashes for line in draw_crash(program, crash, broken)]
             more = f"see more: the files that are left are in {shorten_path(self._kept)}"
             error.add_note("\n".join([*drawings, more]))
@@ -233,10 +234,11 @@ class CrashingDisk:
 def run_check(check: RecoveryCheck, program: RecordedProgram, acknowledged: Sequence[object]) -> None:
     """Let a check look at the folder. Raises its exception."""
     __tracebackhide__ = True
-    if run_to_end("the check", check, list(acknowledged) if program.acknowledged else NothingAcknowledged()) is False:
+    values = list(acknowledged) if program.acknowledged else NothingAcknowledged()
+    if run_to_end("the check", check, values) is False:
         raise AssertionError("the check returned False")
 
 
-def outcome_of(crash: Crash) -> CrashState:
+def state_of(crash: Crash) -> CrashState:
     """What distinguishes a crash from others."""
     return len(crash.acknowledged), crash.left

@@ -88,9 +88,10 @@ def require_evidence(history: History, names: Sequence[str], options: LogOptions
     missing = [(need, name) for name in names for need in NEEDS.get(name, (RECORDS,)) if not has(history, need)]
     if not missing:
         return None
-    needs, unseen = (list(dict.fromkeys(column)) for column in zip(*missing, strict=True))
+    needs = dict.fromkeys(need for need, _ in missing)
+    undetectable = dict.fromkeys(name for _, name in missing)
     lacks = " and ".join(f"no {need}" if need in KINDS else f"no successful {need}" for need in needs)
-    return f"no verdict: the history has {lacks}, so it can't show {', '.join(unseen)}"
+    return f"no verdict: the history has {lacks}, so it can't show {', '.join(undetectable)}"
 
 
 def has(history: History, need: str) -> bool:

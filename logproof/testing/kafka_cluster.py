@@ -32,7 +32,7 @@ from logproof.systems.wire.settings import text_of
 from logproof.testing.broker_drivers import BrokerThread, SimulatedBrokers
 from logproof.testing.recorded_history import RecordedHistory
 
-LOSE: Final = 0
+LOSE_RESPONSE: Final = 0
 """Stands in place of an error code if the response is to be lost."""
 Value = bytes | str | None
 
@@ -68,7 +68,9 @@ class KafkaCluster:
         self._problems: list[str] = []
         self._driver = driver or BrokerThread(port)
         try:
-            self._control: Control = self._run(lambda: Control(1, settings, is_checked=driver is None))
+            self._control: Control = self._run(
+                lambda: Control(transaction_version=1, settings=settings, is_checked=driver is None)
+            )
             self._control.cluster.warn = self._problems.append
             self._listeners = Listeners(self._control.new_endpoints(), self._intercept, self._problems.append)
             self._listeners.require_login(users or {})
@@ -117,7 +119,8 @@ class KafkaCluster:
         def read() -> list[StoredRecord]:
             ids = self._control.partitions(topic)
             stored = list[StoredRecord]()
-            for index in range(len(ids)) if partition is None else (partition,):
+            indexes = range(len(ids)) if partition is None else (partition,)
+            for index in indexes:
                 records = self._control.read(topic, index)
                 self._recording.poll("read", self._recording.key_of(topic, ids[0], index), 0, records)
                 stored += records
@@ -162,7 +165,7 @@ class KafkaCluster:
 
     def lose_next_answer(self, api: str = "Produce") -> None:
         """Carry out the next request of a kind, but close its connection. Only fetches that return records count."""
-        self._plan(api, [known.name for known in APIS.values()], LOSE)
+        self._plan(api, [known.name for known in APIS.values()], LOSE_RESPONSE)
 
     def refuse_next(self, api: str = "Produce", error: str | int = "NOT_ENOUGH_REPLICAS") -> None:
         """Respond to the next request of a kind with an error, by its name or its code, and do not carry it out."""
@@ -232,13 +235,16 @@ class KafkaCluster:
 
     async def _intercept(self, call: Call, serve: Serve) -> Fields | None:
         planned = self._planned.get(call.api)
-        # Only a fetch with records gets a fault. While it waits for them, another one may take that fault.
-        if not planned or (call.api == "Fetch" and not (has_records(await serve()) and planned)):
+        is_empty_fetch = False
+        if planned and call.api == "Fetch":
+            # Only a fetch with records gets a fault. While it waits for them, another one may take that fault.
+            is_empty_fetch = not has_records(await serve())
+        if not planned or is_empty_fetch:
             return await self._recording.intercept(call, serve)
         call.refusal = planned.pop(0)
-        call.is_carried_out = call.refusal == LOSE
-        response = await self._recording.intercept(call, serve, has_response=call.refusal != LOSE)
-        if call.refusal == LOSE:
+        call.is_carried_out = call.refusal == LOSE_RESPONSE
+        response = await self._recording.intercept(call, serve, has_response=call.refusal != LOSE_RESPONSE)
+        if call.refusal == LOSE_RESPONSE:
             raise Disconnect
         return response
 

@@ -13,10 +13,10 @@ from typing import Final, Self
 
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.faults.process import LOOPBACK
-from logproof.systems.wire.settings import OF_BROKERS
+from logproof.systems.wire.settings import BROKER_SETTINGS
 from logproof.testing.kafka_cluster import KafkaCluster
 
-OF_CONTAINERS: Final = re.compile(
+CONTAINER_SETTINGS: Final = re.compile(
     r"listener|zookeeper|controller|\.opts$|^(broker|node)\.id$|^process\.roles$|^log4j"
     r"|^(offsets\.topic|transaction\.state\.log)\."
 )
@@ -99,11 +99,11 @@ class KafkaContainer:
         return self.cluster.bootstrap_servers.partition(",")[0]
 
     def get_container_host_ip(self) -> str:
-        """The host of that broker."""
+        """The host of the bootstrap server."""
         return LOOPBACK
 
     def get_exposed_port(self, port: int) -> int:
-        """The port of that broker."""
+        """The port of the bootstrap server."""
         if int(port) != self.port:
             raise UserError(f"the KafkaContainer exposes the port {self.port}, not {port}")
         return int(self.get_bootstrap_server().rpartition(":")[2])
@@ -116,8 +116,8 @@ def settings_in(variables: Mapping[str, object]) -> dict[str, object]:
         if not variable.startswith("KAFKA_"):
             continue
         name = variable.removeprefix("KAFKA_").removeprefix("CFG_").lower().replace("_", ".")
-        if name in OF_BROKERS:
+        if name in BROKER_SETTINGS:
             settings[name] = value
-        elif not OF_CONTAINERS.search(name):
+        elif not CONTAINER_SETTINGS.search(name):
             warnings.warn(f"KafkaContainer: {variable} has no effect here", stacklevel=3)
     return settings

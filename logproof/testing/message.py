@@ -38,5 +38,5 @@ def subject_of(spec: Spec) -> str | None:
             continue
         for variable, value in vars(module).items():
             if value is spec:
-                return f"{shorten_path(Path(file or ''))}:{variable}"
+                return f"{shorten_path(Path(file))}:{variable}"
     return None

@@ -29,12 +29,12 @@ old_names.install()  # again, since a program that imports logproof may start py
 
 FAILED = pytest.StashKey[bool]()
 """Whether a test or its setup has failed."""
-KEPT = pytest.StashKey[dict[str, Callable[[], str]]]()
+REPORT_SECTIONS = pytest.StashKey[dict[str, Callable[[], str]]]()
 """What a test keeps if it fails: the title of a section of its report, and a function that returns its text, if any."""
 PASSED = pytest.StashKey[bool]()
 """Whether the body of a test has ended without an exception."""
 HISTORY = pytest.StashKey["RecordedHistory"]()
-SHARED = pytest.StashKey[bool]()
+HISTORY_IS_SHARED = pytest.StashKey[bool]()
 """Whether a fixture or a finalizer can reach the history, and so may still check it after the body of the test."""
 SHARED_CLUSTER = pytest.StashKey["KafkaCluster"]()
 UNWRAPPED = pytest.StashKey[dict[object, Callable[..., Any]]]()
@@ -62,7 +62,7 @@ def pytest_fixture_setup(
     value = yield
     is_foreign = not fixturedef.func.__module__.startswith((__name__, "_pytest."))
     if HISTORY in request.node.stash and is_foreign and {"history", "request"} & set(fixturedef.argnames):
-        request.node.stash[SHARED] = True
+        request.node.stash[HISTORY_IS_SHARED] = True
     return value
 
 
@@ -71,8 +71,8 @@ def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
     """Fail a test whose history nobody has checked. If somebody still can, the end of the fixture decides."""
     __tracebackhide__ = True
     yield
-    is_alone = HISTORY in item.stash and SHARED not in item.stash
-    if is_alone and isinstance(item, pytest.Function) and "request" not in signature(item.obj).parameters:
+    is_unshared = HISTORY in item.stash and HISTORY_IS_SHARED not in item.stash
+    if is_unshared and isinstance(item, pytest.Function) and "request" not in signature(item.obj).parameters:
         item.stash[HISTORY].require_use()
     item.stash[PASSED] = True
 
@@ -81,7 +81,7 @@ def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
     """Remember that a test has failed, and say in its report what it keeps."""
     report = yield
-    kept = item.stash.get(KEPT, None)
+    kept = item.stash.get(REPORT_SECTIONS, None)
     if kept and report.failed:
         item.stash[FAILED] = True
         report.sections += [(title, words) for title, text in kept.items() if (words := text())]
@@ -111,12 +111,13 @@ class InterleaveHooks:
         from logproof.testing.interleave.fixtures import Deferred  # noqa: PLC0415 - see the module
 
         if isinstance(function, MethodType) and isinstance(request.instance, type(function.__self__)):
+            # A fixture of a class is bound to the instance of this test, as pytest would do.
             function = MethodType(function.__func__, request.instance)
         names = [name for name in fixturedef.argnames if name in signature(function).parameters]
         deferred = Deferred(fixturedef.argname, function, {name: request.getfixturevalue(name) for name in names})
-        if not deferred.is_needed:
+        if not deferred.is_per_run:
             return None
-        fixturedef.cached_result = deferred, fixturedef.cache_key(request), None
+        fixturedef.cached_result = deferred, fixturedef.cache_key(request), None  # the last is for an exception
         return deferred
 
     @pytest.hookimpl(wrapper=True, trylast=True)
@@ -162,7 +163,7 @@ def history(request: pytest.FixtureRequest) -> Iterator[RecordedHistory]:
     __tracebackhide__ = True
     recorded = RecordedHistory(kept_file(request, ".jsonl"))
     stash = request.node.stash
-    stash.setdefault(KEPT, {})["history"] = recorded.describe
+    stash.setdefault(REPORT_SECTIONS, {})["history"] = recorded.describe
     stash[HISTORY] = recorded
     yield recorded
     keep = True
@@ -187,8 +188,8 @@ def kafka_cluster(request: pytest.FixtureRequest) -> Iterator[KafkaCluster]:
 
     mark = request.node.get_closest_marker("kafka_cluster") or pytest.mark.kafka_cluster.mark
     cluster = KafkaCluster(kept_file(request, ".brokers.jsonl"), *mark.args, **mark.kwargs)
-    request.node.stash.setdefault(KEPT, {})["kafka_cluster"] = cluster.history.describe
-    request.node.stash[KEPT]["warnings of kafka_cluster"] = cluster.describe_warnings
+    request.node.stash.setdefault(REPORT_SECTIONS, {})["kafka_cluster"] = cluster.history.describe
+    request.node.stash[REPORT_SECTIONS]["warnings of kafka_cluster"] = cluster.describe_warnings
     yield cluster
     cluster.close(keep=FAILED in request.node.stash)
 

@@ -78,7 +78,8 @@ class Call:
         if result is NO_RESULT and self._invocation.result != "required":
             self._end("ok", self._invocation.completed(None), None, fields)
         else:
-            result = None if result is NO_RESULT else result
+            if result is NO_RESULT:
+                result = None
             if self._invocation.result == "none":
                 value = self._invocation.value
                 exact = encode_if_possible(result)
@@ -102,7 +103,9 @@ class Call:
             )
         process = self._process
         self._process = None
-        text = None if error is None else str(error) or type(error).__name__
+        text = None
+        if error is not None:
+            text = str(error) or type(error).__name__
         fields = {**self._invocation.fields, CALL: {}, **fields}
         self._history.record(Event(outcome, process, self._function, value, text, fields))
         if outcome != "info":
@@ -144,7 +147,8 @@ class Processes:
     def take(self, client: str | None) -> str:
         """A process of a client that has no open call; by default, of the current task or thread."""
         with self._lock:
-            client = self._caller() if client is None else client
+            if client is None:
+                client = self._caller()
             if self._free[client]:
                 return self._free[client].pop()
             self._counts[client] += 1
@@ -178,8 +182,8 @@ class RecordedHistory:
         self.on_event: Callable[[Event], None] = lambda _event: None
         self._has_reported = False
         self._is_used = False
-        self._misfit: UserError | None = None
-        """The first call whose arguments only a class of the user's can take."""
+        self._argument_error: UserError | None = None
+        """The error of a call whose arguments only a user's class can take. Checking another model raises it."""
 
     def call(self, function: str, *arguments: Any, client: str | None = None, **fields: Json) -> Call:
         """A call that begins now. Use it in a `with` statement.
@@ -195,10 +199,12 @@ class RecordedHistory:
         try:
             invocation = invocation_of(function, plain_value(arguments))
         except UserError as error:
-            self._misfit = self._misfit or UserError(f"{error}; at {calling_line() or function}")
+            self._argument_error = self._argument_error or UserError(f"{error}; at {calling_line() or function}")
             invocation = Invocation(plain_value(arguments), return_result, result="optional")
         if reserved := [name for name in fields if name in LINE_FIELDS]:
-            self._misfit = UserError(f"history.call({function!r}): only a class can take the keyword {reserved[0]}")
+            self._argument_error = UserError(
+                f"history.call({function!r}): only a class can take the keyword {reserved[0]}"
+            )
         named = {name: plain_value(value) for name, value in fields.items() if name not in reserved}
         exact = {"arguments": encode(list(arguments)), "keywords": encode(fields)}
         return Call(self, function, replace(invocation, fields={**invocation.fields, **named, CALL: exact}), client)
@@ -239,7 +245,7 @@ class RecordedHistory:
         __tracebackhide__ = True
         resolved = resolve_model(model)
         history = self._read(resolved)
-        result = self._check(history, resolved, None, initial, options)
+        result = self._check(history, resolved, level=None, initial=initial, options=options)
         self._fail_if(linearizability_failure(history, result), model, initial, options)
 
     def assert_no(self, *anomalies: str, **options: Unpack[LogOptions]) -> None:
@@ -252,8 +258,9 @@ class RecordedHistory:
         __tracebackhide__ = True
         history = self._read()
         self._fail_if(require_evidence(history, anomalies, options), options=options)
-        outcome = self._check(history, None, None, None, options)
-        if not anomalies and not {LOG, OFFSETS} & {outcome.model, *(result.model for result in outcome.others)}:
+        outcome = self._check(history, model=None, level=None, initial=None, options=options)
+        models = {outcome.model, *(result.model for result in outcome.others)}
+        if not anomalies and models.isdisjoint((LOG, OFFSETS)):
             self._fail_if(f"no verdict: the history has no logs, but {outcome.model}; use assert_linearizable()")
         self._fail_if("\n".join(describe_anomalies(history, outcome, anomalies or outcome.forbidden)), options=options)
         if outcome.shortened_logs and not anomalies:
@@ -300,8 +307,8 @@ class RecordedHistory:
         self._is_used = True
         if not len(self._recorder):
             raise AssertionError("no verdict: the history is empty; record calls with history.call(...)")
-        if self._misfit is not None and not isinstance(model, type):
-            raise self._misfit
+        if self._argument_error is not None and not isinstance(model, type):
+            raise self._argument_error
         with reading_calls(is_wanted=isinstance(model, type)):
             return read_history(self._recorder.partial, "json-lines")
 
@@ -310,7 +317,9 @@ class RecordedHistory:
         history: History, model: str | OwnModel | None, level: str | None, initial: Json, options: LogOptions
     ) -> CheckResult:
         with watching(None):  # the checker is no part of a simulated test
-            return check_recordings(history, request_of(CheckOptions(model, level=level, initial=initial), options))[1]
+            request = request_of(CheckOptions(model, level=level, initial=initial), options)
+            _, result = check_recordings(history, request)
+        return result
 
     def _fail_if(
         self,

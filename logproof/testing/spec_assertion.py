@@ -95,7 +95,9 @@ def syntax_of(function: FunctionType) -> Iterable[ast.AST]:
     if function.__code__.co_name == "<lambda>":
         return ()
     source = inspect.getsource(function.__code__)
-    return ast.walk(ast.parse(f"if True:\n{source}" if source[0].isspace() else source))
+    if source[0].isspace():  # indented code parses only within a block
+        source = f"if True:\n{source}"
+    return ast.walk(ast.parse(source))
 
 
 def explore_everything(instance: Instance, options: SearchOptions) -> Exploration:
@@ -103,9 +105,8 @@ def explore_everything(instance: Instance, options: SearchOptions) -> Exploratio
     if options.properties is not None:
         return explore(instance, options)
     spec = instance.spec
-    names = [predicate.__name__ for predicate in (*spec.invariants, *spec.step_properties)] + [
-        refinement.name for refinement in spec.refines
-    ]
+    names = [predicate.__name__ for predicate in (*spec.invariants, *spec.step_properties)]
+    names += [refinement.name for refinement in spec.refines]
     options = replace(options, properties=tuple(names))
     if not spec.liveness:
         return explore(instance, options)

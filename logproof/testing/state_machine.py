@@ -31,8 +31,8 @@ class StateMachine(RuleBasedStateMachine):
 
     def bindings(self, action: str) -> list[dict[str, int]]:
         """The parameters with which an action is enabled, as far as they agree with those drawn."""
-        every = (dict(step.parameters) for step, _ in self.program.successors if step.action == action)
-        return [binding for binding in every if self.drawn.items() <= binding.items()]
+        enabled = (dict(step.parameters) for step, _ in self.program.successors if step.action == action)
+        return [binding for binding in enabled if self.drawn.items() <= binding.items()]
 
     def take(self, action: str, parameters: dict[str, int]) -> None:
         """Take a step. Where the spec allows no further one, a new program begins."""

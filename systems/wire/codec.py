@@ -94,22 +94,23 @@ def encode_response(header: Header, fields: Fields) -> bytes:
 
 def decode(schema: Any, frame: bytes) -> tuple[Fields, Fields]:
     """The header and the body of a message. Raises Malformed."""
-    of_header, of_body = coders_of(schema)
+    header_coder, body_coder = coders_of(schema)
     try:
-        elements = [0]
-        head, position = of_header.read(frame, 0, elements)
-        return head, of_body.read(frame, position, elements)[0]
+        elements = [0]  # the readers count the elements of all arrays in it, to limit them
+        head, position = header_coder.read(frame, 0, elements)
+        body, _ = body_coder.read(frame, position, elements)
     except UNREADABLE as error:
         reason = error if isinstance(error, ValueError) else "it ends too soon"
         raise Malformed(f"no {schema.__name__} of version {schema.__version__}: {reason}") from error
+    return head, body
 
 
 def encode(schema: Any, head: Fields, body: Fields) -> bytes:
     """A message with its size."""
-    of_header, of_body = coders_of(schema)
+    header_coder, body_coder = coders_of(schema)
     parts = [b""]
-    of_header.write(head, parts.append)
-    of_body.write(body, parts.append)
+    header_coder.write(head, parts.append)
+    body_coder.write(body, parts.append)
     data = b"".join(parts)
     return len(data).to_bytes(4) + data
 
@@ -143,31 +144,31 @@ def offset_commit_of_version_2(frame: bytes) -> bytes:
     stream = BytesIO(frame[HEADER.size :])
     head = HEADER.pack(*read_header(frame)._replace(version=2))
 
-    def take(size: int) -> bytes:
+    def read_exactly(size: int) -> bytes:
         data = stream.read(size)
         if len(data) < size:
             raise Malformed("no OffsetCommitRequest of version 1: it ends too soon")
         return data
 
     def string() -> bytes:
-        size = take(2)
-        return size + take(max(int.from_bytes(size, signed=True), 0))
+        size = read_exactly(2)
+        return size + read_exactly(max(int.from_bytes(size, signed=True), 0))
 
     client_id = string()
     group_id = string()
-    generation = take(4)
+    generation = read_exactly(4)
     member_id = string()
     default_retention = (-1).to_bytes(8, signed=True)
     parts = [head, client_id, group_id, generation, member_id, default_retention]
-    topics = take(4)
+    topics = read_exactly(4)
     parts.append(topics)
     for _ in range(int.from_bytes(topics)):
         topic = string()
-        partitions = take(4)
+        partitions = read_exactly(4)
         parts += topic, partitions
         for _ in range(int.from_bytes(partitions)):
-            index_and_offset = take(4 + 8)
-            _timestamp = take(8)
+            index_and_offset = read_exactly(4 + 8)
+            _timestamp = read_exactly(8)
             metadata = string()
             parts += index_and_offset, metadata
     return b"".join(parts)

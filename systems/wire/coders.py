@@ -69,6 +69,7 @@ def layout_of(schema: type) -> tuple[Field, ...]:
     """The fields of an entity."""
     layout = list[Field]()
     for field in dataclasses.fields(schema):
+        # The type may be as deep as `tuple[Entity, ...] | None`: its alternatives, and then their elements.
         options = (field.type, *typing.get_args(field.type))
         parts = (*options, *(inner for option in options for inner in typing.get_args(option)))
         nested = next((part for part in parts if isinstance(part, type) and dataclasses.is_dataclass(part)), None)
@@ -81,7 +82,8 @@ def layout_of(schema: type) -> tuple[Field, ...]:
         elif isinstance(default, timedelta):
             default //= timedelta(milliseconds=1)
         is_nullable = type(None) in options
-        default = None if field.name == "error_message" else default
+        if field.name == "error_message":
+            default = None
         layout.append(Field(field.name, kind, nested, is_array, is_nullable, field.metadata.get("tag"), default))
     return tuple(layout)
 
@@ -95,13 +97,14 @@ def steps_of(schema: type) -> Iterator[tuple[Any, ...]]:
     plain = (field for field in layout_of(schema) if field.tag is None)
     # Numbers have the key True, so neighbours form one group. Any other field has its own name, and stays alone.
     for _, group in groupby(plain, lambda field: (field.kind in NUMBERS and not field.is_array) or field.name):
-        first, *_ = run = list(group)
+        run = list(group)
         if len(run) > 1:
             layout = struct.Struct(">" + "".join(NUMBERS[field.kind] for field in run))
             yield layout, [field.name for field in run], [field.default for field in run], None
         else:
-            coder = field_coder(schema, first)
-            yield None, first.name, coder.bytes_of(first.default), coder
+            (single,) = run
+            coder = field_coder(schema, single)
+            yield None, single.name, coder.bytes_of(single.default), coder
 
 
 @cache
@@ -162,10 +165,11 @@ def field_coder(schema: Any, field: Field) -> Coder:
 def sized_coder(schema: Any, field: Field, element: Coder | None) -> Coder:
     """The coder of an array, a string or bytes. The length of null is -1. What can't be null is written as empty."""
     is_text = element is None and field.kind == "string"
+    # The client id keeps its old form in flexible headers. A compact length is a varint of the length plus one.
     is_compact = schema.__flexible__ and (schema.__name__, field.name) != ("RequestHeader", "client_id")
     fixed = struct.Struct(">h" if is_text else ">i")
     null_length = -1 if field.is_nullable else 0
-    none = varint(null_length + 1) if is_compact else fixed.pack(null_length)
+    encoded_none = varint(null_length + 1) if is_compact else fixed.pack(null_length)
 
     def read(frame: bytes, position: int, elements: list[int]) -> tuple[Any, int]:
         if not is_compact:
@@ -181,29 +185,30 @@ def sized_coder(schema: Any, field: Field, element: Coder | None) -> Coder:
             data = frame[position : position + size]
             return (data.decode() if is_text else data), position + size
         items = []
-        for _ in count(size, elements):
+        for _ in counted_range(size, elements):
             item, position = element.read(frame, position, elements)
             items.append(item)
         return items, position
 
     def write(value: Any, put: Put) -> None:
         if value is None:
-            put(none)
+            put(encoded_none)
             return
-        value = value.encode() if is_text else value
-        value = value if element is None else [*value]
-        put(varint(len(value) + 1) if is_compact else fixed.pack(len(value)))
         if element is None:
-            put(value)
+            data = value.encode() if is_text else value
+            put(varint(len(data) + 1) if is_compact else fixed.pack(len(data)))
+            put(data)
         else:
-            for item in value:
+            items = [*value]
+            put(varint(len(items) + 1) if is_compact else fixed.pack(len(items)))
+            for item in items:
                 element.write(item, put)
 
     return Coder(read, write)
 
 
 def nullable(entity: Coder) -> Coder:
-    """The coder of an entity that may be null."""
+    """The coder of an entity that may be null. A byte before it is -1 for null, and otherwise 1."""
     return Coder(
         lambda frame, position, elements: (
             (None, position + 1) if frame[position] == 0xFF else entity.read(frame, position + 1, elements)
@@ -242,8 +247,8 @@ def require_null(schema: type, field: Field, size: int, left: int) -> None:
         raise ValueError(f"{field.name} of {schema.__name__} is null, which it can't be")
 
 
-def count(size: int, elements: list[int]) -> range:
-    """The elements of an array, if its message may have them."""
+def counted_range(size: int, elements: list[int]) -> range:
+    """Add the size of an array to the count of its message, and return its indexes. Raises ValueError for too many."""
     elements[0] += size
     if elements[0] > ELEMENTS_MAX:
         raise ValueError(f"its arrays have more than {ELEMENTS_MAX:,} elements")
@@ -253,14 +258,14 @@ def count(size: int, elements: list[int]) -> range:
 def read_tags(frame: bytes, position: int, elements: list[int], tagged: Tagged, values: Fields) -> int:
     """Add the tagged fields that are known. Returns the position behind all."""
     tags, position = read_varint(frame, position)
-    for _ in count(min(tags, len(frame)), elements):
+    for _ in counted_range(min(tags, len(frame)), elements):
         tag, position = read_varint(frame, position)
         size, position = read_varint(frame, position)
         if size > len(frame) - position:
             raise ValueError(f"tag {tag} claims {size:,} bytes where {len(frame) - position:,} are left")
         if tag in tagged:
             name, coder = tagged[tag]
-            values[name] = coder.read(frame[position : position + size], 0, elements)[0]
+            values[name], _end = coder.read(frame[position : position + size], 0, elements)
         position += size
     return position
 

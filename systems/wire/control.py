@@ -66,8 +66,9 @@ class Control:
     def __init__(
         self, transaction_version: int = 1, settings: Mapping[str, object] | None = None, *, is_checked: bool = True
     ) -> None:
-        """The specs pause the brokers for a while. Without them, heartbeats of KIP-848 can be served in 200 ms."""
-        broker_settings = BrokerSettings({**({} if is_checked else {HEARTBEAT_INTERVAL: 200}), **(settings or {})})
+        # Checking by the specs pauses the brokers for a while. Without it, heartbeats of KIP-848 can come every 200 ms.
+        defaults = {} if is_checked else {HEARTBEAT_INTERVAL: 200}
+        broker_settings = BrokerSettings({**defaults, **(settings or {})})
         self.cluster = LiveCluster(transaction_version, broker_settings, is_checked=is_checked)
         self.registry = Registry()
         self._transactions = count()
@@ -87,7 +88,7 @@ class Control:
         await until(lambda: all(context.coordinator.is_active for context in contexts), "the coordinators to load")
 
     def _call(self) -> Call:
-        return Call(self.new_endpoints(), self.cluster.running, "", 0, "", {})
+        return Call(self.new_endpoints(), self.cluster.running, api="", version=0, client_id="", body={})
 
     # -- topics
 
@@ -220,7 +221,7 @@ class Control:
         visitor = self.registry.new_member("visitor")
         if isinstance(group, ClassicGroup):
             template = next(iter(group.members.values()))
-            for member in (NO_MEMBER, visitor):
+            for member in (NO_MEMBER, visitor):  # the first request only gets it a member id (KIP-394)
                 join = JoinGroupRequest(
                     member,
                     visitor,
@@ -242,11 +243,11 @@ class Control:
         return True
 
 
-async def until(is_so: Callable[[], bool], description: str) -> None:
+async def until(condition: Callable[[], bool], description: str) -> None:
     """Wait for something that the cluster does by itself. Raises TimeoutError."""
     waited = 0.0
     while waited < WAIT_SECONDS:
-        if is_so():
+        if condition():
             return
         pause = max(waited / 8, 0.001)
         await asyncio.sleep(pause)

@@ -39,8 +39,9 @@ from logproof.systems.wire.security import Login, credentials_of, new_certificat
 CHUNK_BYTES: Final = 1 << 18
 SMALL_BYTES: Final = 1 << 16
 """How much of an unfinished frame does not count against `queued.max.request.bytes`."""
-TOGETHER_MAX: Final = 64
+WRITES_AT_ONCE_MAX: Final = 64
 PORT_MAX: Final = 65_533
+"""The highest port of the first broker, since the others take the next two."""
 OLD_OFFSET_COMMIT: Final = (8, 1)
 """The API key and the version of the old OffsetCommit."""
 TLS_HANDSHAKE: Final = b"\x16\x03"
@@ -106,6 +107,7 @@ class Listeners:
                 listener = socket.create_server((host, broker_port), family=family)
             except (OSError, TypeError) as error:
                 await self.close()
+                # Python appends "(while attempting to bind on ...)", which would repeat the address.
                 reason = str(getattr(error, "strerror", None) or error).partition(" (while")[0]
                 raise UserError(f"broker {broker} can't listen on {host}, port {broker_port}: {reason}") from error
             connect = partial(self._connect, broker)
@@ -187,7 +189,8 @@ class Listeners:
         counted = 0
         try:
             while not (frames := self._take_frames(rest)):
-                if (more := len(rest) - SMALL_BYTES - counted) > 0:
+                more = len(rest) - SMALL_BYTES - counted
+                if more > 0:
                     counted += more
                     self._unfinished_bytes += more
                     limit = self.endpoints.cluster.settings.number("queued.max.request.bytes")
@@ -245,7 +248,8 @@ class Listeners:
             return encode_response(header._replace(version=0), refusal)
         if not login.is_done and api.name not in BEFORE_LOGIN:
             raise Malformed(f"the client sends {api.name} without a login; set security.protocol and sasl.mechanism")
-        call = Call(self.endpoints, broker, api.name, header.version, *decode_request(header, frame), login=login)
+        client_id, body = decode_request(header, frame)
+        call = Call(self.endpoints, broker, api.name, header.version, client_id, body, login=login)
         cluster = self.endpoints.cluster
         if frames and self.intercept is pass_through and not (cluster.down or cluster.cut) and is_plain_write(call):
             calls = [(header, call), *self._take_writes(call, frames)]
@@ -259,11 +263,12 @@ class Listeners:
     def _take_writes(self, first: Call, frames: deque[bytes]) -> Iterator[tuple[Header, Call]]:
         """Remove the plain writes that follow one and are like it. A malformed frame stays for its turn."""
         with suppress(Malformed):
-            for _ in range(min(len(frames), TOGETHER_MAX - 1)):
+            for _ in range(min(len(frames), WRITES_AT_ONCE_MAX - 1)):
                 header = read_header(frames[0])
                 if header.api_key != API_KEYS[first.api] or header.version != first.version:
                     return
-                call = Call(self.endpoints, first.broker, first.api, first.version, *decode_request(header, frames[0]))
+                client_id, body = decode_request(header, frames[0])
+                call = Call(self.endpoints, first.broker, first.api, first.version, client_id, body)
                 is_alike = call.body["acks"] == first.body["acks"] and call.body["timeout"] == first.body["timeout"]
                 if not (is_alike and is_plain_write(call)):
                     return

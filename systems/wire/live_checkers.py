@@ -51,7 +51,8 @@ class Decisions(TransactionObserver):
 class PartitionChecker:
     """The journal of a partition, and how far it was checked.
 
-    The spec's state is large. So it is only kept for a journal that is longer; a shorter one is checked from its start.
+    The spec's state is large. So its checker is kept only if the journal is longer than that state. A shorter
+    journal is checked from its start each time.
     """
 
     name: str
@@ -110,7 +111,7 @@ class LiveCheckers(Observer):
         self.changed = set[PartitionId]()
         """The partitions that have got a batch or were checked since `renew` was last called."""
         self.metadata_offset = 0
-        """How long the metadata log was then."""
+        """How long the metadata log was when `renew` was last called."""
         self.groups = defaultdict[str, CoordinatorChecker](CoordinatorChecker)
         self.wrong: list[str] = []
         """The steps that a spec has refused. Each is a bug of the reference cluster."""
@@ -136,8 +137,11 @@ class LiveCheckers(Observer):
             self.changed.update(record.partition for record in records if isinstance(record, PartitionChange))
         self.metadata_offset = len(self.cluster.log)
         for partition in filter(None, map(self.partitions.get, self.changed)):
-            if partition.is_due and (offset := settled_offset(partition.states.partition)) is not None:
-                self.wrong += filter(None, [partition.renew(offset)])
+            offset = settled_offset(partition.states.partition) if partition.is_due else None
+            if offset is None:
+                continue
+            if problem := partition.renew(offset):
+                self.wrong.append(problem)
         self.changed.clear()
 
     def observe_group(self, group_id: str) -> CoordinatorChecker:

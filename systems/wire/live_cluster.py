@@ -51,7 +51,7 @@ from logproof.systems.wire.settings import BrokerSettings
 GROUPS: Final = GroupSettings(Protocol.COOPERATIVE, group_id="", topics=())
 """To the coordinator, a classic group is cooperative: it rebalances whenever a member says something new."""
 COMPACTED: Final = (("cleanup.policy", "compact"),)
-OF_TRANSACTIONS: Final = *COMPACTED, ("min.insync.replicas", "2"), ("unclean.leader.election.enable", "false")
+TRANSACTION_LOG_CONFIGS: Final = *COMPACTED, ("min.insync.replicas", "2"), ("unclean.leader.election.enable", "false")
 """The log of transactions has these settings of its own. That of groups takes those of the brokers."""
 SETTINGS: Final = replace(
     KAFKA,
@@ -79,7 +79,7 @@ MAY_SLEEP: Final = events.CheckParked, events.CheckIsr
 def settings_of_model(transaction_version: int, given: BrokerSettings) -> Settings:
     """The settings that the brokers of the model read themselves."""
     number = given.number
-    log = Topic(TRANSACTIONS_TOPIC, is_compacted=True, configs=OF_TRANSACTIONS)
+    log = Topic(TRANSACTIONS_TOPIC, is_compacted=True, configs=TRANSACTION_LOG_CONFIGS)
     offsets = replace(
         SETTINGS.offsets_topic,
         partitions=number("offsets.topic.num.partitions"),
@@ -136,11 +136,14 @@ class LiveCluster:
         self._zero_ms = 1000 * EPOCH_SECONDS if is_simulated else epoch_ms() - round(self.loop.time() * 1000)
         self._numbers = count()
         self._lives = Counter[int]()
+        """How often each broker was killed. A timer of an earlier life has no effect."""
         self._waiting: dict[RequestId, asyncio.Future[Any]] = {}
         self._arrivals = deque[Message]()
         self._asleep: dict[PartitionId, list[tuple[Timer, int]]] = {}
         """The timers of partitions at rest, each with the life of its broker."""
-        self._is_closed = self._has_news = False
+        self._is_closed = False
+        self._has_news = False
+        """Whether more than routine has happened since the last check."""
         self._settle()
         self._check_regularly()
         self.loop.call_later(COMPACTION_SECONDS, self._compact_regularly)
@@ -167,6 +170,7 @@ class LiveCluster:
             self._handle(broker, request_id, request)
         self._settle()
         if not response.done():
+            # The callback gets the future, which `pop` takes as its default.
             response.add_done_callback(partial(self._waiting.pop, request_id))
         return response
 
@@ -182,7 +186,8 @@ class LiveCluster:
     def perform(self, event: Event) -> bool:
         """Carry out an event, and all that follows at once. Returns False if it is impossible now."""
         is_possible = self._nodes.perform(event, self.now)
-        self._has_news |= not isinstance(event, ROUTINE)
+        if not isinstance(event, ROUTINE):
+            self._has_news = True
         self._settle()
         return is_possible
 
@@ -238,31 +243,31 @@ class LiveCluster:
         """Let the next replica that is in sync lead. Returns it, or None if there is none."""
         state = self.model.metadata.partitions[partition]
         first = state.replicas.index(state.leader) + 1 if state.leader is not None else 0
-        others = (*state.replicas[first:], *state.replicas[:first])
-        return next((broker for broker in others if self.perform(events.Elect(partition, broker))), None)
+        candidates = (*state.replicas[first:], *state.replicas[:first])
+        return next((broker for broker in candidates if self.perform(events.Elect(partition, broker))), None)
 
     # -- time
 
     def _settle(self) -> None:
         """Deliver messages until none is on its way, start the timers, and hand out the responses."""
-        model = self._nodes
+        nodes = self._nodes
         now = self.now
-        while model.effects or self._arrivals:
-            for effect in model.effects:
+        while nodes.effects or self._arrivals:
+            for effect in nodes.effects:
                 if isinstance(effect, Message):
                     self._arrivals.append(effect)
                 elif isinstance(effect.event, events.Fetch):
                     self._fetch(effect, effect.event.partition)
                 else:
                     self._start_timer(effect, self._lives[effect.node])
-            model.effects.clear()
+            nodes.effects.clear()
             if self._arrivals:
                 self._deliver(self._arrivals.popleft(), now)
-        for response in model.responses:
+        for response in nodes.responses:
             future = self._waiting.pop(response.request_id, None)
             if future is not None and not future.done() and response.broker not in self.down:
                 future.set_result(response.response)
-        model.responses.clear()
+        nodes.responses.clear()
         if self._is_checked:
             self.checkers.renew()
 
@@ -282,7 +287,7 @@ class LiveCluster:
             self.loop.call_later(LOSS_SECONDS, self._perform_late, message.loss)
 
     def _start_timer(self, timer: Timer, life: int) -> None:
-        if timer.delay_ms < NEVER // 2:
+        if timer.delay_ms < NEVER // 2:  # NEVER less the current time also means never
             seconds = timer.delay_ms / 1000
             if seconds > 0:
                 seconds += 0.001  # or the rounded clock could show an earlier time
@@ -324,6 +329,7 @@ class LiveCluster:
             return True
         state = partition.state
         replicas = [partition.replicas[broker] for broker in partition.state.replicas]
+        # There is a single mark if all logs start and end alike, and each high watermark is at the end.
         marks = {
             (replica.log.start_offset, offset)
             for replica in replicas

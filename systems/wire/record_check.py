@@ -23,6 +23,8 @@ RECORDS_MIN: Final = 40
 """Fewer records are decoded sooner than machine code is called."""
 UNUSUAL: Final = -1 << 60
 """In place of a number that is cut off or has more bytes than usual, and of a result for records that are not sound."""
+TIMESTAMP_LIMIT: Final = 1 << 60
+"""A base timestamp below this stays within 64 bits when a usual delta is added."""
 NULL_LENGTH: Final = 1
 """-1 in the zigzag encoding. That doubles a length, and makes a negative number odd."""
 
@@ -54,17 +56,17 @@ def is_one_sound_record(header: BatchHeader, data: bytes, config: LogConfig) -> 
 
 def is_sound(header: BatchHeader, data: bytes, config: LogConfig) -> bool:
     """Whether a batch without gaps has the records that its header announces, and all of them are usual ones."""
-    if header.attributes & (APPEND_TIME_BIT | DELETE_HORIZON_BIT) or not UNUSUAL < header.base_timestamp < -UNUSUAL:
+    if header.attributes & (APPEND_TIME_BIT | DELETE_HORIZON_BIT) or abs(header.base_timestamp) >= TIMESTAMP_LIMIT:
         return False
     try:
         body = decompress(header.compression, data[HEADER_BYTES:], UNCOMPRESSED_BYTES_MAX)
     except CompressionError:
         return False
-    room = min(config.max_message_bytes // RECORD_BYTES_MIN, ITEMS_MAX) - header.record_count
+    headers_max = min(config.max_message_bytes // RECORD_BYTES_MIN, ITEMS_MAX) - header.record_count
     cursor = np.zeros(1, np.int64)
     least_key = 0 if config.compacts else -1
     delta = largest_timestamp_delta(
-        np.frombuffer(bytearray(body), np.uint8), cursor, header.record_count, room, least_key
+        np.frombuffer(bytearray(body), np.uint8), cursor, header.record_count, headers_max, least_key
     )
     return bool(delta != UNUSUAL and header.base_timestamp + delta == header.max_timestamp)
 
@@ -95,7 +97,10 @@ def skip_bytes(data: Any, cursor: Any, least: int) -> bool:
 
 @machine_code
 def largest_timestamp_delta(data: Any, cursor: Any, count: int, headers_max: int, least_key: int) -> int:
-    """The largest delta among the records which fill some bytes, and whose offset deltas count from 0."""
+    """The largest delta among the records which fill some bytes, and whose offset deltas count from 0.
+
+    A usual timestamp delta has at most 8 bytes, and any other number 4. Keys have a length of at least `least_key`.
+    """
     largest = UNUSUAL
     for offset in range(count):
         length = next_number(data, cursor, 4)
@@ -111,6 +116,7 @@ def largest_timestamp_delta(data: Any, cursor: Any, count: int, headers_max: int
         if headers < 0 or headers_max < 0:
             return UNUSUAL
         for _ in range(headers):
+            # The value of a header may be null, but not its key.
             if not (skip_bytes(data, cursor, 0) and skip_bytes(data, cursor, -1)):
                 return UNUSUAL
         if cursor[0] != end:

@@ -16,7 +16,8 @@ from typing import Any, Final, NamedTuple
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.wire.codec import ErrorCode, Fields
 
-MECHANISMS: Final = "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"
+SCRAM_DIGESTS: Final = {"SCRAM-SHA-256": "sha256", "SCRAM-SHA-512": "sha512"}
+MECHANISMS: Final = "PLAIN", *SCRAM_DIGESTS
 """The requests about credentials name those of SCRAM by their places here."""
 ITERATIONS: Final = 4096
 
@@ -32,7 +33,7 @@ class Credential(NamedTuple):
     @staticmethod
     def of(mechanism: str, salt: bytes, salted_password: bytes, iterations: int) -> Credential:
         """The credential for a password which a client has salted."""
-        digest = f"sha{mechanism[-3:]}"
+        digest = SCRAM_DIGESTS[mechanism]
         client_key, server_key = (
             hmac.digest(salted_password, label, digest) for label in (b"Client Key", b"Server Key")
         )
@@ -42,7 +43,7 @@ class Credential(NamedTuple):
     def of_password(mechanism: str, user: str, password: str) -> Credential:
         """The credential for a password. Apache Kafka takes its bytes as they are, without SASLprep."""
         salt = hashlib.sha256(user.encode()).digest()
-        salted = hashlib.pbkdf2_hmac(f"sha{mechanism[-3:]}", password.encode(), salt, ITERATIONS)
+        salted = hashlib.pbkdf2_hmac(SCRAM_DIGESTS[mechanism], password.encode(), salt, ITERATIONS)
         return Credential.of(mechanism, salt, salted, ITERATIONS)
 
 
@@ -74,12 +75,12 @@ def credentials_of(users: Mapping[str, str]) -> Credentials:
     """The credentials of users with passwords, for both kinds of SCRAM. Raises UserError if a login can't work."""
     credentials = Credentials()
     if users:
-        library("scramp")
+        library("scramp")  # if it is missing, fail now and not at the first login
     for name, password in users.items():
         if not (isinstance(name, str) and isinstance(password, str) and name and password):  # type: ignore[redundant-expr]
             raise UserError(f"user {name!r} needs a name and a password, both as text")
         credentials[name] = {
-            mechanism: Credential.of_password(mechanism, name, password) for mechanism in MECHANISMS[1:]
+            mechanism: Credential.of_password(mechanism, name, password) for mechanism in SCRAM_DIGESTS
         }
     return credentials
 
@@ -118,7 +119,8 @@ class Login:
         except (ValueError, KeyError, library("scramp").ScramException):
             self.failure = f"Authentication failed: invalid credentials with SASL mechanism {self.mechanism}"
             return {"error_code": ErrorCode.sasl_authentication_failed, "error_message": self.failure}
-        self.is_raw &= not self.is_done
+        if self.is_done:
+            self.is_raw = False
         return {"auth_bytes": response.encode()}
 
     def _check_plain(self, token: bytes) -> str:

@@ -62,12 +62,12 @@ def boolean(default: str, of_broker: str = "") -> Setting:
 
 
 THROTTLED: Final = Setting("", LIST, r"|\*|\d+:\d+( *, *\d+:\d+)*")
-OF_TOPICS: Final[Mapping[str, Setting]] = {
+TOPIC_SETTINGS: Final[Mapping[str, Setting]] = {
     "cleanup.policy": Setting("delete", LIST, "|(compact|delete)( *, *(compact|delete))*", "log.cleanup.policy"),
     "compression.gzip.level": Setting("-1", INT, "-1|[1-9]", "compression.gzip.level"),
-    "compression.lz4.level": integer(9, 1, "compression.lz4.level", 17),
+    "compression.lz4.level": integer(9, 1, "compression.lz4.level", most=17),
     "compression.type": Setting("producer", STRING, "producer|uncompressed|gzip|snappy|lz4|zstd", "compression.type"),
-    "compression.zstd.level": integer(3, -131_072, "compression.zstd.level", 22),
+    "compression.zstd.level": integer(3, -131_072, "compression.zstd.level", most=22),
     "delete.retention.ms": long(86_400_000, 0, "log.cleaner.delete.retention.ms"),
     "errors.deadletterqueue.group.enable": boolean("false"),
     "file.delete.delay.ms": long(60_000, 0, "log.segment.delete.delay.ms"),
@@ -110,7 +110,7 @@ EFFECTIVE: Final = (
     *("cleanup.policy", "retention.ms", "delete.retention.ms", *COMPACTION_TIMES),
 )
 """The settings of topics that have their effect. Any other one is warned of."""
-OF_BROKERS: Final[Mapping[str, Setting]] = {
+BROKER_SETTINGS: Final[Mapping[str, Setting]] = {
     "auto.create.topics.enable": boolean("true"),
     "default.replication.factor": integer(3, 1, most=3),
     "delete.topic.enable": boolean("true"),
@@ -130,7 +130,7 @@ OF_BROKERS: Final[Mapping[str, Setting]] = {
     "socket.request.max.bytes": integer(100 << 20, 1),
     "transaction.max.timeout.ms": integer(900_000, 1),
     "transactional.id.expiration.ms": integer(604_800_000, 1),
-    **{setting.of_broker: setting for setting in OF_TOPICS.values() if setting.of_broker},
+    **{setting.of_broker: setting for setting in TOPIC_SETTINGS.values() if setting.of_broker},
 }
 
 ORDERED: Final = (
@@ -146,14 +146,14 @@ class BrokerSettings:
     def __init__(self, given: Mapping[str, object] | None = None) -> None:
         self.given = {name: text_of(value) for name, value in (given or {}).items()}
         for name, value in self.given.items():
-            if name not in OF_BROKERS:
-                known = get_close_matches(name, OF_BROKERS) or OF_BROKERS
+            if name not in BROKER_SETTINGS:
+                known = get_close_matches(name, BROKER_SETTINGS) or BROKER_SETTINGS
                 raise UserError(f"the brokers have no setting {name!r}, but they have {', '.join(known)}")
-            if problem := OF_BROKERS[name].problem(name, value):
+            if problem := BROKER_SETTINGS[name].problem(name, value):
                 raise UserError(problem)
         self.of_topics = {
             name: self.given[setting.of_broker]
-            for name, setting in OF_TOPICS.items()
+            for name, setting in TOPIC_SETTINGS.items()
             if setting.of_broker in self.given
         }
         """What a topic has unless it says otherwise."""
@@ -166,11 +166,11 @@ class BrokerSettings:
 
     def number(self, name: str) -> int:
         """The value of a number."""
-        return int(self.given.get(name, OF_BROKERS[name].default))
+        return int(self.given.get(name, BROKER_SETTINGS[name].default))
 
     def is_on(self, name: str) -> bool:
         """The value of a boolean."""
-        return self.given.get(name, OF_BROKERS[name].default).lower() == "true"
+        return self.given.get(name, BROKER_SETTINGS[name].default).lower() == "true"
 
 
 def text_of(value: object) -> str:
@@ -180,17 +180,18 @@ def text_of(value: object) -> str:
 
 def value_in(config: Mapping[str, str], name: str) -> str:
     """A setting of a topic, or its default."""
-    return config.get(name, OF_TOPICS[name].default).strip()
+    return config.get(name, TOPIC_SETTINGS[name].default).strip()
 
 
 def config_error(config: Mapping[str, str | None]) -> str | None:
     """What is wrong with the configuration of a topic."""
     for name, value in config.items():
-        if name not in OF_TOPICS:
+        if name not in TOPIC_SETTINGS:
             return f"Unknown topic config name: {name}"
-        if problem := OF_TOPICS[name].problem(name, value):
+        if problem := TOPIC_SETTINGS[name].problem(name, value):
             return problem
-    least, most = (int(config.get(name) or OF_TOPICS[name].default) for name in COMPACTION_TIMES[:2])
+    lag_names = "min.compaction.lag.ms", "max.compaction.lag.ms"
+    least, most = (int(config.get(name) or TOPIC_SETTINGS[name].default) for name in lag_names)
     return f"min.compaction.lag.ms is {least}, above max.compaction.lag.ms, {most}" if least > most else None
 
 
@@ -210,7 +211,7 @@ def topic_of(name: str, partitions: int, replicas: int, config: Mapping[str, str
 
     Logs in memory have no segments. So compaction leaves alone what is younger than an active segment can be.
     """
-    lag_ms, *rolls_ms = (int(value_in(config, name)) for name in COMPACTION_TIMES)
+    min_lag_ms, max_lag_ms, segment_ms = (int(value_in(config, name)) for name in COMPACTION_TIMES)
     policy = value_in(config, "cleanup.policy")
     retention_ms = int(config.get("retention.ms", -1))
     if retention_ms < 0 and "compact" in policy:
@@ -225,5 +226,5 @@ def topic_of(name: str, partitions: int, replicas: int, config: Mapping[str, str
         "compact" in policy,
         delete_retention_ms=int(config["delete.retention.ms"]) if "delete.retention.ms" in config else None,
         configs=tuple((key, value.strip()) for key, value in config.items()),
-        min_compaction_lag_ms=max(lag_ms, min(rolls_ms)) if "compact" in policy else 0,
+        min_compaction_lag_ms=max(min_lag_ms, min(max_lag_ms, segment_ms)) if "compact" in policy else 0,
     )

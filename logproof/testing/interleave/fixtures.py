@@ -10,14 +10,14 @@ from typing import Any, Final
 
 from logproof.checkers.environment.event_loop.places import is_users
 
-OF_EACH_RUN: Final = ("history", "kafka_cluster", "tmp_path", "monkeypatch", "mocker")
-OF_PLUGINS: Final = ("anyio_backend", "event_loop_policy", "event_loop")
+PER_RUN_FIXTURES: Final = ("history", "kafka_cluster", "tmp_path", "monkeypatch", "mocker")
+PLUGIN_FIXTURES: Final = ("anyio_backend", "event_loop_policy", "event_loop")
 """Other plugins read these before the test begins."""
 
 
 @dataclass(frozen=True, eq=False)
 class Deferred:
-    """What pytest holds in place of the value of such a fixture."""
+    """What pytest holds in place of the value of a fixture that each run sets up."""
 
     name: str
     function: Callable[..., Any]
@@ -29,11 +29,11 @@ class Deferred:
         return code is not None and is_users(code.co_filename, self.function.__module__)
 
     @property
-    def is_needed(self) -> bool:
+    def is_per_run(self) -> bool:
         """Whether the fixture belongs to a run. Those of pytest and of libraries mostly belong to the whole test."""
         if any(isinstance(argument, Deferred) for argument in self.arguments.values()):
             return True
-        return self.name in OF_EACH_RUN or (self.is_users and self.name not in OF_PLUGINS)
+        return self.name in PER_RUN_FIXTURES or (self.is_users and self.name not in PLUGIN_FIXTURES)
 
 
 class Fixtures:

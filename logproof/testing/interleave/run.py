@@ -30,7 +30,7 @@ from logproof.testing.recorded_history import RecordedHistory
 
 RANDOM_SEEDS: Final = 1 << 20
 CLEANING_TURNS: Final = 10_000
-WRITE: Final = "a connection gets"
+SOCKET_WRITE_PREFIX: Final = "a connection gets"
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,14 +45,16 @@ class Subject:
 
 
 class Run:
-    """After `play`, `error` is what has failed the test, if anything."""
+    """One run of a test. After `play`, `error` is what has failed the test, if anything."""
 
     def __init__(self, subject: Subject, choices: Choices) -> None:
         self.subject = subject
         self.world = World(choices.choose, choices.choose(RANDOM_SEEDS, "random numbers"), subject.delay)
         self.steps: list[Step] = []
         self.error: BaseException | None = None
-        self._loop = VirtualLoop(self.world, Network(on_write=lambda data: self._note(f"{WRITE} {len(data)} bytes")))
+        self._loop = VirtualLoop(
+            self.world, Network(on_write=lambda data: self._note(f"{SOCKET_WRITE_PREFIX} {len(data)} bytes"))
+        )
         self._loop.run_handle = self._run_handle
         self._teardown = AsyncExitStack()
         self._history: RecordedHistory | None = None
@@ -75,7 +77,7 @@ class Run:
             except (Exception, pytest.fail.Exception) as error:  # noqa: BLE001 - of a fixture's teardown
                 self.error = self.error or error
             finally:
-                doubt = self.world.doubt
+                doubt = self.world.doubt  # cleaning up resets it
                 self._note(f"the test fails with {self.failure}" if self.error else "the test passes")
                 self._clean_up()
         if doubt:

@@ -31,7 +31,7 @@ from logproof.checkers.host.files.json_input import read_json
 from logproof.checkers.results.printable import printable
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.results.violation import Property
-from logproof.testing.interleave.run import WRITE, Run, Subject
+from logproof.testing.interleave.run import SOCKET_WRITE_PREFIX, Run, Subject
 from logproof.testing.kept_files import shorten_path
 
 FUZZER: Final = "interleave"
@@ -93,7 +93,7 @@ def settings_of(item: pytest.Function) -> tuple[range, float]:
 
 def story_of(run: Run) -> list[str]:
     """The steps of the user's own code. Of a task that waits at one line again and again, it has the first."""
-    steps = (step for step in run.steps if not step.text.startswith(WRITE))
+    steps = (step for step in run.steps if not step.text.startswith(SOCKET_WRITE_PREFIX))
     firsts = (next(same) for _, same in groupby(steps, key=lambda step: step.text))
     return [f"{step.seconds:9.4f} s  {printable(step.text)}" for step in firsts]
 
@@ -121,12 +121,14 @@ class Search:
     def try_seeds(self, seeds: range) -> None:
         """The first seed runs again at the end, which shows state that the runs have left behind."""
         __tracebackhide__ = True
-        modules = len(sys.modules)
+        modules_before = len(sys.modules)
         failure = run_seeds(self.fuzzer, seeds[:1]).failure
         first = self.latest
         # An import may draw random numbers, but only the first time.
-        if failure is None and len(sys.modules) > modules and self.run(choices_from_seed(seeds[0])).violation is None:
-            first = self.latest
+        if failure is None and len(sys.modules) > modules_before:
+            repeated = self.run(choices_from_seed(seeds[0]))
+            if repeated.violation is None:
+                first = self.latest
         failure = failure or run_seeds(self.fuzzer, seeds[1:]).failure
         last = self.latest
         self.run(choices_from_seed(seeds[0]))
@@ -146,6 +148,7 @@ class Search:
             return Outcome()
 
     def require_repetition(self, earlier: Run, seed: int, last: Run) -> None:
+        """Raise NoVerdict unless the latest run has the steps of `earlier`. It also reports a failure of `last`."""
         if difference := first_difference(earlier.steps, self.latest.steps):
             failure = f"\nA run has failed with {last.failure}\n{last.error}" if last.error else ""
             raise NoVerdict(f"with seed {seed}, {difference}{failure}")

@@ -43,7 +43,7 @@ FIRST_TOPIC_ID: Final = int.from_bytes(b"logproof") << 64
 VERSION_2_SINCE: Final = {"Produce": 12, "TxnOffsetCommit": 5, "EndTxn": 5}
 """The first versions of requests that belong to transactions of version 2 (KIP-890)."""
 FENCED: Final = (Error.PRODUCER_FENCED, Error.INVALID_PRODUCER_EPOCH)
-TEXTS: Final[Mapping[int, str]] = {
+ERROR_TEXTS: Final[Mapping[int, str]] = {
     Error.INVALID_TOPIC_EXCEPTION: "A topic's name has 1 to 249 letters, digits, dots, hyphens and underscores.",
     Error.INVALID_PARTITIONS: "A topic has 1 to 10,000 partitions.",
     Error.INVALID_REPLICATION_FACTOR: "A partition has 1 to 3 replicas.",
@@ -63,7 +63,7 @@ class Refusal(Exception):
 def failure(error: int, text: str = "") -> Fields:
     """An error, with a text for the responses that have room for one."""
     name = ErrorCode(error).name.replace("_", " ").capitalize()
-    return {"error_code": error, "error_message": text or TEXTS.get(error, f"{name}.")}
+    return {"error_code": error, "error_message": text or ERROR_TEXTS.get(error, f"{name}.")}
 
 
 def require(condition: object, error: int, text: str = "") -> None:
@@ -174,7 +174,7 @@ class Endpoints:
 
 
 class RequestedPartition(NamedTuple):
-    """A partition in a request: the fields of its topic, its own, and its number if the broker knows it."""
+    """A partition in a request: the fields of its topic, its own, its index, and its id if the broker knows it."""
 
     topic: Fields
     fields: Fields
@@ -231,8 +231,10 @@ class Call:
 
     async def send_request(self, request: Request) -> Any:
         """The response of the broker. An injected fencing error really fences the producer, and aborts its work."""
-        if self.refusal in FENCED and (transactional_id := getattr(request, "transactional_id", None)):
-            self.endpoints.cluster.abort(transactional_id)
+        if self.refusal in FENCED:
+            transactional_id = getattr(request, "transactional_id", None)
+            if transactional_id:
+                self.endpoints.cluster.abort(transactional_id)
         response = await self.endpoints.cluster.send_request(self.broker, request) if self.is_carried_out else None
         return refusal_of(request, cast("Error", self.refusal)) if self.refusal else response
 
@@ -266,7 +268,9 @@ class Call:
         if (topic_id := topic.get("topic_id")) is None:
             return str(topic.get("name") or topic.get("topic") or "")
         state = self.metadata.partitions.get(topic_id.int - FIRST_TOPIC_ID)
-        return "" if state is None or state.index else state.topic.name
+        if state is None or state.index != 0:  # only the number of a first partition makes an id
+            return ""
+        return state.topic.name
 
     def partitions(
         self, topics: Iterable[Fields] | None, key: str = "partitions", index: str = "partition_index"
@@ -280,10 +284,14 @@ class Call:
             ids = self.metadata.topics.get(name, ())
             label = {"name": name, "topic": name, "topic_id": topic.get("topic_id")}
             for part in topic[key]:
-                fields, number = (part, part[index]) if isinstance(part, dict) else ({}, part)
-                partitions.append(
-                    RequestedPartition(label, fields, number, ids[number] if 0 <= number < len(ids) else None)
-                )
+                if isinstance(part, dict):
+                    fields = part
+                    number = part[index]
+                else:
+                    fields = {}
+                    number = part
+                partition = ids[number] if 0 <= number < len(ids) else None
+                partitions.append(RequestedPartition(label, fields, number, partition))
         return partitions
 
     def as_topics(self, partitions: Iterable[PartitionId]) -> Iterator[Fields]:

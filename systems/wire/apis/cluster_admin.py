@@ -25,8 +25,9 @@ from logproof.systems.wire.apis.call import (
 from logproof.systems.wire.apis.topics import CLUSTER_OPERATIONS
 from logproof.systems.wire.codec import ErrorCode, Fields
 
-BROKERS = 1
-CONTROLLERS = 2
+BROKER_ENDPOINT = 1
+CONTROLLER_ENDPOINT = 2
+# The types of elections.
 PREFERRED = 0
 UNCLEAN = 1
 METADATA_LOG: Final = "__cluster_metadata", 0
@@ -36,8 +37,10 @@ async def describe_cluster(call: Call) -> Fields:
     """Describe the brokers."""
     body = call.body
     fenced = call.metadata.fenced
-    if (kind := body.get("endpoint_type", BROKERS)) != BROKERS:
-        error = ErrorCode.mismatched_endpoint_type if kind == CONTROLLERS else ErrorCode.unsupported_endpoint_type
+    if (kind := body.get("endpoint_type", BROKER_ENDPOINT)) != BROKER_ENDPOINT:
+        error = (
+            ErrorCode.mismatched_endpoint_type if kind == CONTROLLER_ENDPOINT else ErrorCode.unsupported_endpoint_type
+        )
         return {"error_code": error, "error_message": "This is the address of a broker."}
     numbers = (
         broker
@@ -129,6 +132,7 @@ async def elect_leaders(call: Call) -> Fields:
         (requested, {"partition_id": requested.number} | await outcome_of(elect(requested.partition)))
         for requested in call.partitions(wanted)
     ]
+    # A request for all partitions hears nothing of those that need no election.
     reported = (
         (requested, fields)
         for requested, fields in results

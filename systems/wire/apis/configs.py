@@ -16,10 +16,10 @@ from logproof.model.protocol import AlterConfigsRequest
 from logproof.systems.wire.apis.call import LOG_DIR, TOPIC, Call, Refusal, outcome_of, require
 from logproof.systems.wire.codec import ErrorCode, Fields
 from logproof.systems.wire.settings import (
+    BROKER_SETTINGS,
     LIST,
-    OF_BROKERS,
-    OF_TOPICS,
     STRING,
+    TOPIC_SETTINGS,
     Setting,
     config_error,
     topic_of,
@@ -33,17 +33,17 @@ CLIENT_METRICS = 16
 GROUP = 32
 RESOURCES: Final = TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP
 SET, DELETE, APPEND, SUBTRACT = OPERATIONS = range(4)
-OF_THE_TOPIC = 1
-OF_THE_BROKER = 4
-DEFAULT = 5
-OF_ONE_BROKER = 2
-OF_ALL_BROKERS = 3
-OF_THE_GROUP = 8
-"""The sources of what was set while the brokers run."""
-OF_GROUPS: Final = {
-    name.removeprefix("group."): setting for name, setting in OF_BROKERS.items() if "group.consumer." in name
+# Where a value comes from, as in Kafka's ConfigSource. A dynamic one was set while the brokers run.
+DYNAMIC_TOPIC_CONFIG = 1
+DYNAMIC_BROKER_CONFIG = 2
+DYNAMIC_DEFAULT_BROKER_CONFIG = 3
+STATIC_BROKER_CONFIG = 4
+DEFAULT_CONFIG = 5
+DYNAMIC_GROUP_CONFIG = 8
+GROUP_SETTINGS: Final = {
+    name.removeprefix("group."): setting for name, setting in BROKER_SETTINGS.items() if "group.consumer." in name
 }
-GROUP_SETTING: Final = re.compile(r"(consumer|share|streams|errors)\..+")
+GROUP_SETTING_NAME: Final = re.compile(r"(consumer|share|streams|errors)\..+")
 SECRET: Final = re.compile(r".*(password|jaas\.config|keystore\.key|certificates|certificate\.chain|secret\.key)")
 """The names of the settings that have the type PASSWORD."""
 
@@ -51,7 +51,11 @@ SECRET: Final = re.compile(r".*(password|jaas\.config|keystore\.key|certificates
 def entry_of(call: Call, name: str, setting: Setting, override: str | None, of_broker: str) -> Fields:
     """A setting, with the settings that it falls back to."""
     given = call.settings.given.get(of_broker)
-    sources = (name, override, OF_THE_TOPIC), (of_broker, given, OF_THE_BROKER), (of_broker, setting.default, DEFAULT)
+    sources = (
+        (name, override, DYNAMIC_TOPIC_CONFIG),
+        (of_broker, given, STATIC_BROKER_CONFIG),
+        (of_broker, setting.default, DEFAULT_CONFIG),
+    )
     present = [(key, value, source) for key, value, source in sources if value is not None]
     synonyms = [{"name": key, "value": value, "source": source} for key, value, source in present if key]
     _, value, source = present[0]
@@ -61,7 +65,9 @@ def entry_of(call: Call, name: str, setting: Setting, override: str | None, of_b
 
 def entries_of_topic(call: Call, config: Mapping[str, str]) -> list[Fields]:
     """All settings of a topic."""
-    return [entry_of(call, name, setting, config.get(name), setting.of_broker) for name, setting in OF_TOPICS.items()]
+    return [
+        entry_of(call, name, setting, config.get(name), setting.of_broker) for name, setting in TOPIC_SETTINGS.items()
+    ]
 
 
 def entries_of(call: Call, kind: int, name: str) -> list[Fields]:
@@ -70,20 +76,21 @@ def entries_of(call: Call, kind: int, name: str) -> list[Fields]:
     if kind == TOPIC:
         call.require_topic(name)
         return entries_of_topic(call, call.config_of(name))
-    entries = {
-        key: entry_of(call, key, setting, None, f"group.{key}") for key, setting in OF_GROUPS.items() if kind == GROUP
-    }
-    layers = [(name, OF_THE_GROUP if kind == GROUP else OF_ALL_BROKERS)]
+    entries: dict[str, Fields] = {}
+    if kind == GROUP:
+        entries = {key: entry_of(call, key, setting, None, f"group.{key}") for key, setting in GROUP_SETTINGS.items()}
+    # The resources whose dynamic settings apply. A later one overrides an earlier one.
+    layers = [(name, DYNAMIC_GROUP_CONFIG if kind == GROUP else DYNAMIC_DEFAULT_BROKER_CONFIG)]
     if kind == BROKER and name:
         require(name == str(call.broker), ErrorCode.invalid_request, f"This is broker {call.broker}, not {name}.")
         listener = "{}://{host}:{port}".format(call.endpoints.security_protocol, **call.address(call.broker))
-        of_node = {"node.id": name, "broker.id": name, "log.dirs": LOG_DIR, "advertised.listeners": listener}
+        node_config = {"node.id": name, "broker.id": name, "log.dirs": LOG_DIR, "advertised.listeners": listener}
         fixed = (
-            *(entry_of(call, key, setting, None, key) for key, setting in OF_BROKERS.items()),
-            *plain_entries(of_node, OF_THE_BROKER),
+            *(entry_of(call, key, setting, None, key) for key, setting in BROKER_SETTINGS.items()),
+            *plain_entries(node_config, STATIC_BROKER_CONFIG),
         )
         entries = {entry["name"]: entry | {"read_only": True} for entry in fixed}
-        layers = [("", OF_ALL_BROKERS), (name, OF_ONE_BROKER)]
+        layers = [("", DYNAMIC_DEFAULT_BROKER_CONFIG), (name, DYNAMIC_BROKER_CONFIG)]
     for resource, source in layers:
         entries |= {
             entry["name"]: entry for entry in plain_entries(call.registry.configs.get((kind, resource), {}), source)
@@ -166,12 +173,13 @@ def alter_without_effect(call: Call, kind: int, name: str, changes: list[Fields]
     )
     old = call.registry.configs.get((kind, name), {})
     new = apply_changes(old if call.api == "IncrementalAlterConfigs" else {}, changes)
-    fixed = ", ".join(key for key in new if kind == BROKER and key in OF_BROKERS)
+    fixed = ", ".join(key for key in new if kind == BROKER and key in BROKER_SETTINGS)
     require(not fixed, ErrorCode.invalid_request, f"Here, {fixed} can only be set when the brokers start.")
     if kind == GROUP:
         for key, value in new.items():
-            require(GROUP_SETTING.fullmatch(key), ErrorCode.invalid_config, f"Unknown group config name: {key}")
-            if problem := key in OF_GROUPS and OF_GROUPS[key].problem(key, value):
+            require(GROUP_SETTING_NAME.fullmatch(key), ErrorCode.invalid_config, f"Unknown group config name: {key}")
+            problem = GROUP_SETTINGS[key].problem(key, value) if key in GROUP_SETTINGS else None
+            if problem:
                 raise Refusal(ErrorCode.invalid_config, problem)
     if not call.body["validate_only"]:
         call.registry.configs[kind, name] = new
@@ -198,13 +206,18 @@ def apply_changes(old: Mapping[str, str], changes: list[Fields], defaults: Mappi
         require(operation in OPERATIONS, ErrorCode.invalid_request, f"Unknown operation {operation} for {name}.")
         require(value is not None or operation == DELETE, ErrorCode.invalid_request, f"{name} needs a value.")
         if operation in (APPEND, SUBTRACT):
-            require(name in OF_TOPICS and OF_TOPICS[name].kind == LIST, ErrorCode.invalid_config, f"{name} is no list.")
+            require(
+                name in TOPIC_SETTINGS and TOPIC_SETTINGS[name].kind == LIST,
+                ErrorCode.invalid_config,
+                f"{name} is no list.",
+            )
             present = re.findall(r"[^,\s]+", value_in({**defaults, **config}, name))
             named = [item.strip() for item in value.split(",")]
             value = ",".join(
                 item for item in dict.fromkeys(present + named) if operation == APPEND or item not in named
             )
-        config[name] = value
         if operation == DELETE:
-            del config[name]
+            config.pop(name, None)
+        else:
+            config[name] = value
     return config

@@ -24,8 +24,10 @@ async def describe_credentials(call: Call) -> Fields:
     )
 
     def describe_user(user: str) -> Fields:
-        if counts[user] > 1 or not known.get(user):
-            return failure(ErrorCode.duplicate_resource if counts[user] > 1 else ErrorCode.resource_not_found)
+        if counts[user] > 1:
+            return failure(ErrorCode.duplicate_resource)
+        if not known.get(user):
+            return failure(ErrorCode.resource_not_found)
         infos = (
             {"mechanism": MECHANISMS.index(name), "iterations": credential.iterations}
             for name, credential in known[user].items()
@@ -42,18 +44,19 @@ async def alter_credentials(call: Call) -> Fields:
     for change in (*call.body["deletions"], *call.body["upsertions"]):
         requested[change["name"]].append(change)
 
-    async def alter(user: str, change: Fields, *others: Fields) -> None:
+    async def alter(user: str, changes: list[Fields]) -> None:
+        change = changes[0]
         require(user, ErrorCode.unacceptable_credential, "The name of a user can't be empty.")
         require(0 < change["mechanism"] < len(MECHANISMS), ErrorCode.unsupported_sasl_mechanism)
         mechanism = MECHANISMS[change["mechanism"]]
-        iterations = change.get("iterations")
+        iterations = change.get("iterations")  # a deletion has none
         require(iterations is not None or mechanism in known.get(user, ()), ErrorCode.resource_not_found)
         require(
             iterations is None or iterations in ITERATIONS,
             ErrorCode.unacceptable_credential,
             "There must be 4,096 to 16,384 iterations.",
         )
-        require(not others, ErrorCode.duplicate_resource, "A request can change only one credential of a user.")
+        require(len(changes) == 1, ErrorCode.duplicate_resource, "A request can change only one credential of a user.")
         if iterations is None:
             del known[user][mechanism]
         else:
@@ -61,6 +64,4 @@ async def alter_credentials(call: Call) -> Fields:
                 mechanism, change["salt"], change["salted_password"], iterations
             )
 
-    return {
-        "results": [{"user": user} | await outcome_of(alter(user, *changes)) for user, changes in requested.items()]
-    }
+    return {"results": [{"user": user} | await outcome_of(alter(user, changes)) for user, changes in requested.items()]}

@@ -19,14 +19,16 @@ CLIENT_HOST = "/127.0.0.1"
 CONSUMER_MEMBER = 1
 """The type of a member that uses the protocol of KIP-848."""
 GROUP_OPERATIONS = 3400
-"""All that an ACL could allow, as bits."""
+"""All that an ACL could allow, as bits: READ, DELETE, DESCRIBE, DESCRIBE_CONFIGS and ALTER_CONFIGS."""
 
 
 def find(call: Call, group_id: str) -> Group | ErrorCode:
     """A group, or why the broker has none."""
     coordinator = call.endpoints.cluster.model.brokers[call.broker].groups.coordinator_of(group_id)
-    if coordinator is None or not coordinator.is_active:
-        return ErrorCode.not_coordinator if coordinator is None else ErrorCode.coordinator_load_in_progress
+    if coordinator is None:
+        return ErrorCode.not_coordinator
+    if not coordinator.is_active:
+        return ErrorCode.coordinator_load_in_progress
     hosted = coordinator.groups.get(group_id)
     return hosted.group if hosted and exists(hosted) else ErrorCode.group_id_not_found
 
@@ -35,8 +37,10 @@ def state_of(group: Group) -> str:
     """The state of a group by Kafka's name."""
     if isinstance(group, ClassicGroup):
         return group.state.name.title().replace("_", "")
-    if group.is_empty or group.target_epoch < group.epoch:
-        return "Empty" if group.is_empty else "Assigning"
+    if group.is_empty:
+        return "Empty"
+    if group.target_epoch < group.epoch:
+        return "Assigning"
     is_stable = all(
         member.epoch == group.epoch and member.assigned == group.target[number]
         for number, member in group.members.items()
@@ -46,7 +50,8 @@ def state_of(group: Group) -> str:
 
 def summary_of(call: Call, group_id: str, group: Group) -> Fields:
     """What all responses report of a group."""
-    kind = protocol_type = "consumer"
+    kind = "consumer"
+    protocol_type = "consumer"
     if isinstance(group, ClassicGroup):  # without a generation, the protocol is that of an earlier group with this id
         kind = "classic"
         protocol = call.registry.protocols.get(group_id)
@@ -80,7 +85,7 @@ def member_of(call: Call, group_id: str, number: int, instance: int | None) -> F
     }
 
 
-def allowed(call: Call) -> Fields:
+def authorized_operations(call: Call) -> Fields:
     """What the client may do to a group, if it asks."""
     return {"authorized_operations": GROUP_OPERATIONS} if call.body.get("include_authorized_operations") else {}
 
@@ -95,17 +100,23 @@ async def describe_groups(call: Call) -> Fields:
             error = group if isinstance(group, ErrorCode) else ErrorCode.group_id_not_found
             is_silent = error == ErrorCode.group_id_not_found and call.version < 6
             groups.append(
-                {"group_id": group_id, "group_state": "Dead"} | (allowed(call) if is_silent else failure(error))
+                {"group_id": group_id, "group_state": "Dead"}
+                | (authorized_operations(call) if is_silent else failure(error))
             )
             continue
         name = registry.protocols[group_id].name if group.state is State.STABLE else ""
+        # For a real client, `owned` and `assignment` are numbers that stand for its opaque bytes.
         members = [
             member_of(call, group_id, number, member.instance)
             | {"member_metadata": dict(registry.offers.values[member.owned].protocols).get(name, b"")}
             | {"member_assignment": registry.assignments.values[member.assignment]}
             for number, member in group.members.items()
         ]
-        groups.append(summary_of(call, group_id, group) | allowed(call) | {"protocol_data": name, "members": members})
+        groups.append(
+            summary_of(call, group_id, group)
+            | authorized_operations(call)
+            | {"protocol_data": name, "members": members}
+        )
     return {"groups": groups}
 
 
@@ -130,7 +141,7 @@ async def consumer_group_describe(call: Call) -> Fields:
             for number, member in group.members.items()
         ]
         epochs = {"group_epoch": group.epoch, "assignment_epoch": group.target_epoch, "assignor_name": "uniform"}
-        groups.append(summary_of(call, group_id, group) | allowed(call) | epochs | {"members": members})
+        groups.append(summary_of(call, group_id, group) | authorized_operations(call) | epochs | {"members": members})
     return {"groups": groups}
 
 

@@ -42,10 +42,13 @@ from logproof.systems.wire.apis.patterns import matcher
 from logproof.systems.wire.codec import SUBSCRIPTION, ErrorCode, Fields, decode_for_consumers
 
 ASSIGNORS: Final = tuple(name.removeprefix("server-") for name in assignors_of(Protocol.CONSUMER))
+# The types of keys in FindCoordinator.
 GROUP = 0
 TRANSACTION = 1
-STRANGER: Final = "\0"
+UNKNOWN_MEMBER: Final = "\0"
 """The id of no member."""
+UNCHANGED_TIMEOUT: Final = -1
+"""The rebalance timeout of a heartbeat that leaves it out."""
 
 
 async def find_coordinator(call: Call) -> Fields:
@@ -62,6 +65,7 @@ async def find_coordinator(call: Call) -> Fields:
         coordinators.append(
             result | ({"error_code": response.error} if response.error else call.address(response.node_id))
         )
+    # Before version 4, there is one key, whose result is at the top of the response.
     return {"coordinators": coordinators, **(coordinators[0] if coordinators else {})}
 
 
@@ -76,8 +80,11 @@ def exists(hosted: HostedGroup | None) -> bool:
     if hosted is None:
         return False
     group = hosted.group
-    was_used = group.generation or group.expected if isinstance(group, ClassicGroup) else group.epoch
-    return bool(group.members or hosted.offsets.latest or was_used)
+    if group.members or hosted.offsets.latest:
+        return True
+    if isinstance(group, ClassicGroup):
+        return bool(group.generation or group.expected)
+    return bool(group.epoch)
 
 
 def classic_group(call: Call, group_id: str) -> ClassicGroup | None:
@@ -98,9 +105,11 @@ def elect_protocol(offers: Sequence[Offer]) -> str | None:
     if len({offer.protocol_type for offer in offers}) != 1 or not offers[0].protocol_type:
         return None
     common = set.intersection(*({name for name, _ in offer.protocols} for offer in offers))
-    votes = Counter(next(name for name, _ in offer.protocols if name in common) for offer in offers if common)
+    if not common:
+        return None
+    votes = Counter(next(name for name, _ in offer.protocols if name in common) for offer in offers)
     # As in Apache Kafka, the order of a hash table breaks a tie. That of the members may change.
-    return max(hash_order(sorted(votes), string_hash), key=votes.__getitem__, default=None)
+    return max(hash_order(sorted(votes), string_hash), key=votes.__getitem__)
 
 
 def changes_protocol(call: Call, instance: int | None, offer: Offer) -> bool:
@@ -142,14 +151,17 @@ async def join_group(call: Call) -> Fields:
     is_unknown_member = member != NO_MEMBER and not exists(hosted_group(call, group_id))
     if not is_unknown_member and elect_protocol([offer, *offers_in(call, group_id).values()]) is None:
         return refusal | {"error_code": Error.INCONSISTENT_GROUP_PROTOCOL}
-    spare = registry.new_member(body.get("group_instance_id") or call.client_id) if member == NO_MEMBER else member
-    call.endpoints.members.add((group_id, spare))
-    registry.heard.setdefault((group_id, spare), LastHeartbeat(call.client_id))
-    if (group := classic_group(call, group_id)) and not group.generation:  # an earlier group may have had this id
+    assigned_member = (
+        registry.new_member(body.get("group_instance_id") or call.client_id) if member == NO_MEMBER else member
+    )
+    call.endpoints.members.add((group_id, assigned_member))
+    registry.heard.setdefault((group_id, assigned_member), LastHeartbeat(call.client_id))
+    group = classic_group(call, group_id)
+    if group and not group.generation:  # an earlier group may have had this id
         registry.protocols.pop(group_id, None)
     request = JoinGroupRequest(
         member,
-        spare,
+        assigned_member,
         instance,
         NO_GENERATION,
         registry.offers.number(offer),
@@ -160,10 +172,12 @@ async def join_group(call: Call) -> Fields:
     )
     response: JoinGroupResponse = await call.send_request(request)
     if response.error == Error.MEMBER_ID_REQUIRED and call.version < 4:
-        response = await call.send_request(structs.replace(request, member_id=spare))
+        response = await call.send_request(structs.replace(request, member_id=assigned_member))
     if response.error == Error.MEMBER_ID_REQUIRED:
-        refusal["member_id"] = registry.member_id(spare)
-    return refusal | {"error_code": response.error} if response.error else join_response(call, offer, response)
+        refusal["member_id"] = registry.member_id(assigned_member)
+    if response.error:
+        return refusal | {"error_code": response.error}
+    return join_response(call, offer, response)
 
 
 def join_response(call: Call, offer: Offer, response: JoinGroupResponse) -> Fields:
@@ -178,7 +192,7 @@ def join_response(call: Call, offer: Offer, response: JoinGroupResponse) -> Fiel
     group = classic_group(call, group_id)
     leader = group.leader if group else None
     if response.members is None and leader == response.member_id:
-        leader = None
+        leader = None  # a client that is named as the leader would assign, and it has no members for that
     members = [
         {
             "member_id": registry.member_id(member.member),
@@ -203,9 +217,9 @@ def identity(call: Call, fields: Fields) -> tuple[int, int | None]:
     member = call.registry.member(fields.get("member_id"))
     instance = call.registry.instance(instance_id)
     group = None if instance is None else classic_group(call, call.body["group_id"])
-    is_stranger = group and instance is not None and member != NO_MEMBER and group.member_of(instance) is None
-    if is_stranger:
-        member = call.registry.member(STRANGER)
+    has_unknown_instance = group and instance is not None and member != NO_MEMBER and group.member_of(instance) is None
+    if has_unknown_instance:
+        member = call.registry.member(UNKNOWN_MEMBER)
     return member, instance
 
 
@@ -257,7 +271,7 @@ async def leave_group(call: Call) -> Fields:
     results = list[Fields]()
     if not group_id:
         return {"error_code": ErrorCode.invalid_group_id}
-    for requested in call.body.get("members", [call.body]):
+    for requested in call.body.get("members", [call.body]):  # before version 3, the body is the only member
         member, instance = identity(call, requested)
         group = classic_group(call, group_id)
         if group and member == NO_MEMBER and instance is not None:
@@ -267,7 +281,9 @@ async def leave_group(call: Call) -> Fields:
         request = LeaveGroupRequest(NO_MEMBER if error else member, group_id=group_id)
         if refusal := (await call.send_request(request)).error:
             return {"error_code": refusal}
-        results.append(requested | {"error_code": (error or Error.NONE) if group else Error.UNKNOWN_MEMBER_ID})
+        if not group:
+            error = Error.UNKNOWN_MEMBER_ID
+        results.append(requested | {"error_code": error or Error.NONE})
     return {"members": results} if "members" in call.body else results[0]
 
 
@@ -281,12 +297,13 @@ async def consumer_group_heartbeat(call: Call) -> Fields:
         return failure(ErrorCode.unsupported_assignor, f"The assignors are: {', '.join(ASSIGNORS)}")
     member = registry.member(body["member_id"])
     instance = registry.instance(body["instance_id"])
-    member = registry.new_member(call.client_id) if member == NO_MEMBER else member
+    if member == NO_MEMBER:
+        member = registry.new_member(call.client_id)
     group_id = body["group_id"]
     old_assignment = assignment_of(hosted_group(call, group_id), member)
     is_new = old_assignment is None and body["member_epoch"] == JOINS
     try:
-        heard = heard_in(call, None if is_new else registry.heard.get((group_id, member)))
+        heard = complete_heartbeat(call, None if is_new else registry.heard.get((group_id, member)))
     except ValueError as error:
         return failure(ErrorCode.invalid_regular_expression, str(error))
     matches = (name for name in call.metadata.topics if heard.pattern and matcher(heard.pattern)(name))
@@ -325,7 +342,9 @@ def assignment_of(hosted: HostedGroup | None, member: int) -> int | None:
 def is_full(heartbeat: Fields) -> bool:
     """Whether a heartbeat leaves nothing out, as after an error. Others get only an assignment that has changed."""
     has_topics = heartbeat["subscribed_topic_names"] is not None or heartbeat.get("subscribed_topic_regex") is not None
-    return has_topics and heartbeat["rebalance_timeout"] != -1 and heartbeat["topic_partitions"] is not None
+    return (
+        has_topics and heartbeat["rebalance_timeout"] != UNCHANGED_TIMEOUT and heartbeat["topic_partitions"] is not None
+    )
 
 
 def heartbeat_error(call: Call) -> str | None:
@@ -342,12 +361,12 @@ def heartbeat_error(call: Call) -> str | None:
         return "This member can't have this epoch."
     if joins and body["topic_partitions"] != []:
         return "A member joins without partitions."
-    if joins and (body["rebalance_timeout"] == -1 or not has_topics):
+    if joins and (body["rebalance_timeout"] == UNCHANGED_TIMEOUT or not has_topics):
         return "A member joins with a rebalance timeout and a subscription."
     return None
 
 
-def heard_in(call: Call, before: LastHeartbeat | None) -> LastHeartbeat:
+def complete_heartbeat(call: Call, before: LastHeartbeat | None) -> LastHeartbeat:
     """What a heartbeat says, with what it leaves out. Raises ValueError for a wrong pattern."""
     body = call.body
     _, topics, pattern, owned, rack_id = before or LastHeartbeat()

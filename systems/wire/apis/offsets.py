@@ -50,15 +50,15 @@ def metadata_in(call: Call, named: Sequence[RequestedPartition]) -> tuple[str, .
     )
 
 
-def committed(call: Call, named: Sequence[RequestedPartition], error: int) -> Fields:
+def commit_response(call: Call, named: Sequence[RequestedPartition], error: int) -> Fields:
     """The response to a commit."""
-    errors = (
-        requested.unknown if requested.partition is None else error or refusal_of_offset(call, requested)
-        for requested in named
-    )
-    return {
-        "topics": by_topic((requested, {"error_code": error}) for requested, error in zip(named, errors, strict=True))
-    }
+
+    def error_of(requested: RequestedPartition) -> int:
+        if requested.partition is None:
+            return requested.unknown
+        return error or refusal_of_offset(call, requested)
+
+    return {"topics": by_topic((requested, {"error_code": error_of(requested)}) for requested in named)}
 
 
 async def offset_commit(call: Call) -> Fields:
@@ -69,15 +69,17 @@ async def offset_commit(call: Call) -> Fields:
     member, instance = identity(call, body)
     group = find(call, group_id)
     if group is ErrorCode.group_id_not_found and generation >= 0 and not call.refusal:
-        return committed(call, named, group if call.version >= 9 else ErrorCode.illegal_generation)
+        return commit_response(
+            call, named, ErrorCode.group_id_not_found if call.version >= 9 else ErrorCode.illegal_generation
+        )
     if isinstance(group, ConsumerGroup) and member in group.members:
-        if call.version < 9:
-            return committed(call, named, ErrorCode.unsupported_version)
+        if call.version < 9:  # the first version with member epochs (KIP-848)
+            return commit_response(call, named, ErrorCode.unsupported_version)
         instance = group.members[member].instance
     offsets = offsets_in(call, named)
     metadata = metadata_in(call, named)
     request = OffsetCommitRequest(member, instance, generation, offsets, group_id=group_id, metadata=metadata)
-    return committed(call, named, (await call.send_request(request)).error)
+    return commit_response(call, named, (await call.send_request(request)).error)
 
 
 async def offset_fetch(call: Call) -> Fields:
@@ -98,6 +100,7 @@ async def offsets_of(call: Call, group: Fields) -> Fields:
     response = await call.send_request(
         OffsetFetchRequest(member, epoch, wanted, call.body.get("require_stable", False), group_id=group_id)
     )
+    # Before version 2, a response has errors only for its partitions.
     if response.error not in (ErrorCode.none, ErrorCode.unstable_offset_commit) and call.version >= 2:
         return {"group_id": group_id, "error_code": response.error}
     by_partition = {offset.partition: offset for offset in response.offsets}
@@ -125,7 +128,7 @@ async def offset_delete(call: Call) -> Fields:
         return {"error_code": ErrorCode.non_empty_group}
     named = call.partitions(call.body["topics"])
     errors = dict[str, Error]()
-    for name in {requested.topic["name"]: None for requested in named}:
+    for name in dict.fromkeys(requested.topic["name"] for requested in named):
         wanted = set_of(
             requested.partition
             for requested in named

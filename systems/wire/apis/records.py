@@ -81,6 +81,8 @@ SINCE_VERSION: Final = {
 """The first version of ListOffsets that has each special time."""
 ZSTD_SINCE: Final = 7
 NO_KEY: Final = "A compacted topic takes no record without a key."
+NO_LIMIT_MS: Final = 1 << 64
+FAR_FUTURE_MS: Final = 1 << 62
 FETCH_WAIT_MAX_MS: Final = 30_000
 CONCURRENT_BACKOFF_SECONDS = 0.02
 CONCURRENT_RETRIES = 5
@@ -121,10 +123,12 @@ class Write(NamedTuple):
 
 async def produce(call: Call) -> Fields | None:
     """Append batches. With acks=0, there is no response, and a refusal closes the connection."""
-    named, batches = write = Write.of(call)
+    write = Write.of(call)
+    named, batches = write
     acks = call.body["acks"]
     if acks and any(attributes_of(data) & TRANSACTIONAL_BIT for _, data in batches):
-        return write.response(call, iter([await produce_in_transaction(call, *batch) for batch in batches]))
+        produced = [await produce_in_transaction(call, partition, data) for partition, data in batches]
+        return write.response(call, iter(produced))
     request = ProduceRequest(acks or 1, call.body["timeout"], tuple(batches))  # with acks=0, only to learn of refusals
     results = (await call.send_request(request)).partitions
     if not acks and (call.refusal or any(error for _, error in named) or any(result.error for result in results)):
@@ -172,9 +176,12 @@ def with_max_timestamp(data: bytes) -> bytes:
     return data
 
 
-def timestamps_of(batch: bytes) -> tuple[int, ...]:
+def timestamps_of(batch: bytes) -> tuple[int, int]:
     """The base and the max timestamp of a batch that was not checked yet."""
-    return CHECKED.unpack_from(batch, ATTRIBUTES_AT)[2:4] if len(batch) >= HEADER_BYTES else (0, 0)
+    if len(batch) < HEADER_BYTES:
+        return 0, 0
+    _attributes, _last_offset_delta, base_timestamp, max_timestamp = CHECKED.unpack_from(batch, ATTRIBUTES_AT)[:4]
+    return base_timestamp, max_timestamp
 
 
 def attributes_of(batch: bytes | None) -> int:
@@ -207,20 +214,23 @@ def time_limits_of(configs: tuple[tuple[str, str], ...]) -> tuple[int, int]:
     """By how much the timestamp of a record may be before the broker's time, and after it."""
     config = dict(configs)
     before, after = (int(value_in(config, f"message.timestamp.{side}.max.ms")) for side in ("before", "after"))
-    return (before, after) if value_in(config, "message.timestamp.type") == "CreateTime" else (1 << 64, 1 << 64)
+    if value_in(config, "message.timestamp.type") != "CreateTime":
+        return NO_LIMIT_MS, NO_LIMIT_MS
+    return before, after
 
 
 def has_timely_records(call: Call, requested: RequestedPartition, data: bytes) -> bool:
     """Whether the timestamps of a batch are within the limits of its topic. Any other fault is the leader's matter."""
     before_ms, after_ms = time_limits_of(call.metadata.topic(requested.topic["name"]).configs)
     now = call.endpoints.cluster.now
+    _, max_timestamp = timestamps_of(data)
     # Records are decoded only if one can be too old at all, or if the batch's max timestamp is too new.
-    if (before_ms < now or timestamps_of(data)[1] > now + after_ms) and leads(call, requested):
-        return all(text is NO_KEY for _, text in wrong_records(call, requested))
+    if (before_ms < now or max_timestamp > now + after_ms) and leads(call, requested):
+        return all(text is NO_KEY for _, text in invalid_records(call, requested))
     return True
 
 
-def wrong_records(call: Call, requested: RequestedPartition) -> Iterator[tuple[int, str]]:
+def invalid_records(call: Call, requested: RequestedPartition) -> Iterator[tuple[int, str]]:
     """The places of the records that a topic does not take, with the reasons (KIP-467)."""
     if requested.partition not in call.metadata.partitions:
         return
@@ -247,8 +257,8 @@ def leads(call: Call, requested: RequestedPartition) -> bool:
 def produce_result(call: Call, requested: RequestedPartition, result: Produced) -> Fields:
     """What became of a batch."""
     if result.error:
-        is_of_records = result.error in (Error.INVALID_RECORD, ErrorCode.invalid_timestamp) and not call.refusal
-        reasons = wrong_records(call, requested) if is_of_records else ()
+        is_about_records = result.error in (Error.INVALID_RECORD, ErrorCode.invalid_timestamp) and not call.refusal
+        reasons = invalid_records(call, requested) if is_about_records else ()
         errors = [{"batch_index": index, "batch_index_error_message": text} for index, text in reasons]
         return failure(result.error) | {"base_offset": NO_OFFSET, "record_errors": errors}
     replica = call.replica(requested.partition)
@@ -303,7 +313,8 @@ async def fetch(call: Call) -> Fields:
     results = ((requested, result or Fetched(requested.unknown)) for requested, result in paired(named, gathered))
     return {
         "responses": by_topic(
-            (requested, fetch_result(call, requested, result)) for requested, result in within(bytes_max, results)
+            (requested, fetch_result(call, requested, result))
+            for requested, result in limit_to_bytes(bytes_max, results)
         )
     }
 
@@ -336,7 +347,7 @@ def join_fetches(old: Fetched, new: Fetched) -> Fetched:
     return structs.replace(new, records=old.records + new.records, aborted_transactions=aborted)
 
 
-def within(
+def limit_to_bytes(
     bytes_max: int, results: Iterable[tuple[RequestedPartition, Fetched]]
 ) -> Iterator[tuple[RequestedPartition, Fetched]]:
     """The batches that fit a response. Only its very first one may exceed a limit (KIP-74)."""
@@ -347,14 +358,14 @@ def within(
         end = 0
         while end < len(data):
             batch_end = end + read_header(data, end).size_bytes
-            if batch_end > room and used + end > 0:
+            if batch_end > room and used + end > 0:  # it is not the very first batch
                 break
             end = batch_end
         used += end
         yield requested, structs.replace(result, records=data[:end])
 
 
-def stable(call: Call, requested: RequestedPartition, high_watermark: int) -> int:
+def last_stable_offset(call: Call, requested: RequestedPartition, high_watermark: int) -> int:
     """The last stable offset of a partition."""
     replica = call.replica(requested.partition)
     return high_watermark if replica is None else min(high_watermark, replica.last_stable_offset)
@@ -369,7 +380,7 @@ def fetch_result(call: Call, requested: RequestedPartition, result: Fetched) -> 
     return {
         "error_code": Error.NONE,
         "high_watermark": result.high_watermark,
-        "last_stable_offset": stable(call, requested, result.high_watermark),
+        "last_stable_offset": last_stable_offset(call, requested, result.high_watermark),
         "log_start_offset": result.log_start_offset,
         "aborted_transactions": aborted if call.body["isolation_level"] == READ_COMMITTED else None,
         "records": result.records,
@@ -388,7 +399,8 @@ async def list_offsets(call: Call) -> Fields:
     named = call.partitions(call.body["topics"])
     counts = Counter((requested.topic["name"], requested.number) for requested in named)
     responses = list[tuple[RequestedPartition, Fields]]()
-    for place, entry in {(requested.topic["name"], requested.number): requested for requested in named}.items():
+    distinct = {(requested.topic["name"], requested.number): requested for requested in named}
+    for place, entry in distinct.items():
         time = entry.fields["timestamp"]
         if counts[place] > 1:
             responses.append((entry, {"error_code": ErrorCode.invalid_request}))
@@ -424,10 +436,12 @@ def time_of(call: Call, requested: RequestedPartition) -> int:
     """The time that a client asks for. Offsets in tiered storage are asked for as a time that never comes."""
     time: int = requested.fields["timestamp"]
     if time == MAX_TIMESTAMP:
-        return max((record.timestamp for record in committed_records(call, requested.partition or 0, 0)), default=0)
+        return max(
+            (record.timestamp for record in committed_records(call, requested.partition or 0, offset=0)), default=0
+        )
     if time == EARLIEST_LOCAL:
         return EARLIEST
-    return time if time >= 0 or time in (EARLIEST, LATEST) else 1 << 62
+    return time if time >= 0 or time in (EARLIEST, LATEST) else FAR_FUTURE_MS
 
 
 def committed_records(call: Call, partition: PartitionId, offset: int) -> Iterator[Record]:
@@ -456,13 +470,13 @@ async def offset_for_leader_epoch(call: Call) -> Fields:
     }
 
 
-def end_of_epoch(call: Call, one: RequestedPartition, result: FoundOffset) -> Fields:
+def end_of_epoch(call: Call, requested: RequestedPartition, result: FoundOffset) -> Fields:
     """Where a leader epoch ends.
 
     The log of the model knows only the epochs of its records. Apache Kafka's also knows that of its leader.
     """
-    epoch = one.fields["leader_epoch"]
-    replica = call.replica(one.partition)
+    epoch = requested.fields["leader_epoch"]
+    replica = call.replica(requested.partition)
     if result.error or replica is None or not 0 <= epoch <= replica.state.leader_epoch:
         return {"error_code": result.error}
     is_own = epoch == replica.state.leader_epoch or result.leader_epoch == NO_EPOCH

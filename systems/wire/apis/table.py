@@ -53,6 +53,7 @@ async def api_versions(call: Call) -> Fields:
         {"api_key": key, "min_version": 0 if api.name == "Produce" else api.lowest, "max_version": api.highest}
         for key, api in APIS.items()
     ]
+    # Each feature with its highest supported level, and its level in this cluster.
     levels = (
         ("transaction.version", 2, call.endpoints.cluster.transaction_version),
         ("eligible.leader.replicas.version", 1, 1),

@@ -45,7 +45,7 @@ async def metadata(call: Call) -> Fields:
     """Describe brokers and topics. Topics that are missing are then created, if client and brokers allow that."""
     body = call.body
     requested = call.body["topics"]
-    if requested is None or (not requested and call.version == 0):
+    if requested is None or (not requested and call.version == 0):  # version 0 has no null, so empty means all
         requested = [{"name": name} for name in call.metadata.topics]
     if call.version < 12 and any(topic.get("topic_id") or topic["name"] is None for topic in requested):
         return {"topics": [topic | {"error_code": ErrorCode.invalid_request} for topic in requested]}
@@ -133,8 +133,12 @@ async def create(
     full_config = {**call.settings.of_topics, **config}
     if problem := config_error(full_config):
         raise Refusal(ErrorCode.invalid_config, problem)
-    brokers = placement(size, placed) if placed else ()
-    partitions, replicas = (len(placed), len(brokers[0])) if placed else size
+    partitions, replicas = size
+    brokers: tuple[Replicas, ...] = ()
+    if placed:
+        brokers = placement(size, placed)
+        partitions = len(placed)
+        replicas = len(brokers[0])
     if partitions == -1:
         partitions = call.settings.number("num.partitions")
     if replicas == -1:
@@ -226,7 +230,8 @@ async def delete_topics(call: Call) -> Fields:
     async def delete(topic: Fields) -> Fields:
         disabled = ErrorCode.topic_deletion_disabled if call.version >= 3 else ErrorCode.invalid_request
         require(call.settings.is_on("delete.topic.enable"), disabled, "The brokers have delete.topic.enable=false.")
-        is_clear = (topic["name"] is None) != (topic["topic_id"] is None) and counts[*topic.values()] == 1
+        has_name_or_id = (topic["name"] is None) != (topic["topic_id"] is None)
+        is_clear = has_name_or_id and counts[topic["name"], topic["topic_id"]] == 1
         require(is_clear, ErrorCode.invalid_request, "Name each topic once, by its name or by its id.")
         name = call.topic_name(topic)
         ids = call.metadata.topics.get(name, ())

@@ -68,8 +68,10 @@ async def describe_transactions(call: Call) -> Fields:
 
     def describe(name: str) -> Fields:
         coordinator = service.coordinators.get(service.index_of(name))
-        if not name or coordinator is None:
-            return failure(Error.NOT_COORDINATOR if name else ErrorCode.invalid_request)
+        if not name:
+            return failure(ErrorCode.invalid_request)
+        if coordinator is None:
+            return failure(Error.NOT_COORDINATOR)
         if not coordinator.is_active:
             return failure(Error.COORDINATOR_LOAD_IN_PROGRESS)
         if name not in coordinator.entries or coordinator.entries[name].current.state is State.DEAD:
@@ -108,5 +110,6 @@ async def list_transactions(call: Call) -> Fields:
         if age_ms < 0 or call.endpoints.cluster.now - transaction["transaction_start_time"] > age_ms
         if matches(transaction["transactional_id"])
     ]
+    # Apache Kafka has one state that the model lacks.
     unknown = [state for state in states if state not in (*STATES.values(), "PrepareEpochFence")]
     return {"unknown_state_filters": unknown, "transaction_states": transactions}

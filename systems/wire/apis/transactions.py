@@ -22,7 +22,7 @@ from logproof.model.protocol import (
 )
 from logproof.systems.wire.apis.call import Call, by_topic
 from logproof.systems.wire.apis.membership import identity
-from logproof.systems.wire.apis.offsets import committed, metadata_in, offsets_in
+from logproof.systems.wire.apis.offsets import commit_response, metadata_in, offsets_in
 from logproof.systems.wire.codec import ErrorCode, Fields
 
 COMMIT_ERRORS: Final[Mapping[int, Error]] = {
@@ -38,7 +38,7 @@ def producer_in(fields: Fields) -> tuple[int, int]:
 
 
 def known_error(call: Call, error: int, fenced_since: int = 2) -> int:
-    """The error for the version of a request."""
+    """An error as the client knows it. `fenced_since` is the first version of the request with PRODUCER_FENCED."""
     return Error.INVALID_PRODUCER_EPOCH if error == Error.PRODUCER_FENCED and call.version < fenced_since else error
 
 
@@ -52,10 +52,10 @@ async def init_producer_id(call: Call) -> Fields:
     if (producer_id == NO_PRODUCER_ID) != (epoch == NO_EPOCH):
         return refused | {"error_code": ErrorCode.invalid_request}
     if name is not None:
-        if not name or not 0 < timeout_ms <= call.settings.number("transaction.max.timeout.ms"):
-            return refused | {
-                "error_code": ErrorCode.invalid_transaction_timeout if name else ErrorCode.invalid_request
-            }
+        if not name:
+            return refused | {"error_code": ErrorCode.invalid_request}
+        if not 0 < timeout_ms <= call.settings.number("transaction.max.timeout.ms"):
+            return refused | {"error_code": ErrorCode.invalid_transaction_timeout}
         call.endpoints.transactional_ids.add(name)
     response = await call.send_request(
         InitProducerIdRequest() if name is None else InitTransactionsRequest(name, producer, timeout_ms)
@@ -75,8 +75,10 @@ async def add_partitions_to_txn(call: Call) -> Fields:
         named = list({(requested.topic["name"], requested.number): requested for requested in named}.values())
     known_partitions = (requested.partition for requested in named if requested.partition is not None)
     for partition in known_partitions:
+        if error:
+            break
         request = AddPartitionsToTxnRequest(body["transactional_id"], producer_in(body), partition, version=1)
-        error = error or known_error(call, (await call.send_request(request)).error)
+        error = known_error(call, (await call.send_request(request)).error)
     responses = (
         (requested, {"partition_error_code": requested.unknown if requested.partition is None else error})
         for requested in named
@@ -97,7 +99,7 @@ async def txn_offset_commit(call: Call) -> Fields:
     body = call.body
     named = call.partitions(call.body["topics"])
     if all(requested.partition is None for requested in named):
-        return committed(call, named, Error.NONE)
+        return commit_response(call, named, Error.NONE)
     request = TxnOffsetCommitRequest(
         *identity(call, body),
         body.get("generation_id", NO_GENERATION),
@@ -109,8 +111,9 @@ async def txn_offset_commit(call: Call) -> Fields:
         metadata=metadata_in(call, named),
     )
     error = (await call.send_request(request)).error
-    error = Error.INVALID_TXN_STATE if error == Error.TRANSACTION_ABORTABLE and call.version < 4 else error
-    return committed(call, named, call.refusal or COMMIT_ERRORS.get(error, error))
+    if error == Error.TRANSACTION_ABORTABLE and call.version < 4:
+        error = Error.INVALID_TXN_STATE
+    return commit_response(call, named, call.refusal or COMMIT_ERRORS.get(error, error))
 
 
 async def end_txn(call: Call) -> Fields:

@@ -8,7 +8,7 @@ $n never exists.
 from hypothesis import strategies as st
 
 from logproof.systems.wire.apis.table import APIS
-from logproof.systems.wire.settings import OF_TOPICS
+from logproof.systems.wire.settings import TOPIC_SETTINGS
 
 VERSIONS = {api.name: range(api.highest, api.lowest - 1, -1) for api in APIS.values()}
 
@@ -78,7 +78,7 @@ CONFIG = any_of(
     {"name": "cleanup.policy", "value": any_of("compact", "delete", "compact,delete", "x", "")},
     {"name": "max.message.bytes", "value": any_of("70", "2000000", "-1")},
     {
-        "name": st.sampled_from([*OF_TOPICS, "unknown"]),
+        "name": st.sampled_from([*TOPIC_SETTINGS, "unknown"]),
         "value": any_of("1", "0", "-1", "-2", "true", "false", "2000000"),
     },
 )

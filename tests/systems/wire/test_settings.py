@@ -239,5 +239,5 @@ def test_a_marker_configures_the_fixture(kafka_cluster):
 
 def test_the_manual_lists_the_settings_that_have_an_effect():
     page = (Path(__file__).parents[3] / "docs/reference/served-cluster.md").read_text("utf-8")
-    own = settings.OF_BROKERS.keys() - {it.of_broker for it in settings.OF_TOPICS.values()}
+    own = settings.BROKER_SETTINGS.keys() - {it.of_broker for it in settings.TOPIC_SETTINGS.values()}
     assert {*own, *settings.EFFECTIVE} <= {*re.findall(r"`([a-z.]+)`", page)}
