@@ -172,7 +172,7 @@ __all__ = [
     "truncate",
 ]
 
-_OF_WIRE = ("KafkaCluster", "KafkaContainer")
+_WIRE_NAMES = ("KafkaCluster", "KafkaContainer")
 """Public names that `import *` leaves out, since they need the extra `wire`."""
 _LANGUAGE = "logproof.specs.language"
 _MODULES = {
@@ -197,12 +197,12 @@ _MODULES = {
     "assert_in_step": "logproof.testing.in_step",
     "state_machine": "logproof.testing.state_machine",
 }
-"""Where a name is defined that is not of the language of specs."""
+"""The module of each public name, except for those of the language of specs."""
 
 
 def __getattr__(name: str) -> object:
     """Load a public name when it is first used (PEP 562)."""
-    if name not in __all__ and name not in _OF_WIRE:
+    if name not in __all__ and name not in _WIRE_NAMES:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     if name in _MODULES:
         from logproof.checkers.host.platforms import describe_unsupported  # noqa: PLC0415 - most imports need no engine

@@ -159,8 +159,8 @@ def check_history(  # noqa: PLR0913 - as the options of the command
         raise UserError(f"unknown consistency level {level!r}; choose from {', '.join(LEVELS)}")
     resolved = resolve_model(model)
     request = request_of(CheckOptions(model=resolved, level=level, initial=initial), options)
-    files = [history] if isinstance(history, str | Path) else history
-    if isinstance(files, Sequence) and files and all(isinstance(file, str | Path) for file in files):
+    source = [history] if isinstance(history, str | Path) else history
+    if isinstance(source, Sequence) and source and all(isinstance(item, str | Path) for item in source):
         reading = ReadOptions(
             bytes_max=max_size,
             topics=by_file(topic),
@@ -168,16 +168,16 @@ def check_history(  # noqa: PLR0913 - as the options of the command
             groups=by_file(group),
             sent=[*map(Path, sent)],
         )
-        _, result = check_recordings(Recordings([Path(str(file)) for file in files], reading), request)
+        _, result = check_recordings(Recordings([Path(str(file)) for file in source], reading), request)
         return result
     if sent or (group, topic, partition) != (None, None, None):
         raise UserError("group, topic, partition and sent are about files, and the history is given as events")
-    if not isinstance(files, History):
+    if not isinstance(source, History):
         with reading_calls(is_wanted=isinstance(resolved, type)):
-            files = read_json_lines((msgspec.json.encode(event) + b"\n" for event in files), "history")
-        if not len(files):
+            source = read_json_lines((msgspec.json.encode(event) + b"\n" for event in source), "history")
+        if not len(source):
             raise UserError("history: has no events; a history has at least one")
-    _, result = check_recordings(files, request)
+    _, result = check_recordings(source, request)
     return result
 
 

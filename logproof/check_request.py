@@ -52,7 +52,7 @@ def request_of(options: CheckOptions, log: LogOptions) -> Request:
 
 
 def command_words(log: LogOptions) -> Iterator[str]:
-    """Yield the same options for a command line, quoted for a shell."""
+    """Yield the options as the words of a command line, quoted for a shell."""
     for name, value in log.items():
         option = f"--{name.replace('_', '-')}"
         if value is True:

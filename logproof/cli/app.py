@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from logproof.systems.applications.search import Search, SearchOptions
     from logproof.systems.applications.simulated.saved_run import SavedRun
 
-SAVED = Path("logproof-scenario.json")
+DEFAULT_SCENARIO_FILE = Path("logproof-scenario.json")
 REPEATED_OPTIONS = {
     "feed": None,
     "effects": None,
@@ -60,7 +60,7 @@ def add(parser: ArgumentParser) -> None:
     add("--port", type=int, default=0, metavar="N", help="listen on this port and the next two, one scenario at a time")
     add("--health-check", action="store_true", help="in production, it is restarted when its consumer has stopped")
     add("--scenario", type=Path, metavar="FILE", help="repeat a saved scenario instead of searching")
-    add("--save", type=Path, metavar="FILE", help=f"where a violation is saved ({SAVED})")
+    add("--save", type=Path, metavar="FILE", help=f"where a violation is saved ({DEFAULT_SCENARIO_FILE})")
     add("--deep", action="store_true", help="faults at every request, and outages of five minutes")
     add("--max-seconds", type=float, metavar="N", help="end the search after this time, and say what is left")
     add("--keep-going", action="store_true", help="go on after a violation, and show one for each cause")
@@ -112,7 +112,7 @@ def task_of(arguments: Namespace) -> tuple[Task, Script | None, SavedRun | None]
     )
     topics = dict(map(topic_in, arguments.topic or ()))
     expect = arguments.expect or "input"
-    task = Task(inputs, outputs, promises or ("at-least-once",), (), arguments.id, expect, topics)
+    task = Task(inputs, outputs, promises or ("at-least-once",), id_field=arguments.id, expect=expect, topics=topics)
     task = replace(task, output_id_field=arguments.output_id, schemas=read_schemas(arguments.schema or (), inputs))
     lines = None if arguments.records is None else read_lines(arguments.records)
     return with_input(task, lines, arguments.key, arguments.decode), None, None
@@ -157,36 +157,38 @@ class Result:
 
     def __init__(self, arguments: Namespace) -> None:
         self.arguments = arguments
-        self.path: Path | None = arguments.save or (SAVED if arguments.scenario is None else None)
+        self.path: Path | None = arguments.save or (DEFAULT_SCENARIO_FILE if arguments.scenario is None else None)
         self.search: Search | None = None
-        self.saved = b""
-        self.problem = ""
+        self.saved_content = b""
+        self.write_error = ""
 
-    def see(self, search: Search) -> None:
-        """Save the best violation, unless that has been done."""
+    def update(self, search: Search) -> None:
+        """Note the state of the search, and save its best violation, unless that has been done."""
         from logproof.systems.applications.scenario_file import encode_scenario  # noqa: PLC0415
 
         self.search = search
         if self.path is None or search.failure is None:
             return
         content = search.findings[0].saved_run.encode() or encode_scenario(search.task, search.failure.script)
-        if content != self.saved:
+        if content != self.saved_content:
             try:
                 write_atomically(self.path, content)
-                self.saved, self.problem = content, ""
+                self.saved_content = content
+                self.write_error = ""
             except UserError as error:
-                self.problem = str(error)
+                self.write_error = str(error)
 
     @property
     def command(self) -> str:
         """The command that repeats the violation, if there is one."""
         arguments = self.arguments
-        path = self.path if self.saved else arguments.scenario
+        path = self.path if self.saved_content else arguments.scenario
         if path is None or self.search is None or self.search.failure is None:
             return ""
-        words = ["logproof", "app", "--scenario", str(path)]
+        words = ["logproof", "app"]
         if self.search.findings[0].saved_run:
-            words.insert(2, "--simulate")
+            words.append("--simulate")
+        words += ["--scenario", str(path)]
         for name, default in REPEATED_OPTIONS.items():
             if (value := getattr(arguments, name.replace("-", "_"))) != default:
                 words += [f"--{name}", str(value)]
@@ -198,7 +200,7 @@ class Result:
         from logproof.reports.application_search import as_json, as_page, lines_of  # noqa: PLC0415
 
         again = ["", f"Again: {self.command}"] if self.command else []
-        saved = {"scenario": str(self.path)} if self.saved else {}
+        saved = {"scenario": str(self.path)} if self.saved_content else {}
         return Report(
             verdict=search.verdict,
             lines=lambda: [*lines_of(search), *again],
@@ -230,7 +232,7 @@ def run(arguments: Namespace) -> int:
     with text_progress() as (show, latest):
 
         def progress(search: Search, text: str) -> None:
-            result.see(search)
+            result.update(search)
             if not arguments.pdb:
                 show(text)
 
@@ -245,13 +247,13 @@ def run(arguments: Namespace) -> int:
             progress=progress,
         )
         search = run_search(application, task, options)
-    result.see(search)
+    result.update(search)
     try:
         emit(result.report(search), arguments)
     except UserError as error:
-        if not search.findings:
+        if not search.findings:  # a violation keeps its exit code, even if the report can't be written
             raise
-        result.problem = result.problem or str(error)
-    if result.problem:
-        print(f"logproof: {printable(result.problem)}", file=sys.stderr)
+        result.write_error = result.write_error or str(error)
+    if result.write_error:
+        print(f"logproof: {printable(result.write_error)}", file=sys.stderr)
     return EXIT_CODES[search.verdict]

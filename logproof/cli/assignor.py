@@ -109,11 +109,19 @@ def save(result: AssignorResult, target: str | Consumer, patience: float | None,
     refutations = []
     for name in result.failed_rules:
         promise = name if name in result.required else "balanced"
-        for refutation in dict.fromkeys(filter(None, (result.rules[name].smallest, result.rules[name].reached))):
-            refutations.append(SavedRefutation(promise, to_plain(refutation.group), refutation.history))  # noqa: PERF401 - two loops
+        rule = result.rules[name]
+        distinct = dict.fromkeys(filter(None, (rule.smallest, rule.reached)))
+        refutations += [SavedRefutation(promise, to_plain(found.group), found.history) for found in distinct]
     if isinstance(target, str) and ".py:" in target:
         target = relative_subject(path.parent, target)
-    saved = SavedFile("assignor", 1, target, result.is_cooperative, patience, refutations)
+    saved = SavedFile(
+        kind="assignor",
+        version=1,
+        assignor=target,
+        is_cooperative=result.is_cooperative,
+        patience=patience,
+        refutations=refutations,
+    )
     write_atomically(path, msgspec.json.format(msgspec.json.encode(saved), indent=1) + b"\n")
 
 

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from logproof.checkers.audit.settings.clients import Client
     from logproof.checkers.audit.settings.cluster import ClusterFacts
 
-TIMEOUT_MS = 900_000
+TRANSACTION_MAX_TIMEOUT_MS = 900_000
 LOSS = ("lost", "repeated")
 FAIL_ON = {
     "loss": LOSS, "isolation": LOSS, "order": HARMS, "staleness": HARMS,
@@ -55,7 +55,9 @@ def add(parser: ArgumentParser) -> None:
     settings.add_argument("--fail-on", action="append", metavar="LIST", help=f"{text}; repeatable (order)")
     disks = parser.add_argument_group("disks")
     add_list(disks, "--compacted", "TOPIC", "this topic is compacted, so gaps in it are expected")
-    add_number(disks, "--transaction-max-timeout-ms", TIMEOUT_MS, "the brokers' transaction.max.timeout.ms")
+    add_number(
+        disks, "--transaction-max-timeout-ms", TRANSACTION_MAX_TIMEOUT_MS, "the brokers' transaction.max.timeout.ms"
+    )
 
 
 def values(_subcommand: str) -> Values:
@@ -66,10 +68,13 @@ def run(arguments: Namespace) -> int:
     if arguments.annotations and not shows_text(arguments):
         raise UserError("--annotations and --json both write to standard output; choose one")
     repositories = [path for path in arguments.directories if is_repository(path)]
-    others = [path for path in arguments.directories if path not in repositories]
-    directories = [path for path in others if path.is_dir() or not (path.exists() or str(path) == "-")]
+    other_paths = [path for path in arguments.directories if path not in repositories]
+    # A path that does not exist counts as a log directory, except for "-", the standard input.
+    directories = [path for path in other_paths if path.is_dir() or not (path.exists() or str(path) == "-")]
     has_files = len(directories) < len(arguments.directories)
-    is_about_disks = directories or arguments.compacted or arguments.transaction_max_timeout_ms != TIMEOUT_MS
+    is_about_disks = (
+        directories or arguments.compacted or arguments.transaction_max_timeout_ms != TRANSACTION_MAX_TIMEOUT_MS
+    )
     has_settings_options = arguments.client or arguments.command_config or arguments.topic or arguments.fail_on
     has_one_source = bool(arguments.bootstrap) != has_files  # a running cluster or files, but not both
     if has_one_source and not is_about_disks:
@@ -100,17 +105,21 @@ def audit_cluster(arguments: Namespace, repositories: list[Path]) -> int:
         refuse_unknown("--fail-on", name, FAIL_ON)
     harms = list(dict.fromkeys(harm for name in names for harm in FAIL_ON[name]))
     files = [read_clients(argument, arguments.prefix) for argument in arguments.client]
-    clients = [client for own, _ in files for client in own]
+    clients = [client for file_clients, _ in files for client in file_clients]
     if repositories:
-        cluster, client_files, others = read_repositories(arguments, repositories, clients)
-        clients += client_files
+        cluster, repository_clients, cluster_scope = read_repositories(arguments, repositories, clients)
+        clients += repository_clients
     else:
         cluster = cluster_of(arguments, clients)
-        why = "the tool prints only those that it may see", "the audit is of the topics that were given"
-        others = Scope() if arguments.bootstrap else Scope((), (NotExamined("topics that no file describes", *why),))
+        undescribed = NotExamined(
+            "topics that no file describes",
+            "the tool prints only those that it may see",
+            "the audit is of the topics that were given",
+        )
+        cluster_scope = Scope() if arguments.bootstrap else Scope((), (undescribed,))
     if not any(client.producer for client in clients):
         clients.append(client_of("the defaults of java", None, {}))
-    result = audit_settings(cluster, clients, harms, sum((scope for _, scope in files), others))
+    result = audit_settings(cluster, clients, harms, sum((scope for _, scope in files), cluster_scope))
     report = Report(
         verdict=result.verdict,
         lines=lambda: settings_audit.lines_of(result, text_width()),

@@ -9,7 +9,7 @@ from typing import Final
 from logproof.checkers.results.verdict import UserError
 from logproof.cli.connection import add_command_config
 
-NEED_A_BROKER: Final = "nodes in_memory patience command_config seed strict expected_failures scripts"
+OPTIONS_THAT_NEED_A_BROKER: Final = "nodes in_memory patience command_config seed strict expected_failures scripts"
 SCRIPTS: Final = Path("logproof-scripts")
 
 
@@ -44,7 +44,7 @@ def is_named(arguments: Namespace) -> bool:
     """Whether the arguments name a broker. If not, raises UserError for options that need one."""
     if arguments.start is not None or arguments.bootstrap is not None:
         return True
-    for name in NEED_A_BROKER.split():
+    for name in OPTIONS_THAT_NEED_A_BROKER.split():
         value = getattr(arguments, name, None)
         if value is not None and value is not False:
             raise UserError(f"--{name.replace('_', '-')} needs --start COMMAND or --bootstrap HOST:PORT")

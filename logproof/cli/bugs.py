@@ -38,8 +38,9 @@ def report_of(wanted: str | None) -> Report:
     bugs = {bug.id: bug for bug in (*KNOWN_BUGS, *injected_bugs())}
     if wanted is None:
         return Report(lines=lambda: map(summary, bugs.values()), json=lambda: list(map(as_json, bugs.values())))
-    if of_source := [bug for bug in bugs.values() if wanted.upper() in bug.sources]:
-        return Report(lines=lambda: ["\n\n".join(map(explain, of_source))], json=lambda: list(map(as_json, of_source)))
+    if matching := [bug for bug in bugs.values() if wanted.upper() in bug.sources]:
+        return Report(lines=lambda: ["\n\n".join(map(explain, matching))], json=lambda: list(map(as_json, matching)))
+    # Ids such as R05 may be typed in lower case. A name with an underscore is that of an injected bug.
     name = wanted if wanted in bugs or "_" in wanted else wanted.upper()
     if name not in bugs:
         raise UserError(f"bugs {name}: {hint_for(name, bugs, 'there is no such bug; `logproof bugs` lists them')}")

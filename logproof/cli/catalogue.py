@@ -114,7 +114,10 @@ findings returning-leader --reproduce""".splitlines()
 
 
 class Role(NamedTuple):
-    """What some commands do, and what their exit codes 0, 1 and 2 mean. A command with an option counts first."""
+    """What some commands do, and what their exit codes 0, 1 and 2 mean.
+
+    An entry with an option, such as "record --recipe", takes precedence over that of the bare command.
+    """
 
     meanings: tuple[str | None, str | None, str]
     commands: tuple[str, ...]

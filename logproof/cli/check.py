@@ -52,7 +52,7 @@ def add(parser: ArgumentParser) -> None:
     add("--format", choices=FORMATS, default=AUTO, help=f"the format of the files ({AUTO})")
     text = f"refuse a file that is larger when it is unpacked ({UNPACKED_BYTES_MAX >> 30}GiB)"
     add("--max-size", type=size, default=UNPACKED_BYTES_MAX, metavar="SIZE", help=text)
-    add_number(parser, "--max-steps", STEPS_MAX, "stop with the verdict unknown after N steps of a search", 0)
+    add_number(parser, "--max-steps", STEPS_MAX, "stop with the verdict unknown after N steps of a search", least=0)
     add("--level", choices=tuple(LEVELS), help="also check a consistency level of logs")
     add_flag(parser, "--ww-deps", "treat the order of records in a log as an order of their transactions")
     text = "what makes the exit code 1, with commas: severities, each with all worse ones, or names of anomalies"
@@ -117,7 +117,7 @@ def by_file(texts: list[str], option: str) -> dict[str, str]:
 
 
 def parse_partition(text: str) -> int:
-    if not (text.isascii() and text.isdigit() and len(text) < 10):
+    if not (text.isascii() and text.isdigit() and len(text) < 10):  # nine digits always fit Kafka's int32
         raise UserError(f"--partition {text}: must be an integer from 0")
     return int(text)
 

@@ -22,4 +22,7 @@ def connection_settings(file: Path | None, clients: Iterable[Properties] = ()) -
     from logproof.checkers.audit.settings.clients import read_properties  # noqa: PLC0415 - --help starts without
     from logproof.systems.kafka_client.security import has_security, security_settings  # noqa: PLC0415
 
-    return security_settings(read_properties(file)[0] if file else next(filter(has_security, clients), {}))
+    if file:
+        properties, _ = read_properties(file)
+        return security_settings(properties)
+    return security_settings(next(filter(has_security, clients), {}))

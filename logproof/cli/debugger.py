@@ -13,7 +13,7 @@ from logproof.checkers.simulator.story.model_calls import is_handler
 
 
 def debug_in_model(repeat: Callable[[Callable[[], None]], None]) -> None:
-    """`repeat` performs the run, and calls its argument before the last event."""
+    """Debug the last event of a run. `repeat` performs the run, and calls its argument before that event."""
 
     def wait_for_handler(frame: FrameType, _event: str, _argument: object) -> object:
         if not is_handler(frame):

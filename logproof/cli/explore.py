@@ -32,8 +32,8 @@ from logproof.specs.catalogue import all_specs
 from logproof.specs.language.instance import Instance
 
 INTERRUPTED = Unknown("interrupted (Ctrl-C)")
-SIZES = {"K": 1 << 10, "M": 1 << 20, "G": 1 << 30}
-ADDRESSES = 1 << 45
+BYTES_PER_UNIT = {"K": 1 << 10, "M": 1 << 20, "G": 1 << 30}
+MEMORY_BYTES_MAX = 1 << 45
 """The largest number of bytes that a process can reserve for states. No machine has more memory."""
 
 
@@ -99,7 +99,7 @@ def run(arguments: Namespace) -> int:
         save(from_violation(instance, result.verdict, arguments.subject), arguments.save)
     code = emit(report_of(arguments, instance, result), arguments)
     if arguments.graph is not None:
-        on_interrupt(lambda: "")  # the result is printed
+        on_interrupt(lambda: "")  # the result has been printed already
         export.export_graph(instance, arguments.graph, options)
     return code
 
@@ -108,7 +108,7 @@ def search_options(arguments: Namespace, instance: Instance) -> SearchOptions:
     return SearchOptions(
         properties=requested_properties(arguments, instance),
         symmetric=arguments.symmetry,
-        workers=arguments.jobs or usual_workers(),
+        workers=arguments.jobs or default_workers(),
         max_states=arguments.max_states,
         memory_bytes=None if arguments.max_memory is None else parse_size(arguments.max_memory),
         deadlock=arguments.deadlock,
@@ -179,17 +179,18 @@ def run_search(arguments: Namespace, instance: Instance, options: SearchOptions)
     )
 
 
-def usual_workers() -> int:
+def default_workers() -> int:
     """A thread for each processor, as far as a round has jobs for them."""
     return min(processors(), CHUNKS_PER_ROUND + PARTITIONS)
 
 
 def parse_size(text: str) -> int:
     """Parse a number of bytes, such as 512M or 4G. Raises UserError."""
-    digits, unit = (text[:-1], text[-1:].upper()) if text[-1:].upper() in SIZES else (text, "")
+    unit = text[-1:].upper()
+    digits = text[:-1] if unit in BYTES_PER_UNIT else text
     if not digits.isdecimal() or not digits.isascii() or not digits.strip("0"):
         raise UserError(f"--max-memory {text}: write a number of bytes, or one with K, M or G, as in 4G")
-    return min(int(digits) * SIZES.get(unit, 1), ADDRESSES)
+    return min(int(digits) * BYTES_PER_UNIT.get(unit, 1), MEMORY_BYTES_MAX)
 
 
 def json_head(instance: Instance, verdict: Verdict) -> dict[str, Any]:

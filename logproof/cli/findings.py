@@ -67,7 +67,7 @@ def run(arguments: Namespace) -> int:
 
         return show_on_cluster(finding, arguments)
     report = Report(
-        lines=lambda: page(finding) if arguments.html is None else (),
+        lines=lambda: text_page(finding) if arguments.html is None else (),
         json=lambda: as_json(finding),
         page=lambda: html_page(finding),
     )
@@ -93,7 +93,7 @@ def summary(finding: BugReport) -> Iterator[str]:
         yield from wrap(line, width(), initial_indent="    ", subsequent_indent="      ", break_on_hyphens=False)
 
 
-def page(finding: BugReport) -> Iterator[str]:
+def text_page(finding: BugReport) -> Iterator[str]:
     """Yield the page of a finding, with the counterexample of its spec after the steps."""
     yield from (finding.title, "")
     for label, text in facts(finding).items():

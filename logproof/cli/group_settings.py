@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import Final
+from typing import Final, NamedTuple
 
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.simulator.scenarios.questions import DEFAULTS, Settings
@@ -16,15 +16,23 @@ from logproof.checkers.simulator.scenarios.questions import PROTOCOLS as PROTOCO
 from logproof.model.group.assignors.catalogue import CATALOGUE
 from logproof.model.group.settings import Protocol
 
-NUMBERS: Final[Mapping[str, tuple[str, int, int]]] = {
-    "members": ("members", 2, 100),
-    "partitions": ("partitions", 1, 400),
-    "session.timeout.ms": ("session_timeout_ms", 1_000, 3_600_000),
-    "heartbeat.interval.ms": ("heartbeat_interval_ms", 100, 3_600_000),
-    "max.poll.interval.ms": ("max_poll_interval_ms", 1_000, 3_600_000),
-    "auto.commit.interval.ms": ("auto_commit_interval_ms", 100, 3_600_000),
+
+class NumberSetting(NamedTuple):
+    """A setting that is a number: its field of `Settings`, and its smallest and largest value."""
+
+    field: str
+    least: int
+    most: int
+
+
+NUMBERS: Final[Mapping[str, NumberSetting]] = {
+    "members": NumberSetting("members", 2, 100),
+    "partitions": NumberSetting("partitions", 1, 400),
+    "session.timeout.ms": NumberSetting("session_timeout_ms", 1_000, 3_600_000),
+    "heartbeat.interval.ms": NumberSetting("heartbeat_interval_ms", 100, 3_600_000),
+    "max.poll.interval.ms": NumberSetting("max_poll_interval_ms", 1_000, 3_600_000),
+    "auto.commit.interval.ms": NumberSetting("auto_commit_interval_ms", 100, 3_600_000),
 }
-"""Each setting that is a number, with its field, and the smallest and the largest value."""
 STRATEGIES: Final[Mapping[str, Protocol]] = {
     name: entry.protocol for name, entry in CATALOGUE.items() if entry.protocol is not Protocol.CONSUMER
 }
@@ -32,22 +40,24 @@ PROTOCOLS: Final[Mapping[str, tuple[Protocol, ...]]] = {
     "classic": (Protocol.EAGER, Protocol.COOPERATIVE),
     "consumer": (Protocol.CONSUMER,),
 }
-PROTOCOL = "group.protocol"
-STRATEGY = "partition.assignment.strategy"
-NAMES: Final = (PROTOCOL, STRATEGY, *NUMBERS)
+PROTOCOL_SETTING = "group.protocol"
+STRATEGY_SETTING = "partition.assignment.strategy"
+NAMES: Final = (PROTOCOL_SETTING, STRATEGY_SETTING, *NUMBERS)
 
 
 def settings_of(texts: Sequence[str]) -> list[Settings]:
     """The settings for each requested protocol. Raises UserError."""
     given = dict(map(parse, texts))
-    if STRATEGY in given and given.get(PROTOCOL) == "consumer":
-        raise UserError(f"--set {STRATEGY}={given[STRATEGY]}: with group.protocol=consumer, the broker assigns")
+    if STRATEGY_SETTING in given and given.get(PROTOCOL_SETTING) == "consumer":
+        raise UserError(
+            f"--set {STRATEGY_SETTING}={given[STRATEGY_SETTING]}: with group.protocol=consumer, the broker assigns"
+        )
     protocols: Sequence[Protocol] = tuple(Protocol)
-    if PROTOCOL in given:
-        protocols = PROTOCOLS[given[PROTOCOL]]
-    if STRATEGY in given:
-        protocols = (STRATEGIES[given[STRATEGY]],)
-    return [complete(protocol, given) for protocol in protocols]
+    if PROTOCOL_SETTING in given:
+        protocols = PROTOCOLS[given[PROTOCOL_SETTING]]
+    if STRATEGY_SETTING in given:
+        protocols = (STRATEGIES[given[STRATEGY_SETTING]],)
+    return [with_defaults(protocol, given) for protocol in protocols]
 
 
 def parse(text: str) -> tuple[str, str]:
@@ -57,23 +67,24 @@ def parse(text: str) -> tuple[str, str]:
         raise UserError(f"--set {text}: must be NAME=VALUE, with one of these names: {', '.join(NAMES)}")
     if name in NUMBERS:
         _, least, most = NUMBERS[name]
-        if not (value.isascii() and value.isdecimal() and len(value) < 9 and least <= int(value) <= most):
+        is_short_number = value.isascii() and value.isdecimal() and len(value) < 9  # int() refuses very long ones
+        if not (is_short_number and least <= int(value) <= most):
             raise UserError(f"--set {text}: must be a number from {least} to {most}")
         return name, value
-    allowed: Mapping[str, object] = PROTOCOLS if name == PROTOCOL else STRATEGIES
+    allowed: Mapping[str, object] = PROTOCOLS if name == PROTOCOL_SETTING else STRATEGIES
     if value not in allowed:
         raise UserError(f"--set {text}: choose from {', '.join(allowed)}")
     return name, value
 
 
-def complete(protocol: Protocol, given: Mapping[str, str]) -> Settings:
+def with_defaults(protocol: Protocol, given: Mapping[str, str]) -> Settings:
     """The settings of a group: those that are given, and otherwise Apache Kafka's. Each member has two partitions."""
-    numbers = {NUMBERS[name][0]: int(value) for name, value in given.items() if name in NUMBERS}
+    numbers = {NUMBERS[name].field: int(value) for name, value in given.items() if name in NUMBERS}
     settings = replace(DEFAULTS[protocol], **{"members": 3, **numbers})  # type: ignore[arg-type]
     if "partitions" not in given:
         settings = replace(settings, partitions=2 * settings.members)
-    if STRATEGY in given:
-        settings = replace(settings, assignor=given[STRATEGY])
+    if STRATEGY_SETTING in given:
+        settings = replace(settings, assignor=given[STRATEGY_SETTING])
     if settings.session_timeout_ms <= settings.heartbeat_interval_ms:
         raise UserError(
             f"--set session.timeout.ms={settings.session_timeout_ms}: must be longer than heartbeat.interval.ms, "
@@ -84,6 +95,6 @@ def complete(protocol: Protocol, given: Mapping[str, str]) -> Settings:
 
 def possible_settings() -> dict[str, str]:
     """What each setting can be: the alternatives, or the default of a number."""
-    usual = complete(Protocol.EAGER, {})
-    numbers = {name: str(getattr(usual, field)) for name, (field, _, _) in NUMBERS.items()}
-    return {PROTOCOL: "|".join(PROTOCOLS), STRATEGY: "|".join(STRATEGIES), **numbers}
+    usual = with_defaults(Protocol.EAGER, {})
+    numbers = {name: str(getattr(usual, setting.field)) for name, setting in NUMBERS.items()}
+    return {PROTOCOL_SETTING: "|".join(PROTOCOLS), STRATEGY_SETTING: "|".join(STRATEGIES), **numbers}

@@ -43,7 +43,7 @@ EXAMPLES = 3
 def add(parser: ArgumentParser) -> None:
     text = "the directory of a partition of __consumer_offsets, or a copy"
     parser.add_argument("folder", nargs="?", type=Path, metavar="DIRECTORY", help=text)
-    add_number(parser, "--seed", 0, "the same seed gives the same run", 0)
+    add_number(parser, "--seed", 0, "the same seed gives the same run", least=0)
     add_number(parser, "--seeds", SEEDS, "run N seeds, from --seed on")
 
 
@@ -112,7 +112,7 @@ def run_seeds(arguments: Namespace) -> int:
             seconds = now() - started
             show("leaving out steps that don't matter")
             smallest = {
-                kind: min((shrink(coordinator, problem) for problem in problems[:EXAMPLES]), key=size)
+                kind: min((shrink(coordinator, problem) for problem in problems[:EXAMPLES]), key=step_count)
                 for kind, problems in violations.items()
             }
     except KeyboardInterrupt:
@@ -126,7 +126,7 @@ def run_seeds(arguments: Namespace) -> int:
     return emit(report, arguments)
 
 
-def size(problem: CoordinatorViolation) -> int:
+def step_count(problem: CoordinatorViolation) -> int:
     return len(problem.plan.steps)
 
 

@@ -29,11 +29,15 @@ class WrappedText(HelpFormatter):
         lines: list[str] = []
         for line in text.splitlines():
             margin = indent + " " * (len(line) - len(line.lstrip()))
-            columns = re.match(r" +\S+ {2,}", line)
+            first_column = re.match(r" +\S+ {2,}", line)
             indented = f"{margin}    " if margin else ""
-            rest = " " * columns.end() if columns else indented
-            wrapper = TextWrapper(width, margin, rest, break_on_hyphens=False)
-            wrapper.break_long_words = False
+            wrapper = TextWrapper(
+                width,
+                initial_indent=margin,
+                subsequent_indent=" " * first_column.end() if first_column else indented,
+                break_on_hyphens=False,
+                break_long_words=False,
+            )
             lines += wrapper.wrap(line.strip()) or [""]
         return "\n".join(lines)
 
@@ -87,6 +91,13 @@ def values_of(name: str) -> Values:
 
 def roles_of(name: str) -> dict[str, str]:
     """The role of a command under "", and under each option that changes it. A subcommand may have its parent's."""
-    forms = [(*form.partition(" --"), title) for title, role in ROLES.items() for form in role.commands]
-    roles = {(dashes + option).strip(): title for command, dashes, option, title in forms if command == name}
-    return roles or (roles_of(name.partition(" ")[0]) if " " in name else {})
+    roles: dict[str, str] = {}
+    for title, role in ROLES.items():
+        for entry in role.commands:
+            command, dashes, option = entry.partition(" --")
+            if command == name:
+                roles[(dashes + option).strip()] = title
+    if not roles and " " in name:
+        parent, _, _ = name.partition(" ")
+        return roles_of(parent)
+    return roles

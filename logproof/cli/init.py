@@ -103,7 +103,7 @@ def run(arguments: Namespace) -> int:
 
 def next_steps(arguments: Namespace, needs: str) -> str:
     """The command that runs the example, and what it will find."""
-    finds = f"finds one bug in five ways. With BATCH = 1 in {FILES[0]}"
+    finds = "finds one bug in five ways. With BATCH = 1 in replicated_log.py"
     if arguments.app:
         finds = (
             f"needs {needs.replace(' ', ' and ')}, and finds a lost message. With CHECKS_DELIVERY = True in worker.py"
@@ -144,7 +144,9 @@ def find_source() -> tuple[str, str]:
     if urlsplit(url).scheme != "file":
         if "vcs_info" in origin:
             url = f"{origin['vcs_info']['vcs']}+{url}@{origin['vcs_info']['commit_id']}"
-        return f"{url}#subdirectory={origin['subdirectory']}" if "subdirectory" in origin else url, ""
+        if "subdirectory" in origin:
+            url = f"{url}#subdirectory={origin['subdirectory']}"
+        return url, ""
     path = Path(unquote(urlsplit(url).path))
     if path.is_relative_to(Path.cwd()):
         return f"./{path.relative_to(Path.cwd()).as_posix()}", ""

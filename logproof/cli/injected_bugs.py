@@ -22,10 +22,11 @@ def refuse_unknown_bug(name: str | None, known: Collection[str]) -> None:
 
 
 def injected_bugs() -> Iterator[KnownBug]:
-    """A bug without a description of its own has that of the same bug in a spec."""
-    of_specs = {ablation.name: ablation.doc for spec in all_specs() for ablation in spec.ablations}
+    """Yield the bugs that can be injected. One without a description of its own has that of the same bug in a spec."""
+    spec_docs = {ablation.name: ablation.doc for spec in all_specs() for ablation in spec.ablations}
     for name, part in PARTS.items():
-        text = " ".join(descriptions(part).get(name, of_specs.get(name, name.replace("_", " "))).split())
+        fallback = spec_docs.get(name, name.replace("_", " "))
+        text = " ".join(descriptions(part).get(name, fallback).split())
         system = PROFILES[name] if PROFILES[name] in ("groups", "controllers") else "cluster"
         yield KnownBug(name, first_sentence(text), text, (), simulated_by=((system, name),))
     for name, description in descriptions("log").items():

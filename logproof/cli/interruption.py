@@ -75,7 +75,7 @@ def run_interruptibly(command: Callable[[], int]) -> int:
     with on_sigterm(end_program):
         try:
             call.start()
-            threading.stack_size(0)
+            threading.stack_size(0)  # later threads get the default size again
             while call.is_alive():
                 call.join(SIGNAL_CHECK_SECONDS)
         except KeyboardInterrupt:
@@ -90,14 +90,15 @@ def end_program(signal_number: int) -> None:
     """End the program and its child processes at once, after printing the report."""
     try:
         call_briefly(print_report)
-        os.dup2(os.open(os.devnull, os.O_WRONLY), 2)  # what the command says of its lost processes is of no interest
+        # Silence standard error, where the command would report that its child processes have died.
+        os.dup2(os.open(os.devnull, os.O_WRONLY), 2)
         if processes := sys.modules.get("multiprocessing.process"):  # most commands never import it
             for child in processes.active_children():
                 child.kill()
         remove_unfinished()
         call_briefly(atexit._run_exitfuncs)
     finally:  # also if Ctrl-C is pressed again
-        os._exit(128 + signal_number)
+        os._exit(128 + signal_number)  # as shells report the end by a signal
 
 
 def print_report() -> None:

@@ -10,7 +10,7 @@ from logproof.cli.report import Report, emit
 from logproof.old_names.tables import STILL_LISTED
 from logproof.reports.paragraphs import indented, text_width
 from logproof.specs.catalogue import all_specs, first_sentence, properties
-from logproof.specs.language import Bound, Spec
+from logproof.specs.language import Bound, Spec, Variant
 from logproof.specs.language.instance import variants
 from logproof.specs.renamed_properties import PROPERTIES
 
@@ -37,8 +37,13 @@ def describe(spec: Spec) -> Iterator[str]:
     yield "bounds     " + ", ".join(format_bound(bound) for bound in spec.bounds)
     for promise in properties(spec).values():
         yield f"{promise.kind:<10} {promise.name}: {promise.first_sentence}"
-    for variant in list(variants(spec).values())[1:]:
+    for variant in bugs_of(spec).values():
         yield f"{'bug':<10} {variant.name}: {first_sentence(variant.doc)}"
+
+
+def bugs_of(spec: Spec) -> dict[str, Variant]:
+    """The variants of a spec without the first, which is the fixed one."""
+    return dict(list(variants(spec).items())[1:])
 
 
 def format_bound(bound: Bound) -> str:
@@ -67,6 +72,6 @@ def as_json(spec: Spec) -> dict[str, Any]:
                     for expected in variant.expects
                 ],
             }
-            for name, variant in list(variants(spec).items())[1:]
+            for name, variant in bugs_of(spec).items()
         },
     }

@@ -42,6 +42,7 @@ class ShowCompletion(Action):
 
         whole = make_parser(*COMMANDS)
         for name, command in parsers_below(whole):
+            # Only the values under "" are valid whatever the other arguments are.
             values = {
                 option: lists[""] for option, lists in values_of(name).items() if option != "--set" and "" in lists
             }
@@ -78,7 +79,8 @@ def make_parser(*named: str) -> ArgumentParser:
         if name in named:
             import_module(f"logproof.cli.{name}").add(added)
     for name, command in parsers_below(parser):
-        if name.partition(" ")[0] in named and not any(parsers_below(command)):
+        has_subcommands = any(parsers_below(command))
+        if name.partition(" ")[0] in named and not has_subcommands:
             command.add_argument("--json", action="store_true", help="print JSON")
             old.add_aliases(name, command)
     return parser
@@ -88,13 +90,15 @@ def parse(arguments: Sequence[str]) -> Namespace:
     """Parse a command line of this release or of an earlier one. Raises UserError or SystemExit."""
     parser = make_parser(*arguments[:1])
     if old.is_old_simulate(arguments):
+        # Parse it with the old options, and translate it. That changes the parser, so a new one follows.
         old.take_old_simulate(dict(parsers_below(parser))["simulate"])
         arguments = old.current_simulate(parser.parse_args(arguments), dict(parsers_below(parser)))
         parser = make_parser("simulate")
     parsed, unknown = parser.parse_known_args(arguments)
     if unknown:
         commands = dict(parsers_below(parser))
-        command = commands.get(" ".join(arguments[:2]), commands[parsed.command])
+        with_subcommand = " ".join(arguments[:2])
+        command = commands.get(with_subcommand, commands[parsed.command])
         command.error(f"unrecognized arguments: {' '.join(unknown)}")
     return old.with_current_values(parsed)
 

@@ -57,7 +57,7 @@ def add_executor(parser: _ActionsContainer, work: str) -> None:
 def parse_settings(option: str, texts: Iterable[str]) -> dict[str, str]:
     """The value of each name. Raises UserError for a text that is not NAME=VALUE."""
     for text in texts:
-        if text.find("=") < 1:
+        if "=" not in text or text.startswith("="):
             raise UserError(f"{option} {text}: must be NAME=VALUE")
     return dict(text.split("=", 1) for text in texts)
 

@@ -12,7 +12,7 @@ import os
 import sys
 from collections.abc import Callable, Sequence
 
-END_THEIR_SYSTEMS = ("record", "systems", "findings", "groups", "serve")
+COMMANDS_WITH_SYSTEMS = ("record", "systems", "findings", "groups", "serve")
 """The commands that handle Ctrl-C themselves, because they must stop the systems that they started."""
 LOOK_ALIKES = str.maketrans("│─┼└┌", "|-+++")
 """What stands for the lines of drawings where they can't be printed."""
@@ -25,7 +25,7 @@ def main() -> int:
     gc.set_threshold(NEW_OBJECTS_MAX)
     if sys.argv[1:2] == ["explore"]:  # it starts no program that would inherit this
         os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # numpy's idle threads spin while it is imported
-    codecs.register_error("look-alikes", print_look_alikes)
+    codecs.register_error("look-alikes", replace_by_look_alikes)
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
             stream.reconfigure(errors="look-alikes")
@@ -52,14 +52,14 @@ def load_program() -> Callable[[Sequence[str]], int]:
     def run(arguments: Sequence[str]) -> int:
         has_broker = any(word.startswith(("--start", "--bootstrap")) for word in arguments)
         command = arguments[0] if arguments else None
-        if command in END_THEIR_SYSTEMS or (has_broker and command in ("verify", "replay")):
+        if command in COMMANDS_WITH_SYSTEMS or (has_broker and command in ("verify", "replay")):
             return run_command(arguments)
         return run_interruptibly(lambda: run_command(arguments))
 
     return run
 
 
-def print_look_alikes(error: UnicodeError) -> tuple[str, int]:
+def replace_by_look_alikes(error: UnicodeError) -> tuple[str, int]:
     """Replace characters that the encoding of the output lacks."""
     assert isinstance(error, UnicodeEncodeError)
     text = error.object[error.start : error.end].translate(LOOK_ALIKES)

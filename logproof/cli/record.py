@@ -211,7 +211,8 @@ def _workload_of(arguments: Namespace, requested: Mapping[str, object], system: 
     per_second = 1.25 * drawn.clients * 2000 / max(drawn.pause_milliseconds_max, 1)
     if not drawn.pause_milliseconds_max or arguments.duration * per_second > most:
         raise UserError(f"--duration: needs over {most:,} operations; shorten it, or raise pause_milliseconds_max")
-    return replace(drawn, operations=round(arguments.duration * per_second) + 100 * drawn.clients)
+    spare_operations = 100 * drawn.clients
+    return replace(drawn, operations=round(arguments.duration * per_second) + spare_operations)
 
 
 def _defaults_of(cluster: System, arguments: Namespace, requested: Mapping[str, object]) -> Mapping[str, object]:

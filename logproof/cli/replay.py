@@ -50,16 +50,17 @@ def add(parser: ArgumentParser) -> None:
 def run(arguments: Namespace) -> int:
     """Replay a counterexample. Returns 1 if it still violates the property, and 2 if it no longer applies."""
     node = read_json(find_file(arguments.file))
-    if isinstance(node.value, dict) and node.value.get("kind") == "assignor":
+    fields = node.value if isinstance(node.value, dict) else {}
+    kind = fields.get("kind")
+    if kind == "assignor":
         from logproof.cli.assignor import replay_refutations  # noqa: PLC0415 - specs replay without it
 
         return replay_refutations(node.value, arguments)
-    is_script = isinstance(node.value, dict) and node.value.get("kind") == "broker"
-    if broker.is_named(arguments) or is_script:
+    if broker.is_named(arguments) or kind == "broker":
         from logproof.cli.verify_broker import replay_script  # noqa: PLC0415 - it needs the extra `wire`
 
         return replay_script(node, arguments)
-    if isinstance(node.value, dict) and (node.value.get("kind") == "cluster" or "cluster_version" in node.value):
+    if kind == "cluster" or "cluster_version" in fields:
         from logproof.cli.replay_run import replay_run  # noqa: PLC0415 - specs replay without the cluster
 
         return replay_run(node, arguments, partial(show, arguments=arguments))
@@ -85,7 +86,7 @@ def find_file(given: Path) -> Path:
         if (included := folder / f"{given}.json").is_file():
             return included
     name = str(given)
-    if given.exists() or name != given.stem:
+    if given.exists() or name != given.stem:  # with a directory or a suffix, it can only mean a file
         return given
     if name.isdecimal():
         raise UserError(f"{name}: there is no such file; to run a seed, use `logproof simulate cluster --seed {name}`")

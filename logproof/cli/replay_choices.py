@@ -14,10 +14,11 @@ from logproof.cli.report import Report, emit, no_verdict
 from logproof.reports.fuzzer_failure import end_of_story
 from logproof.reports.run_story import describe_violation
 
-OF_USERS = {
+REPLAY_COMMANDS = {
     "app": "`logproof app --simulate --scenario FILE` and the other arguments of its search",
     "interleave": "`pytest --interleave-replay=FILE`",
 }
+"""The fuzzers that run a user's code, each with the command that repeats its runs."""
 
 
 def replay_choices(node: Node, arguments: Namespace) -> int:
@@ -26,7 +27,7 @@ def replay_choices(node: Node, arguments: Namespace) -> int:
         if getattr(arguments, option):
             raise UserError(f"--{option}: needs the events of a cluster, and {node.file} has the choices of a fuzzer")
     saved = read_choices(node)
-    if (command := OF_USERS.get(saved.fuzzer.text())) is not None:
+    if (command := REPLAY_COMMANDS.get(saved.fuzzer.text())) is not None:
         raise UserError(f"{node.file}: is a run of your own code; repeat it with {command}")
     outcome = saved.replay(fuzzer_of(saved))
     violation = outcome.violation

@@ -28,7 +28,7 @@ Show = Callable[[Instance, Violated], int]
 def replay_run(node: Node, arguments: Namespace, show: Show) -> int:
     """Returns 1 if the run still goes wrong in the same way, and otherwise 2."""
     saved = read_run(node)
-    is_other_version = saved.cluster_version not in (1, CLUSTER_VERSION)
+    is_other_version = saved.cluster_version not in (1, CLUSTER_VERSION)  # runs of version 1 are translated
     if not (is_other_version or arguments.evidence):
         return repeat(saved, arguments)
     if arguments.save is not None:
@@ -65,11 +65,11 @@ def repeat(saved: SavedRun, arguments: Namespace) -> int:
 
 def check_evidence(saved: SavedRun, arguments: Namespace, show: Show) -> int:
     """Check the history if the violation is in what clients saw, and otherwise the trace."""
-    history, trace = (
-        node if node and node.value is not None else None for node in map(saved.fields.get, ("history", "trace"))
-    )
+    history = optional_field(saved, "history")
+    trace = optional_field(saved, "trace")
     count, violations = check_saved_history(history) if history else (0, [])
-    if violation := next((violation for violation in violations if violation.property == saved.broken), None):
+    violation = next((found for found in violations if found.property == saved.broken), None)
+    if violation:
         refuse_drawings(arguments, "the evidence is a history")
         lines = (*describe_violation(violation), f"  in the saved history of {quantity(count, 'event')}")
         as_json = {"verdict": "violated", "property": saved.broken, "violation": violation.as_json()}
@@ -80,12 +80,19 @@ def check_evidence(saved: SavedRun, arguments: Namespace, show: Show) -> int:
         guard = f"; refused by {checked.guard}" if checked.guard else ""
         print_text(arguments, f"violated: {checked.violated.broken}, after {steps} of the saved trace{guard}")
         return show(checked.instance, checked.violated)
+    # Files up to version 2 have no events that settle the run. Their history does not decide.
     if saved.checker in ("spec", "quorum") or (history and saved.fields["version"].integer() > 2):
         return report_unknown(saved, arguments, f"no longer applies: the evidence does not violate {saved.broken}")
     print_text(arguments, *(printable(json.dumps(event.value)) for event in saved.fields["events"].items()))
     return report_unknown(
         saved, arguments, f"unknown: only a run can show a violation of {saved.broken}, and no trace or history"
     )
+
+
+def optional_field(saved: SavedRun, name: str) -> Node | None:
+    """A field of the file, unless it is missing or null."""
+    node = saved.fields.get(name)
+    return node if node and node.value is not None else None
 
 
 def refuse_drawings(arguments: Namespace, reason: str) -> None:

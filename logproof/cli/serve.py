@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from logproof.systems.wire.control import Control
     from logproof.systems.wire.recording import Recording
 
-LOOK_SECONDS = 0.5
+FAILURE_CHECK_SECONDS = 0.5
 REGISTRY_PORT = 8081
 
 
@@ -68,8 +68,8 @@ def run(arguments: Namespace) -> int:
 
     if arguments.host in ("0.0.0.0", "::", "") and arguments.advertise is None:  # noqa: S104 - it is refused
         raise UserError(f"--host {arguments.host}: clients can't connect to that; name this machine with --advertise")
-    # It has a port (one colon, unlike an IPv6 address), is blank, or has a space or a slash.
-    if re.fullmatch(r"[^:]*:[^:]*|\s*|.*[\s/].*", arguments.advertise or "-"):
+    # A bad name has a port (one colon, unlike an IPv6 address), is blank, or has a space or a slash.
+    if arguments.advertise and re.fullmatch(r"[^:]*:[^:]*|\s*|.*[\s/].*", arguments.advertise):
         raise UserError(f"--advertise {arguments.advertise}: must be a name or an address, without a port")
     if arguments.tls and arguments.out and arguments.tls.resolve() == arguments.out.resolve():
         raise UserError(f"--tls and --out both name {arguments.out}: each needs a file of its own")
@@ -83,7 +83,8 @@ def run(arguments: Namespace) -> int:
         url = None
         if port is not None:
             url = stack.enter_context(serve_registry(registry, port, arguments.host, arguments.advertise))
-        return 128 + asyncio.run(serve(arguments, topics, messages, url))
+        signal_number = asyncio.run(serve(arguments, topics, messages, url))
+        return 128 + signal_number  # as shells report it
 
 
 def first_messages(arguments: Namespace, registry: SchemaRegistry) -> list[Message]:
@@ -99,7 +100,7 @@ def first_messages(arguments: Namespace, registry: SchemaRegistry) -> list[Messa
 
 
 async def write_messages(control: Control, messages: Iterable[Message], recording: Recording | None) -> None:
-    """Messages without a key go to the partitions in turn. Raises UserError."""
+    """Write the first messages. Those without a key go to the partitions in turn. Raises UserError."""
     from logproof.model.log.records.batch import Batch, encode  # noqa: PLC0415 - --help starts without
     from logproof.model.log.records.record import Record  # noqa: PLC0415
 
@@ -144,13 +145,13 @@ def next_signal() -> asyncio.Future[int]:
     numbers = [number for number in ending if signal.getsignal(number) != signal.SIG_IGN]
     future: asyncio.Future[int] = loop.create_future()
 
-    def take(number: int) -> None:
+    def on_signal(number: int) -> None:
         for other in numbers:
             loop.remove_signal_handler(other)
         future.set_result(number)
 
     for number in numbers:
-        loop.add_signal_handler(number, take, number)
+        loop.add_signal_handler(number, on_signal, number)
     return future
 
 
@@ -181,11 +182,11 @@ async def serve(
     listeners.intercept = pass_through if recording is None else recording.intercept
     await write_messages(control, messages, recording)
     gc.freeze()  # the modules stay anyway
-    gc.set_threshold(10_000)
+    gc.set_threshold(10_000)  # far below what `program.main` has set for the imports
     stop = next_signal()
     emit(describe_addresses(listeners.bootstrap_servers, registry_url), arguments)
     while not (stop.done() or cluster.checkers.wrong or isinstance(cluster.failure, UserError)):
-        await asyncio.wait((stop,), timeout=LOOK_SECONDS)
+        await asyncio.wait((stop,), timeout=FAILURE_CHECK_SECONDS)
     await listeners.close()
     if recorder is not None and cluster.failure is not None:
         recorder.close()

@@ -15,9 +15,11 @@ from typing import Any, Final, TextIO, cast
 from logproof.checkers.results.printable import UNPRINTABLE, wants_colour
 
 OBEYED: Final = rf"(?![\n\t]){UNPRINTABLE.pattern}|(?<=#)#(?=(?:vso)?\[)"
+"""Control characters, and the second # of "##[" and "##vso[", with which commands for CI runners begin."""
 COLOUR: Final = r"\x1b\[(?:0|1|2|(?:1;)?3[1-6])m"
 """The colours of our own drawings."""
 COMMAND: Final = re.compile(r"^([^\S\n]*)::", re.MULTILINE)
+"""GitHub Actions obeys a line that begins with "::"."""
 
 
 class GuardedOutput:

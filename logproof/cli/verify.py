@@ -45,7 +45,7 @@ from logproof.specs.language.nearest_names import hint_for
 RESULTS: Final = "results"
 """The folder of the kept results, in that of the compiled specs."""
 FAILURES: Final = "failures"
-"""The folder of the failing runs, beside it."""
+"""The folder of the failing runs, beside that of the results."""
 STORIES_MAX: Final = 3
 """One bug often violates many properties. For the others, the command that is printed tells the story."""
 
@@ -78,7 +78,7 @@ def add(parser: ArgumentParser) -> None:
 
 def run(arguments: Namespace) -> int:
     """Run the checks. Returns 0 if all have the expected result, 1 if some don't, and 2 if some are unknown."""
-    if arguments.max_seconds is not None and not arguments.max_seconds > 0:
+    if arguments.max_seconds is not None and not arguments.max_seconds > 0:  # also refuses nan
         raise UserError(f"--max-seconds {arguments.max_seconds:g}: must be more than 0")
     if arguments.format == "json":
         arguments.json = True
@@ -92,18 +92,18 @@ def run(arguments: Namespace) -> int:
     kept = KeptResults(results_folder(), reuse=not arguments.fresh)
     if arguments.executor is None and (arguments.fresh or not kept.folder.exists()):
         prepare_processes()
-    checks, others = select_checks(ids, arguments.effort)
+    checks, left_out = select_checks(ids, arguments.effort)
     detailed = ids if arguments.verbose else {name.upper() for name in arguments.ids}
-    cover = partial(coverage_of, left_out=left_out_evidence(others) if arguments.effort == "quick" else ())
+    cover = partial(coverage_of, left_out=left_out_evidence(left_out) if arguments.effort == "quick" else ())
     is_live = arguments.format == "text" and shows_text(arguments) and sys.stdout.isatty()
     live = LiveLines(checks, ids - detailed if is_live else (), cover)
     resources = Resources(arguments.jobs, arguments.executor, arguments.max_seconds)
-    end = now() + (arguments.max_seconds or inf)
-    of_runs = frozenset(check.name for check in checks if check.may_examine)
+    deadline = now() + (arguments.max_seconds or inf)
+    simulation_checks = frozenset(check.name for check in checks if check.may_examine)
     results = run_all(
-        checks, resources, kept, live.add, FollowUp(of_runs, partial(goal_checks, effort=arguments.effort))
+        checks, resources, kept, live.add, FollowUp(simulation_checks, partial(goal_checks, effort=arguments.effort))
     )
-    results = list(with_stories(results, end))
+    results = list(with_stories(results, deadline))
     warn_of_cache(kept)
     covered = [coverage for coverage in cover(results) if coverage.guarantee.id in ids]
     all_hold = all(verdict_of(coverage, results) == "holds" for coverage in covered)
@@ -126,8 +126,8 @@ def list_guarantees(ids: Collection[str]) -> Report:
 
 def left_out_evidence(checks: Sequence[GuaranteeCheck]) -> list[Evidence]:
     """What checks that are not run could have shown."""
-    of_runs = sorted({guarantee for check in checks for guarantee in check.may_examine})
-    return [*all_evidence(checks), *(simulated(guarantee, "") for guarantee in of_runs)]
+    examinable = sorted({guarantee for check in checks for guarantee in check.may_examine})
+    return [*all_evidence(checks), *(simulated(guarantee, "") for guarantee in examinable)]
 
 
 def goal_checks(results: Sequence[Result], effort: str) -> list[GuaranteeCheck]:
@@ -140,7 +140,7 @@ def goal_checks(results: Sequence[Result], effort: str) -> list[GuaranteeCheck]:
     return [check_of_goals(goals)] if effort != "quick" and have_passed and has_goals else []
 
 
-def with_stories(results: Sequence[Result], end: float) -> Iterator[Result]:
+def with_stories(results: Sequence[Result], deadline: float) -> Iterator[Result]:
     """Shrink, describe and save the first run that violates each property, while there is time."""
     causes = set[str]()
     for result in results:
@@ -150,7 +150,7 @@ def with_stories(results: Sequence[Result], end: float) -> Iterator[Result]:
             continue
         story: list[str] = []
         command = seed.command
-        if cause_of(result) not in causes and len(causes) < STORIES_MAX and now() < end:
+        if cause_of(result) not in causes and len(causes) < STORIES_MAX and now() < deadline:
             from logproof.reports.fuzzer_failure import explain_seed  # noqa: PLC0415 - --help starts without
 
             causes.add(cause_of(result))

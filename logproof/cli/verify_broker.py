@@ -135,7 +135,7 @@ def verify_broker(arguments: Namespace, ids: Collection[str]) -> int:
         for verdict, result in zip(checked.verdicts, checked.results, strict=True)
         if verdict.guarantee in GUARANTEES
     ]
-    covered = [reported.coverage_of(*pair) for pair in pairs]
+    covered = [reported.coverage_of(verdict, result) for verdict, result in pairs]
     is_all_skipped = all(verdict.is_skipped for verdict, _ in pairs)
     result = Report(
         verdict=overall_verdict(checked.results, has_enough_evidence=not is_all_skipped),
@@ -148,10 +148,12 @@ def verify_broker(arguments: Namespace, ids: Collection[str]) -> int:
 def json_fields(checked: Checked, covered: Collection[Coverage]) -> dict[str, object]:
     statuses = {verdict.guarantee: status_of(verdict) for verdict in checked.verdicts}
     rows = [as_json(coverage, checked.results) | statuses[coverage.guarantee.id] for coverage in covered]
-    others = {name: status for name, status in statuses.items() if name not in GUARANTEES}
+    other_checks = {name: status for name, status in statuses.items() if name not in GUARANTEES}
     if checked.comparison is not None:
-        others["protocol"]["differences"] = [difference._asdict() for difference in checked.comparison.differences]
-    return {"guarantees": rows, **others}
+        other_checks["protocol"]["differences"] = [
+            difference._asdict() for difference in checked.comparison.differences
+        ]
+    return {"guarantees": rows, **other_checks}
 
 
 def status_of(verdict: Verdict) -> dict[str, object]:

@@ -86,14 +86,23 @@ def arguments_that_fit(element: Any) -> Iterable[str]:
     from inspect import signature  # noqa: PLC0415 - `import logproof` takes no time
 
     if not callable(element):
-        kinds = {"Bound": "bounds", "Eventually": "liveness", "Refinement": "refines", "Ablation": "ablations"}
-        return [(kinds | {"Variant": "variants", "tuple": "needs", "str": "columns"}).get(type(element).__name__, "")]
+        argument_by_type = {
+            "Bound": "bounds",
+            "Eventually": "liveness",
+            "Refinement": "refines",
+            "Ablation": "ablations",
+            "Variant": "variants",
+            "tuple": "needs",
+            "str": "columns",
+        }
+        return [argument_by_type.get(type(element).__name__, "")]
     parameters = signature(element).parameters.values()
     states = [
         parameter
         for parameter in parameters
         if parameter.default is parameter.empty and parameter.name not in getattr(element, "domains", ())
     ]
+    # A step property takes the states before and after a step, and the others take one state.
     return ["step_properties"] if len(states) == 2 else ["invariants", "reachable"]
 
 
@@ -110,7 +119,7 @@ AMENDMENTS: Final[Mapping[str, Callable[[ModuleType], None]]] = {
 
 
 def is_full(bag: BagOf[Message]) -> bool:
-    """Whether a bag can take no more."""
+    """Whether a bag can take no more. Its last item is a blank one, with which `take` clears a place."""
     return bag.count == len(bag.items) - 1
 
 
@@ -142,6 +151,7 @@ def declare_bag_operators() -> None:
     def follow(name: str, checker: Any, call: ast.Call) -> Any:
         named = {keyword.arg: keyword.value for keyword in call.keywords}
         parameters = ("bag", "index") if name == "take" else ("bag",)
+        # Today's operators have other names for their parameters, so the arguments are passed by position.
         if named and named.keys() == set(parameters[len(call.args) :]):
             call.args = [*call.args, *(named[keyword] for keyword in sorted(map(str, named)))]
             call.keywords = []

@@ -58,9 +58,10 @@ def with_current_values(arguments: Namespace) -> Namespace:
 
 def is_old_simulate(words: Sequence[str]) -> bool:
     """Whether a line may be `simulate SUBJECT`, whose options chose what is now a subcommand, or stood before it."""
-    first = "".join(words[1:2])
+    first = words[1] if len(words) > 1 else ""
     known = (*SIMULATE_FLAGS, *SIMULATE_OPTIONS)
     options = [word.partition("=")[0] for word in words if word.startswith("--") or word in ("-h", "-v")]
+    # As in argparse, an option may be abbreviated.
     is_old = all(any(name.startswith(option) for name in known) for option in options) or first in ("-h", "--help")
     return "simulate" in words[:1] and is_old and first not in NEW_SUBCOMMANDS
 
@@ -74,9 +75,10 @@ class Remember(Action):
 
 def take_old_simulate(parser: ArgumentParser) -> None:
     """Let `simulate` take a subject in the place of its subcommand, and all options of any subject."""
-    parser._actions[-1].required = False
+    subcommands = parser._actions[-1]
+    subcommands.required = False
     parser.add_argument("old_subject", metavar="SUBCOMMAND", help=SUPPRESS)
-    parser._actions.insert(0, parser._actions.pop())
+    parser._actions.insert(0, parser._actions.pop())  # the subject comes first, so that it gets the first word
     for option in (*SIMULATE_FLAGS, *SIMULATE_OPTIONS):
         kind: dict[str, Any] = {"nargs": 0} if option in SIMULATE_FLAGS else {}
         if option == "--schedule":
@@ -94,7 +96,7 @@ def current_simulate(arguments: Namespace, parsers: Mapping[str, ArgumentParser]
     words = [subject]
     ignored = set[str]()
     if subject not in SYSTEMS:
-        if near := get_close_matches(subject, SYSTEMS, 1, 0.8):
+        if near := get_close_matches(subject, SYSTEMS, n=1, cutoff=0.8):
             raise UserError(f"{subject}: did you mean {near[0]}?")
         words = ["spec", subject]
     elif subject == "cluster" and given.get("--recipe") in QUESTIONS:
@@ -102,10 +104,12 @@ def current_simulate(arguments: Namespace, parsers: Mapping[str, ArgumentParser]
     elif given.get("--mutant") == "all" or (schedule and subject == "cluster"):
         words = ["bugs", subject] if given.get("--mutant") == "all" else [str(schedule)]
         ignored = {"--schedule", *parsers[f"simulate {subject}"]._option_string_actions} - {"--set"}
-    words += filter(None, [arguments.subcommand])  # a second subject, which is refused
+    if arguments.subcommand:  # a second subject, which is refused
+        words.append(arguments.subcommand)
     for option, value in arguments.options:
+        is_default = bool(value) and value == SIMULATE_OPTIONS.get(option)
         if option in parsers[f"simulate {words[0]}"]._option_string_actions:
             words.append(option if value is None else f"{option}={value}")
-        elif option not in ignored and value != (SIMULATE_OPTIONS.get(option) or False):
+        elif option not in ignored and not is_default:
             raise UserError(f"{option}: `logproof simulate {words[0]}` does not have this option")
     return ["simulate", *words]

@@ -116,8 +116,8 @@ class Finder:
         is_users = package in PACKAGES and not isinstance(top, OldModule) and getattr(top, "__file__", None)
         if name != package and is_users:
             return None
-        others = (finder for finder in sys.meta_path if getattr(finder, "__name__", "") not in (cls.__name__, STARTER))
-        module_spec = next(filter(None, (finder.find_spec(name, path, target) for finder in others)), None)
+        finders = (finder for finder in sys.meta_path if getattr(finder, "__name__", "") not in (cls.__name__, STARTER))
+        module_spec = next(filter(None, (finder.find_spec(name, path, target) for finder in finders)), None)
         if module_spec is not None and name in AMENDMENTS:
             module_spec.loader = AmendedModule(module_spec.loader)  # type: ignore[assignment]
             return module_spec
@@ -176,7 +176,7 @@ def install() -> None:
 def add_old_members() -> None:
     """Give the classes that are loaded so far their old members, and `Ablation` its old defaults."""
     if (constants := sys.modules.get("logproof.specs.language.constants")) and hasattr(constants, "Ablation"):
-        constants.Ablation.__init__.__defaults__ = (), ("", 0)
+        constants.Ablation.__init__.__defaults__ = (), ("", 0)  # for `expects` and `place`
     for place, text in MEMBERS.items():
         module, _, name = place.partition(":")
         owner = getattr(sys.modules.get(f"logproof.{module}"), name, None)

@@ -36,7 +36,7 @@ def table_of(partition: Partition) -> Table:
         rows.append(
             (
                 configuration.describe(),
-                *result.small,
+                *result.small,  # the writes and reads on the side of the broker that is cut off
                 *result.large,
                 result.lost,
                 result.outdated,

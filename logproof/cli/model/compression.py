@@ -18,7 +18,7 @@ from logproof.model.theory.entropy import PAYLOADS, CompressionRow, compression_
 BATCH_SIZES = (1, 10, 100, 1000)
 VALUE_BYTES = 100
 SEED = 5
-TIMES = 20
+REPETITIONS = 20
 """How often a batch is encoded to measure the speed. The fastest time counts, since others use the machine, too."""
 MB = 1e6
 
@@ -31,9 +31,9 @@ def run(arguments: Namespace) -> None:
         columns += [Column(f"MB/s with {size:,}", ".3g") for size in BATCH_SIZES]
     tables = []
     for payload in PAYLOADS:
-        of_payload = [row for row in rows if row.payload == payload]
-        cells = [cells_of(payload, codec, of_payload, speed=arguments.speed) for codec in Compression]
-        entropy = of_payload[0].block_entropy
+        payload_rows = [row for row in rows if row.payload == payload]
+        cells = [cells_of(payload, codec, payload_rows, speed=arguments.speed) for codec in Compression]
+        entropy = payload_rows[0].block_entropy
         title = f"{payload} values: bytes of the values per byte of the batch; {entropy:.1f} bits of entropy per byte"
         tables.append(Table(title, columns, cells))
     note = (
@@ -59,7 +59,7 @@ def measure_speed(payload: str, codec: Compression) -> Iterator[float]:
         batch = Batch(
             0, [Record(number, number, None, value) for number, value in enumerate(values[:size])], compression=codec
         )
-        yield size * VALUE_BYTES / min(seconds_to_encode(batch) for _ in range(TIMES)) / MB
+        yield size * VALUE_BYTES / min(seconds_to_encode(batch) for _ in range(REPETITIONS)) / MB
 
 
 def seconds_to_encode(batch: Batch) -> float:

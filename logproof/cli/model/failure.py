@@ -12,7 +12,7 @@ from logproof.cli.report import Report, emit
 from logproof.reports.settings_audit import describe_producer
 
 REPLICAS_MAX = 100
-SHOWN = 8
+MESSAGES_SHOWN = 8
 
 
 def run(arguments: Namespace) -> int:
@@ -58,11 +58,12 @@ def describe_setup(setup: Setup) -> str:
 
 def describe_outcome(outcome: FailureResult) -> str:
     """How many messages were harmed, and which."""
-    harms = [
-        f"{len(numbers)} {harm} ({', '.join(map(str, numbers[:SHOWN]))}{', ...' if len(numbers) > SHOWN else ''})"
-        for harm, numbers in outcome.harmed.items()
-        if numbers
-    ]
+    harms = []
+    for harm, numbers in outcome.harmed.items():
+        if numbers:
+            shown = ", ".join(map(str, numbers[:MESSAGES_SHOWN]))
+            more = ", ..." if len(numbers) > MESSAGES_SHOWN else ""
+            harms.append(f"{len(numbers)} {harm} ({shown}{more})")
     return (
         f"of {outcome.acknowledged} acknowledged messages, {', '.join(harms) or 'none is lost, repeated or reordered'}"
     )

@@ -19,10 +19,12 @@ from logproof.checkers.host.files.json_input import shorten_value
 from logproof.checkers.results.verdict import UserError
 
 KEYS_MAX: Final = 1_000_000
-NONE: Final = frozenset({"", "null"})
+NO_KEY: Final = frozenset({"", "null"})
 """What tools print for a record without a key."""
-WIDTHS: Final = {"int": 4, "long": 8}
-Numbered = Iterable[tuple[int, str]]
+INTEGER_BYTES: Final = {"int": 4, "long": 8}
+HEADER_LENGTH_MAX: Final = 100_000
+"""How much of a line is searched for names of columns. It is below the limit of `csv` for a field."""
+NumberedLines = Iterable[tuple[int, str]]
 
 
 class Keys(NamedTuple):
@@ -36,8 +38,9 @@ class Keys(NamedTuple):
 def serialize(key: str, serializer: str) -> bytes:
     """The bytes that Kafka's serializer makes of a key. Raises ValueError."""
     try:
-        if serializer in WIDTHS:
-            return int(key.strip().removesuffix(".0")).to_bytes(WIDTHS[serializer], signed=True)
+        if serializer in INTEGER_BYTES:
+            # Tools for tables may write a whole number as 12.0.
+            return int(key.strip().removesuffix(".0")).to_bytes(INTEGER_BYTES[serializer], signed=True)
         return bytes.fromhex(key.removeprefix("0x")) if serializer == "hex" else key.encode()
     except (ValueError, OverflowError):
         raise ValueError(f"the key {shorten_value(key)} is not valid for --serializer {serializer}") from None
@@ -53,7 +56,7 @@ def read_keys(path: Path, column: str | None, serializer: str) -> Keys:
     try:
         form, keys = keys_in(start, chain(start, lines), column, is_table=".csv" in map(str.lower, path.suffixes))
         for number, key in keys:  # noqa: B007 - errors name the line
-            if key in NONE:
+            if key in NO_KEY:
                 without += 1
                 continue
             if key not in counts:
@@ -84,8 +87,8 @@ def decode(line: bytes) -> str:
 
 
 def keys_in(
-    start: Sequence[tuple[int, str]], lines: Numbered, column: str | None, *, is_table: bool
-) -> tuple[str, Numbered]:
+    start: Sequence[tuple[int, str]], lines: NumberedLines, column: str | None, *, is_table: bool
+) -> tuple[str, NumberedLines]:
     """The form of a file that begins with `start`, and its keys."""
     wanted = plain_name(column or "key")
     texts = [text for _, text in start if text.strip()]
@@ -94,20 +97,26 @@ def keys_in(
     if (name := field_in(texts, wanted)) is not None:
         return f"the field {name}", fields_of(lines, name)
     for number, text in start:
-        rows = [(delimiter, next(csv.reader([text[:100_000]], delimiter=delimiter), [])) for delimiter in DELIMITERS]
+        rows = [
+            (delimiter, next(csv.reader([text[:HEADER_LENGTH_MAX]], delimiter=delimiter), []))
+            for delimiter in DELIMITERS
+        ]
+        # The delimiter that gives the most columns is tried first.
         for delimiter, names in sorted(rows, key=lambda row: -len(row[1])):
             places = [place for place, name in enumerate(names) if plain_name(name) == wanted]
             if len(places) > 1:
                 raise BadLine(number, f"two columns are called {shorten_value(names[places[0]])}")
-            if places and (len(names) > 1 or column or text == texts[0] or is_table):
+            can_be_header = len(names) > 1 or column or text == texts[0] or is_table  # else a key that reads "key"
+            if places and can_be_header:
                 cells = cells_of(islice(lines, number, None), number, names, delimiter, places[0])
                 return f"the column {names[places[0]].strip()}", cells
-    has_columns = is_table and any(all(delimiter in text for text in texts[-3:]) for delimiter in DELIMITERS)
+    last_texts = texts[-3:]  # the first ones may be a title
+    has_columns = is_table and any(all(delimiter in text for text in last_texts) for delimiter in DELIMITERS)
     if column or has_columns:
-        advice = f"name the one with the keys with --column; the file begins with {shorten_value(''.join(texts[:1]))}"
+        advice = f"name the one with the keys with --column; the file begins with {shorten_value(texts[0])}"
         raise BadLine(1, f"there is no column or field {column or 'key'}; {advice}")
     if is_table:
-        return "one key on each line", cells_of(lines, 0, [""], ",", 0)
+        return "one key on each line", cells_of(lines, lines_above=0, names=[""], delimiter=",", place=0)
     return "one key on each line", ((number, text) for number, text in lines if text.strip())
 
 
@@ -123,7 +132,7 @@ def field_in(texts: Sequence[str], wanted: str) -> str | None:
     return None
 
 
-def fields_of(lines: Numbered, name: str) -> Iterator[tuple[int, str]]:
+def fields_of(lines: NumberedLines, name: str) -> Iterator[tuple[int, str]]:
     """A field of each line of JSON. Comments and the notes of kcat are skipped."""
     for number, text in lines:
         if text.strip() and not text.lstrip().startswith(("#", "//", "%", "```")):
@@ -135,7 +144,7 @@ def fields_of(lines: Numbered, name: str) -> Iterator[tuple[int, str]]:
 
 
 def cells_of(
-    lines: Numbered, above: int, names: Sequence[str], delimiter: str, place: int
+    lines: NumberedLines, lines_above: int, names: Sequence[str], delimiter: str, place: int
 ) -> Iterator[tuple[int, str]]:
     """A cell of each row. If the header is padded, so are the cells. Blank rows, headers and totals have none."""
     is_padded = any(name != name.strip() for name in names)
@@ -147,6 +156,6 @@ def cells_of(
             is_remark = len(names) > 1 and (len(cells) <= 1 or TOTAL.fullmatch(cells[0].strip(" :")))
             if "".join(cells).strip() and cells != names and not is_remark:
                 key = cells[place] if place < len(cells) else ""
-                yield above + reader.line_num, key.strip() if is_padded else key
+                yield lines_above + reader.line_num, key.strip() if is_padded else key
     except csv.Error as error:
-        raise BadLine(above + reader.line_num, f"is not CSV: {error}") from None
+        raise BadLine(lines_above + reader.line_num, f"is not CSV: {error}") from None

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from logproof.checkers.results.verdict import UserError
 from logproof.checkers.simulator.scenarios.experiments.latency import measure_latency, records_to_measure
-from logproof.cli.model.plots import plot_into, refuse_plot
+from logproof.cli.model.plots import plot_into, require_plottable
 from logproof.cli.model.tables import Cell, Column, Table, print_tables
 from logproof.cli.model.units import format_seconds, format_size
 from logproof.model.theory.latency import Latency, Load, Parts, latency_of
@@ -20,7 +20,7 @@ US = 1e6
 """The µs of a second. The model and the simulation count in µs."""
 US_PER_MS = 1000
 LINGERS_MS = (0, 1, 2, 5, 10, 20, 50, 100)
-REFUSED = (0.001, 0.01, 0.05)
+REFUSED_SHARES = (0.001, 0.01, 0.05)
 COLUMNS = (
     Column("records per batch", ".1f"),
     *(Column(name, format_seconds, "seconds") for name in (*Parts._fields, "total", "simulated")),
@@ -29,28 +29,32 @@ NOTE = (
     "Mean times until a consumer has a record. Waiting is for one of the requests in flight to end. Simulated is the "
     "total on the reference cluster, where a short run can measure it."
 )
-OVERLOAD = "Where a line is overloaded, records queue up without end: try a larger --batch, or more partitions."
+OVERLOAD_NOTE = "Where a line is overloaded, records queue up without end: try a larger --batch, or more partitions."
 
 
 class Line(NamedTuple):
     """A load, what the formulas say, and the total that was measured."""
 
     load: Load
-    found: Latency
+    predicted: Latency
     simulated: float | None
+
+    @property
+    def is_overloaded(self) -> bool:
+        return self.predicted.busy == 1
 
     def cells(self) -> tuple[Cell, ...]:
         """A cell for each of `COLUMNS`."""
-        if self.found.busy == 1:
+        if self.is_overloaded:
             return None, *(None for _ in Parts._fields), "overloaded", None
-        times = *self.found.parts, sum(self.found.parts), self.simulated
-        return self.found.records_per_batch, *(time and round(time) / US for time in times)
+        times = *self.predicted.parts, sum(self.predicted.parts), self.simulated
+        return self.predicted.records_per_batch, *(time and round(time) / US for time in times)
 
 
 def run(arguments: Namespace) -> None:
     """Print the parts by linger.ms, and by the share of refused requests."""
     if arguments.plot is not None:
-        refuse_plot(arguments.plot)
+        require_plottable(arguments.plot)
     load, hardware = parse_load(arguments)
 
     def line_of(load: Load) -> Line:
@@ -61,7 +65,8 @@ def run(arguments: Namespace) -> None:
     lingers = sorted({load.linger, *(ms * US_PER_MS for ms in LINGERS_MS)})
     by_linger = [line_of(replace(load, linger=linger, refused=0)) for linger in lingers]
     by_share = [
-        line_of(replace(load, refused=share)) for share in (REFUSED if arguments.refused is None else [load.refused])
+        line_of(replace(load, refused=share))
+        for share in (REFUSED_SHARES if arguments.refused is None else [load.refused])
     ]
     tables = (
         Table(
@@ -77,8 +82,8 @@ def run(arguments: Namespace) -> None:
     )
     if arguments.plot is not None:
         plot_parts(by_linger, by_share, arguments.plot)
-    is_overloaded = any(line.found.busy == 1 for line in (*by_linger, *by_share))
-    print_tables(arguments, tables, [NOTE, OVERLOAD] if is_overloaded else [NOTE])
+    is_overloaded = any(line.is_overloaded for line in (*by_linger, *by_share))
+    print_tables(arguments, tables, [NOTE, OVERLOAD_NOTE] if is_overloaded else [NOTE])
 
 
 def parse_load(arguments: Namespace) -> tuple[Load, Hardware]:
@@ -100,11 +105,11 @@ def plot_parts(by_linger: Sequence[Line], by_share: Sequence[Line], file: Path) 
     """Draw a bar of parts for each line that is not overloaded, and a point for its simulation."""
     named = [(f"{line.load.linger / US_PER_MS:g}", line) for line in by_linger]
     named += [(f"{line.load.linger / US_PER_MS:g}\n{line.load.refused:.1%}\nrefused", line) for line in by_share]
-    lines = {name: line for name, line in named if line.found.busy < 1}
+    lines = {name: line for name, line in named if line.predicted.busy < 1}
     with plot_into(file) as axes:
         for place, part in enumerate(Parts._fields):
-            heights = [line.found.parts[place] / US_PER_MS for line in lines.values()]
-            below = [sum(line.found.parts[place + 1 :]) / US_PER_MS for line in lines.values()]
+            heights = [line.predicted.parts[place] / US_PER_MS for line in lines.values()]
+            below = [sum(line.predicted.parts[place + 1 :]) / US_PER_MS for line in lines.values()]
             axes.bar(list(lines), heights, bottom=below, label=part)
         points = {name: line.simulated / US_PER_MS for name, line in lines.items() if line.simulated}
         axes.plot(list(points), list(points.values()), "o", color="black", label="simulated")

@@ -30,9 +30,10 @@ def plot_limits(topic: Topic, file: Path) -> None:
 
 
 def equal_limits(topics: Sequence[Topic]) -> dict[tuple[float, ...], list[str]]:
-    """The limits for each topic with the resources that have them, so that no line hides another one."""
+    """Group the resources that have the same limits for all topics, so that no line of the plot hides another."""
     names_by_values: dict[tuple[float, ...], list[str]] = {}
-    every = [limits(topic) for topic in topics]
-    for name in every[0]:
-        names_by_values.setdefault(tuple(float(f"{rates[name]:.3g}") for rates in every), []).append(name)
+    limits_by_topic = [limits(topic) for topic in topics]
+    for name in limits_by_topic[0]:
+        rounded = tuple(float(f"{rates[name]:.3g}") for rates in limits_by_topic)
+        names_by_values.setdefault(rounded, []).append(name)
     return names_by_values

@@ -15,14 +15,14 @@ from logproof.model.cluster.controller import PARTITIONS_MAX
 from logproof.model.theory.hash_balance import chi_square_p_value
 from logproof.model.theory.key_spread import PARTITIONERS, Spread, by_consistent_hashing, by_partitioner
 
-KEYS = 10_000
+EXAMPLE_KEYS = 10_000
 HOT_KEYS = 5
 ROWS_MAX = 24
 UNLIKELY = 0.001
 """Below this p-value, keys count as unevenly spread."""
 KEYS_FOR_A_TEST = 5
 """Pearson's test needs this many keys for each partition."""
-GROWTH = (
+GROWTH_COLUMNS = (
     Column("scheme"),
     Column("fullest / mean", ".2f"),
     Column("keys that move", ".1%"),
@@ -48,13 +48,15 @@ def run(arguments: Namespace) -> None:
     if arguments.key and arguments.keys is None:
         print_tables(arguments, [table_of_keys(arguments, Counter())])
         return
-    keys = read_keys(arguments.keys, arguments.column, arguments.serializer) if arguments.keys else made_up(arguments)
+    keys = (
+        read_keys(arguments.keys, arguments.column, arguments.serializer) if arguments.keys else example_keys(arguments)
+    )
     data = [serialize(key, arguments.serializer) for key in keys.counts]
     records = list(keys.counts.values())
     spreads = {name: by_partitioner(name, data, size, added) for name in PARTITIONERS}
     growth = Table(
         f"From {size:,} to {size + added:,} partitions or nodes; even ones need {added / (size + added):.1%} to move",
-        GROWTH,
+        GROWTH_COLUMNS,
         [
             (spread.scheme, peak_to_mean(spread.loads(records)), spread.moved, spread.moved_between_old)
             for spread in (*spreads.values(), *by_consistent_hashing(data, size, added))
@@ -69,10 +71,14 @@ def run(arguments: Namespace) -> None:
     print_tables(arguments, tables, [*notes_on(chosen, keys), NOTE])
 
 
-def made_up(arguments: Namespace) -> Keys:
+def example_keys(arguments: Namespace) -> Keys:
     """Consecutive keys with one record each."""
     pattern = {"string": "key-{}", "hex": "{:04x}"}.get(arguments.serializer, "{}")
-    return Keys(Counter(map(pattern.format, range(KEYS))), 0, f"{pattern.format(0)} to {pattern.format(KEYS - 1)}")
+    return Keys(
+        Counter(map(pattern.format, range(EXAMPLE_KEYS))),
+        without=0,
+        form=f"{pattern.format(0)} to {pattern.format(EXAMPLE_KEYS - 1)}",
+    )
 
 
 def peak_to_mean(loads: Sequence[int]) -> float:
@@ -92,7 +98,7 @@ def table_of_partitions(spread: Spread, keys: Keys) -> Table:
     columns = Column("partition"), Column("keys", ","), Column("records", ","), Column("share", ".1%")
     if len(rows) <= ROWS_MAX:
         return Table(title, columns, rows)
-    by_load = sorted(rows, key=lambda row: -row[2])
+    by_load = [rows[number] for number in sorted(range(len(rows)), key=lambda number: -loads[number])]
     extremes = by_load[: ROWS_MAX // 2] + by_load[-ROWS_MAX // 2 :]
     excerpt = Table(f"{title}: the fullest and the emptiest partitions", columns, extremes)
     return Table(title, columns, rows, excerpt)
@@ -100,7 +106,8 @@ def table_of_partitions(spread: Spread, keys: Keys) -> Table:
 
 def table_of_keys(arguments: Namespace, counts: Counter[str]) -> Table:
     """Where the keys go that were named, and those that are the most frequent."""
-    names = list(dict.fromkeys((*arguments.key, *(key for key, count in counts.most_common(HOT_KEYS) if count > 1))))
+    frequent = [key for key, count in counts.most_common(HOT_KEYS) if count > 1]
+    names = list(dict.fromkeys((*arguments.key, *frequent)))
     try:
         data = [serialize(key, arguments.serializer) for key in names]
     except ValueError as error:

@@ -13,7 +13,7 @@ from logproof.checkers.host.files.atomic_write import refuse_unwritable, write_a
 from logproof.checkers.results.verdict import UserError
 
 
-def refuse_plot(file: Path) -> None:
+def require_plottable(file: Path) -> None:
     refuse_unwritable(file)
     if find_spec("matplotlib") is None:
         raise UserError("--plot needs matplotlib: pip install matplotlib")
@@ -24,7 +24,7 @@ def refuse_plot(file: Path) -> None:
 @contextmanager
 def plot_into(file: Path) -> Iterator[Any]:
     """The axes of a plot, which is then written with a grid and a legend. The same plot gives the same bytes."""
-    refuse_plot(file)
+    require_plottable(file)
     import matplotlib as mpl  # noqa: PLC0415 - it may be missing
     from matplotlib.figure import Figure  # noqa: PLC0415
 

@@ -50,11 +50,11 @@ def run(arguments: Namespace) -> None:
 def latency_note(arguments: Namespace, topic: Topic) -> str:
     """The latency at low load, in a sentence."""
     hardware = Hardware(topic.round_trip / 2, arguments.jitter)
-    median, slow = (
+    median, p99 = (
         format_seconds(latency_percentile(share, hardware, topic.replicas - 1, arguments.linger))
         for share in (0.5, 0.99)
     )
     return (
-        f"While the topic is not busy, half of the records are acknowledged within {median} and 99% within {slow}. "
+        f"While the topic is not busy, half of the records are acknowledged within {median} and 99% within {p99}. "
         "Consumers have them at about the same time."
     )

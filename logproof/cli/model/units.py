@@ -23,8 +23,11 @@ def parse(text: str, units: Mapping[str, float], example: str) -> float:
     """A number with a unit. Only 0 needs none. Raises ArgumentTypeError."""
     match = NUMBER.fullmatch(text.strip())
     base = next(f" {unit}" for unit, factor in units.items() if factor == 1)
-    if match and (match[2] in units or (not match[2] and float(match[1]) == 0)):
-        return within_range(float(match[1]) * units.get(match[2], 1), text, base)
+    if match:
+        number = float(match[1])
+        unit = match[2]
+        if unit in units or (not unit and number == 0):
+            return within_range(number * units.get(unit, 1), text, base)
     raise ArgumentTypeError(f"{text!r} needs a number and a unit, such as {example}; units are {', '.join(units)}")
 
 

@@ -53,7 +53,7 @@ def run(arguments: Namespace) -> int:
     instance = instance_of(arguments)
     properties = select_properties(instance, arguments.property)
     started = now()
-    searched = [-1]
+    searched = [-1]  # the lengths up to which all traces were searched; -1 means none yet
 
     def report_of(result: BoundedResult) -> Report:
         seconds = now() - started
@@ -63,7 +63,7 @@ def run(arguments: Namespace) -> int:
             json=lambda: as_json(arguments, instance, result) | {"seconds": round(seconds, 6)},
         )
 
-    on_interrupt(lambda: render(report_of(BoundedResult(INTERRUPTED, searched[-1], None, 0)), arguments))
+    on_interrupt(lambda: render(report_of(BoundedResult(INTERRUPTED, steps=searched[-1], k=None, paths=0)), arguments))
     result = k_induction(instance, properties, arguments.max_steps, progress=searched.append)
     if isinstance(result.verdict, Violated) and arguments.save is not None:
         save(from_violation(instance, result.verdict, arguments.subject), arguments.save)

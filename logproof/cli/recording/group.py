@@ -13,7 +13,7 @@ from logproof.checkers.results.verdict import UserError
 from logproof.checkers.simulator.bugs import PARTS, bugs_of
 from logproof.checkers.simulator.scenarios.questions import PROTOCOLS, Settings
 from logproof.checkers.simulator.scenarios.recording import Recording
-from logproof.cli.group_settings import NAMES, PROTOCOL, STRATEGY, settings_of
+from logproof.cli.group_settings import NAMES, PROTOCOL_SETTING, STRATEGY_SETTING, settings_of
 from logproof.systems.workload.simulated import PlannedFault, record_group
 
 GROUP_BUGS: Final = tuple(name for name, part in PARTS.items() if part == "group")
@@ -24,7 +24,8 @@ FAULT_MS: Final = 15_000
 
 def selects_group(given: Mapping[str, str], bug: str | None) -> bool:
     """Whether the settings or the bug are those of a consumer group. Other workloads have partitions, too."""
-    return bug in GROUP_BUGS or given.keys() == {"partitions"} or any((given.keys() & NAMES) - {"partitions"})
+    has_group_setting = any(name in NAMES and name != "partitions" for name in given)
+    return bug in GROUP_BUGS or has_group_setting or given.keys() == {"partitions"}
 
 
 def record_requested_group(given: Mapping[str, str], operations: int, seed: int, bug: str | None) -> Recording:
@@ -32,8 +33,8 @@ def record_requested_group(given: Mapping[str, str], operations: int, seed: int,
     if bug not in (None, *GROUP_BUGS):
         raise UserError(f"--bug {bug}: for a group, choose from {', '.join(GROUP_BUGS)}")
     texts = [f"{name}={value}" for name, value in given.items()]
-    if PROTOCOL not in given and STRATEGY not in given:
-        texts.append(f"{STRATEGY}=range")
+    if PROTOCOL_SETTING not in given and STRATEGY_SETTING not in given:
+        texts.append(f"{STRATEGY_SETTING}=range")
     settings = replace(settings_of(texts)[0], switches=bugs_of(bug).group)
     faults = PlannedFault("kill", operations // 3, FAULT_MS), PlannedFault("pause", 2 * operations // 3, FAULT_MS)
     return record_group(settings, seed, (operations, operations // POLLS_PER_CRASH), faults)

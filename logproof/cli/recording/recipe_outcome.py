@@ -24,7 +24,7 @@ class RecipeOutcome:
     """Whether a recording shows what its recipe promises."""
 
     verdict: VerdictName
-    """It is about the promise, and unknown if nothing is shown."""
+    """The verdict on the recipe's promise, not on the history: an expected loss is "holds"."""
     sentence: str
     found: CheckResult
     assessment: Assessment
@@ -38,7 +38,8 @@ class RecipeOutcome:
 def check_recording(recipe: Recipe, history: History) -> RecipeOutcome:
     result = check_history(history, CheckOptions(settings=settings_of(history)))
     assessment = apply_failure_rule(result, FailureRule())
-    return RecipeOutcome(*_compare(recipe, history, assessment), result, assessment)
+    verdict, sentence = _compare(recipe, history, assessment)
+    return RecipeOutcome(verdict, sentence, result, assessment)
 
 
 def describe_verdict(history: History) -> tuple[VerdictName, list[str]]:
@@ -53,7 +54,9 @@ def _compare(recipe: Recipe, history: History, assessment: Assessment) -> tuple[
         return "violated", f"NOT as expected: {', '.join(finding.name for finding in assessment.failures)}"
     if recipe.shows and recipe.shows.isdisjoint(finding.name for finding in assessment.failures):
         return "unknown", f"inconclusive, because this run has none of {', '.join(sorted(recipe.shows))}"
-    missing = [name for name in recipe.needs if NONE == history.functions.find(name) == history.errors.find(name)]
+    missing = [
+        name for name in recipe.needs if history.functions.find(name) == NONE and history.errors.find(name) == NONE
+    ]
     if missing:
         return "unknown", f"inconclusive, because this never happened: {', '.join(missing)}"
     if missing_faults(history) and not recipe.shows:
@@ -72,7 +75,8 @@ def build_story(recipe: Recipe, history: History, outcome: RecipeOutcome) -> Ite
         return
     losses = losses_in(result)
     # The verdict is cut off the line: "violated" would suggest a failing exit code, but this outcome is a success.
-    yield f"as expected: {verdict_line(result, assessment, losses).partition(': ')[2] or recipe.outcome}"
+    _, _, summary = verdict_line(result, assessment, losses).partition(": ")
+    yield f"as expected: {summary or recipe.outcome}"
     if losses is not None:
         yield from describe_losses(history, losses, is_headline=not assessment.failures)
     if losses is None or not losses.gone:

@@ -36,7 +36,7 @@ from logproof.systems.workload.settings import draw_workload
 from logproof.systems.workload.simulated import ACKS, record_workload
 
 WORKLOAD: Final = "workload"
-NO_CLIENTS: Final = (FAULTS, WORKLOAD)
+NOTE_PROCESSES: Final = (FAULTS, WORKLOAD)
 """The processes that only note something."""
 
 
@@ -80,7 +80,7 @@ def record_settings(arguments: Namespace, given: Mapping[str, object], bug: str 
         if event.process == FAULTS and event.function != FAULT_BEGINS:
             print_text(arguments, f"after {now_ms / 1000:.1f} s: {event.value}")
     settings = cast("Json", {"system": SIMULATION} | workload.as_json())
-    header = -1, 0, Event("info", WORKLOAD, WORKLOAD, settings)
+    header = -1, 0, Event("info", WORKLOAD, WORKLOAD, settings)  # its place is before all others, at 0 ms
     write_atomically(arguments.out, Recorder((header, *recorded.recorder.entries)).as_lines())
     return figures_of(recorded, now() - started)
 
@@ -103,7 +103,7 @@ def figures_of(recorded: recording.Recording, seconds: float) -> Recording:
         outcomes=Counter(
             (event.function, event.type)
             for event in events
-            if event.type != "invoke" and event.process not in NO_CLIENTS
+            if event.type != "invoke" and event.process not in NOTE_PROCESSES
         ),
         errors=Counter(str(event.error) for event in events if event.error is not None),
         faults=[str(event.value) for event in noted if event.function in ("fault", "heal")],

@@ -29,7 +29,8 @@ SIZES: Final[Mapping[str, tuple[int, int]]] = {
     "transactions": (0, 2),
     "share_groups": (0, 10),
 }
-"""What --set can name, with the smallest and the largest value. The last two are only for `cluster`."""
+"""What --set can name, with the smallest and the largest value."""
+CLUSTER_ONLY_SIZES: Final = ("transactions", "share_groups")
 
 
 def add_seeds(parser: ArgumentParser) -> None:
@@ -45,7 +46,7 @@ def add_bug(parser: ArgumentParser) -> None:
 
 
 def add_shrinking(parser: ArgumentParser) -> None:
-    add_number(parser, "--max-shrink-events", SHRINK_BUDGET, "spend about N events on shrinking a failing run", 0)
+    add_number(parser, "--max-shrink-events", SHRINK_BUDGET, "spend about N events on shrinking a failing run", least=0)
 
 
 def add_failing_run(parser: ArgumentParser) -> None:
@@ -119,10 +120,11 @@ def add(parser: ArgumentParser) -> None:
 
 def values(subcommand: str) -> Values:
     sizes = [f"{name}={least}..{most}" for name, (least, most) in SIZES.items()]
+    group_sizes = [size.replace("groups=0", "groups=1") for size in sizes if not size.startswith(CLUSTER_ONLY_SIZES)]
     settings = [f"{name}={value}" for name, value in possible_settings().items()]
     lists: dict[str, dict[str, list[str]]] = {
         "cluster": {"--set": sizes, "--recipe": list(FAULT_RECIPES)},
-        "groups": {"--set": [size.replace("groups=0", "groups=1") for size in sizes[:-2]]},
+        "groups": {"--set": group_sizes},
         "rebalance": {"--set": settings, "--recipe": list(QUESTIONS)},
     }
     return {option: {"": " ".join(names)} for option, names in lists.get(subcommand, {}).items()}

@@ -63,22 +63,22 @@ def run(arguments: Namespace) -> int:
     seeds = range(arguments.seed, arguments.seed + arguments.seeds)
     if arguments.subject == "cluster":
         return compare_checkers(arguments, seeds)
-    look = partial(find, seeds=seeds, events=arguments.events, budget=arguments.max_shrink_events)
+    find_bug = partial(find, seeds=seeds, events=arguments.events, budget=arguments.max_shrink_events)
     bugs = bug_names(arguments.subject)
-    known = list[Found]()
+    found = list[Found]()
     missed = list[str]()
     print_text(arguments, *lines_for())
-    for bug, outcome in zip(bugs, share_out(look, bugs, arguments), strict=True):
+    for bug, outcome in zip(bugs, share_out(find_bug, bugs, arguments), strict=True):
         if outcome is None:
             missed.append(bug)
         else:
-            known.append(outcome)
+            found.append(outcome)
             print_text(arguments, *lines_for(*outcome))
     note = f"nothing is wrong in {quantity(arguments.seeds, 'run')} with {', '.join(missed)}"
     report = Report(
         verdict="violated" if missed else "holds",
         lines=lambda: [note] if missed else [],
-        json=lambda: {"found": [dict(zip(JSON_KEYS, result, strict=True)) for result in known], "missed": missed},
+        json=lambda: {"found": [dict(zip(JSON_KEYS, result, strict=True)) for result in found], "missed": missed},
     )
     return emit(report, arguments)
 
@@ -126,8 +126,11 @@ def check_bug(bug: str, seeds: Sequence[int]) -> tuple[str, str, str]:
     if clients == NOTHING:
         problems = [row.problem for row in check_counterexamples(bug) if row.problem]
         clients = f"{', '.join(problems[0].anomalies)} (counterexample)" if problems else NOTHING
-    if spec == clients == NOTHING and (saved := known_run(bug)) and (failure := saved.replay()):
-        spec = f"{failure.violation.property} (saved run)"
+    if spec == clients == NOTHING:
+        saved = known_run(bug)
+        failure = saved.replay() if saved else None
+        if failure:
+            spec = f"{failure.violation.property} (saved run)"
     return bug, spec, clients
 
 
@@ -135,7 +138,8 @@ def table(rows: Sequence[tuple[str, str, str]], seeds: int) -> Iterator[str]:
     cells = [Row(("bug", "the spec refuses", "clients see")), *map(Row, rows)]
     yield from lines_of(cells, widths_of(cells, WIDTH), [str] * 3)
     yield ""
-    for number, checker in ((1, "the spec refuses"), (2, "clients see")):
-        missed = [row[0] for row in rows if row[number] == NOTHING]
+    missed_by_spec = [bug for bug, spec, _ in rows if spec == NOTHING]
+    missed_by_clients = [bug for bug, _, clients in rows if clients == NOTHING]
+    for checker, missed in (("the spec refuses", missed_by_spec), ("clients see", missed_by_clients)):
         if missed:
             yield f"{checker} nothing in {quantity(seeds, 'run')} with {', '.join(missed)}"

@@ -26,13 +26,14 @@ TICK_ROOM = 9
 COLOURS: Final = (36, 33, 35, 32, 34, 96, 93, 95, 92, 94)
 """The colours of consumers on a terminal, in turn."""
 ALARM: Final = 31
+"""Red, for a partition that is not read."""
 
 
 def draw(course: RebalanceResult, window: Window, look: Look) -> Iterator[str]:
     """Who reads each partition, for how long nobody does, and what is read twice."""
-    label = len(LABEL.format(""))
-    figures = len(FIGURES.format("", ""))
-    columns = max(min(look.width - label - figures, COLUMNS_MAX), TICK_ROOM)
+    label_width = len(LABEL.format(""))
+    figures_width = len(FIGURES.format("", ""))
+    columns = max(min(look.width - label_width - figures_width, COLUMNS_MAX), TICK_ROOM)
     moments = [window.start + (window.end - window.start) * k // columns for k in range(columns + 1)]
     yield f"{LABEL.format('partition')}{'':{columns}}{FIGURES.format('not read', 'read twice')}"
     for number in range(course.settings.partitions):
@@ -40,7 +41,7 @@ def draw(course: RebalanceResult, window: Window, look: Look) -> Iterator[str]:
         still = f"{cost.still_ms / SECOND:.1f} s" if cost.still_ms else ""
         line = "".join(paint(cells(course.stretches(number, window.start, window.end), moments), look))
         yield f"{LABEL.format(number)}{line}{FIGURES.format(still, cost.repeated or '')}".rstrip()
-    yield from (f"{'':{label}}{line}" for line in axis(course, window, columns))
+    yield from (f"{'':{label_width}}{line}" for line in axis(course, window, columns))
 
 
 def cells(stretches: Sequence[Stretch], moments: Sequence[int]) -> Iterator[str]:
@@ -50,6 +51,7 @@ def cells(stretches: Sequence[Stretch], moments: Sequence[int]) -> Iterator[str]
         while stretches[first].end <= start:
             first += 1
         here = [stretch for stretch in stretches[first:] if stretch.start < end]
+        # A stretch without an owner is the worst, and then one that is not read. Of equal ones, the last is shown.
         worst = min(here, key=lambda stretch: (stretch.client is not None, stretch.is_read, -stretch.end))
         yield NOBODY if worst.client is None else letter(worst)
 

@@ -36,7 +36,7 @@ SIZES: Final = (3, 10, 50)
 """The numbers of consumers that `protocols` compares. Each has two partitions."""
 HEADINGS: Final = ("partitions moved", "without an owner", "not read", "longest stop", "records read twice")
 """What a recipe costs a group."""
-TIMES: Final = "Times are sums over all partitions. The longest stop is that of a single partition."
+TIMES_NOTE: Final = "Times are sums over all partitions. The longest stop is that of a single partition."
 
 
 def run(arguments: Namespace) -> int:
@@ -76,7 +76,7 @@ def lines(scenario: GroupRecipe, courses: Sequence[RebalanceResult], rows: Seque
         yield "There are too many consumers for a chart in text. --html FILE shows them all."
     yield ""
     yield from table(rows, look.width)
-    yield from wrap(TIMES, look.width)
+    yield from wrap(TIMES_NOTE, look.width)
     for course in courses:
         if course.uncommitted_ms() > 2 * course.settings.auto_commit_interval_ms:
             yield f"{course.protocol}: nobody could commit for {course.uncommitted_ms() / SECOND:.1f} s"
@@ -104,16 +104,17 @@ def compare_protocols(arguments: Namespace) -> int:
     """Print what each recipe costs groups of several sizes. Returns 0."""
     if arguments.html is not None:
         raise UserError("--html: the recipe `protocols` has no page; choose another recipe")
-    sizes = (
-        [()] if any(text.startswith("members=") for text in arguments.set) else [(f"members={size}",) for size in SIZES]
-    )
-    groups = [settings_of((*arguments.set, *size)) for size in sizes]
+    if any(text.startswith("members=") for text in arguments.set):
+        groups = [settings_of(arguments.set)]
+    else:
+        groups = [settings_of((*arguments.set, f"members={size}")) for size in SIZES]
     by_recipe = dict[tuple[str, int], list[Cost]]()
     with status_line() as show:
         for recipe, scenario in SCENARIOS.items():
-            for settings in groups:
-                show(f"{recipe} with {settings[0].members} consumers")
-                by_recipe[recipe, settings[0].members] = [cost_of(play(scenario, setting)) for setting in settings]
+            for per_protocol in groups:
+                members = per_protocol[0].members
+                show(f"{recipe} with {members} consumers")
+                by_recipe[recipe, members] = [cost_of(play(scenario, settings)) for settings in per_protocol]
     protocols = [PROTOCOLS[settings.protocol] for settings in groups[0]]
     entries = [
         {"recipe": recipe, "members": members, "protocol": protocol, **asdict(cost)}
@@ -122,7 +123,9 @@ def compare_protocols(arguments: Namespace) -> int:
     ]
     order = f"Each cell has the costs with {', '.join(protocols)}, in this order. Times are in seconds."
     rows = [("recipe", "consumers", *HEADINGS), *map(row_of, by_recipe, by_recipe.values())]
-    report = Report(lines=lambda: [*QUESTIONS[COMPARISON], order, TIMES, "", *table(rows, 200)], json=lambda: entries)
+    report = Report(
+        lines=lambda: [*QUESTIONS[COMPARISON], order, TIMES_NOTE, "", *table(rows, width=200)], json=lambda: entries
+    )
     return emit(report, arguments)
 
 

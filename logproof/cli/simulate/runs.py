@@ -116,27 +116,35 @@ def run(arguments: Namespace) -> int:
     return emit(Report(verdict=total.verdict, json=lambda: summary), arguments)
 
 
-def options_of(arguments: Namespace) -> RunOptions:
-    """The options of each run. Raises UserError for a wrong size."""
+def requested_sizes(arguments: Namespace) -> dict[str, int]:
+    """The sizes that --set gives. Raises UserError."""
     sizes = dict[str, int]()
     for text in arguments.set:
         name, _, value = text.partition("=")
         if name not in SIZES:
             raise UserError(f"--set {text}: must be NAME=VALUE, with one of these names: {', '.join(SIZES)}")
         least, most = SIZES[name]
-        if not (value.isascii() and value.isdecimal() and len(value) < 9 and least <= int(value) <= most):
+        is_short_number = value.isascii() and value.isdecimal() and len(value) < 9  # int() refuses very long ones
+        if not (is_short_number and least <= int(value) <= most):
             raise UserError(f"--set {text}: must be a number from {least} to {most}")
         sizes[name] = int(value)
+    return sizes
+
+
+def options_of(arguments: Namespace) -> RunOptions:
+    """The options of each run. Raises UserError for a wrong size."""
+    sizes = requested_sizes(arguments)
     size = Size(**sizes)
     profile = arguments.subject
     if profile == "cluster" and arguments.bug is not None:
         profile = PROFILES[arguments.bug].replace("controllers", "replication")
-        is_requested = size.transactions or size.share_groups or (profile == "groups" and size.groups)
+        needs_whole_cluster = size.transactions or size.share_groups or (profile == "groups" and size.groups)
         if profile in sizes and not sizes[profile]:
             raise UserError(f"--set {profile}=0: the bug {arguments.bug} needs them")
-        if is_requested and profile in ("replication", "groups"):
+        if needs_whole_cluster and profile in ("replication", "groups"):
             profile = "cluster"
-        size = size._replace(groups=size.groups or 1) if PROFILES[arguments.bug] == "groups" else size
+        if PROFILES[arguments.bug] == "groups":
+            size = size._replace(groups=size.groups or 1)
     if arguments.subject == "groups" and size.groups == 0:
         raise UserError("--set groups=0: leaves no group to check; `logproof simulate cluster` can run without")
     if profile == "groups" and (size.transactions or size.share_groups):
@@ -170,7 +178,7 @@ def print_buckets(progress: Progress) -> int:
 
 def run_seed(seed: int, options: RunOptions, wanted: str | None = None) -> Result:
     result = simulate(seed, options).result if wanted is None else look_for(wanted, seed, options)
-    spare_what_stays()
+    freeze_heap_once()
     return result
 
 
@@ -190,7 +198,7 @@ def look_for(wanted: str, seed: int, options: RunOptions) -> Result:
 
 
 @cache
-def spare_what_stays() -> None:
+def freeze_heap_once() -> None:
     """Exempt all that survives the first run of a process from garbage collection: mostly modules and machine code."""
     gc.freeze()
 

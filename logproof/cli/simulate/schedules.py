@@ -116,7 +116,7 @@ def cells_of(row: CheckedSchedule) -> tuple[str, ...]:
 
 def as_json(row: CheckedSchedule) -> dict[str, object]:
     violation = row.with_bug.violation
-    unharmed = row.without_bug.violation
+    violation_without_bug = row.without_bug.violation
     problem = row.problem
     return {
         "mutant": row.bug,
@@ -126,7 +126,7 @@ def as_json(row: CheckedSchedule) -> dict[str, object]:
         "found_at": violation and violation.event,
         "found_step": violation and violation.step,
         "clients": list(problem.anomalies) if problem else None,
-        "found_without_bug": unharmed and unharmed.step,
+        "found_without_bug": violation_without_bug and violation_without_bug.step,
     }
 
 
