@@ -54,7 +54,7 @@ class LeaderEpochs:
         self.path = join_path(directory, LEADER_EPOCH_CHECKPOINT)
         self._entries = list[EpochStart]()
         for number, words in enumerate(read_lines(disk, self.path, numbers=2), start=HEADER_LINES + 1):
-            entry = EpochStart(int(words[0]), int(words[1]))
+            entry = EpochStart(int(words[-2]), int(words[-1]))
             last = self._entries[-1] if self._entries else EpochStart(-1, 0)
             if len(words) != 2 or entry.epoch <= last.epoch or entry.start_offset < last.start_offset:
                 raise CorruptCheckpoint(

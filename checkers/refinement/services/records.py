@@ -227,10 +227,11 @@ class RecordRules:
         self.check_disk(call.broker, request.partition, result.error)
         if not result.error and (log := self.log_at(call.broker, request.partition)) is not None:
             batch = log.batch_at(result.base_offset)
-            producer = None
+            marker = None
             if batch is not None and batch.header.is_control:
                 producer = batch.header.producer_id, batch.header.producer_epoch
-            if batch is None or MARKERS.fails_if((producer, commits(batch)) != (request.producer, request.committed)):
+                marker = producer, commits(batch)
+            if batch is None or MARKERS.fails_if(marker != (request.producer, request.committed)):
                 self.report(MARKERS, "a leader confirms a marker that it lacks")
             else:
                 self.check_result(log, batch.data, result, is_replicated=True)

@@ -75,5 +75,5 @@ def all_of(topics: Topics) -> PartitionSet:
 
 
 def name_of(number: int) -> str:
-    """A member id or an instance id as assignors have it. The order of the names is that of the numbers."""
+    """A member id or an instance id as assignors have it. Up to 9,999, the names sort as the numbers do."""
     return f"{number:04}"

@@ -96,7 +96,9 @@ def test_only_a_change_is_written() -> None:
     assert (0, (EpochStart(3, 7),)) == (disk.operations, epochs.entries)
 
 
-@pytest.mark.parametrize("lines", ["5 30\n2 40", "2 30\n5 20", "2 30\n2 40", "2 10\n5 x", "2 10\n5 -1", "1 2 3\n4 5"])
+@pytest.mark.parametrize(
+    "lines", ["5 30\n2 40", "2 30\n5 20", "2 30\n2 40", "2 10\n5 x", "2 10\n5 -1", "1 2 3\n4 5", "x 1 2"]
+)
 def test_a_file_of_other_entries_is_refused(lines: str) -> None:
     content = f"0\n{len(lines.splitlines())}\n{lines}\n".encode()
     disk = SimulatedDisk.from_image((("t-0", None), ("t-0/leader-epoch-checkpoint", content)))
