@@ -1,5 +1,9 @@
 """Each finding on the unmodified software. Its cases share one cluster, whose start takes longer than most rounds."""
 
+import os
+import subprocess
+import sys
+
 import pytest
 
 from logproof.checkers.results.verdict import UserError
@@ -7,7 +11,14 @@ from logproof.reproductions.catalogue import reproduction_of
 from logproof.reproductions.rounds import Request, reproduce
 from logproof.specs.findings import FINDINGS
 from logproof.systems.brokers.kafka_install import VERSION, installed_jars, java
+from tests.tree import ROOT
 
+BY_NAME = {finding.name: finding for finding in FINDINGS}
+OWN_PACKAGES = {
+    "bytewax-refused-records": ["bytewax==0.21.1"],
+    "faust-refused-records": ["faust-streaming==0.15.3", "aiokafka<0.15"],
+}
+"""These are installed for one process alone, since the other findings need a newer aiokafka."""
 ATTEMPTS = 3
 """Some findings are races, so a round may miss its moment. One with a violation is never repeated."""
 
@@ -19,9 +30,18 @@ def outcome_of(result):
 
 
 @pytest.mark.real
-@pytest.mark.parametrize("finding", FINDINGS, ids=lambda finding: finding.name)
-def test_a_finding_is_seen_and_its_control_and_remedy_are_clean(finding):
-    reproduction = reproduction_of(finding)
+@pytest.mark.parametrize("name", BY_NAME)
+def test_a_finding_is_seen_and_its_control_and_remedy_are_clean(name, tmp_path):
+    if name not in OWN_PACKAGES:
+        check_finding(name)
+        return
+    subprocess.run([sys.executable, "-m", "pip", "install", "--target", tmp_path, *OWN_PACKAGES[name]], check=True)  # noqa: S603
+    environment = os.environ | {"PYTHONPATH": str(tmp_path)}
+    subprocess.run([sys.executable, "-m", __name__, name], cwd=ROOT, env=environment, check=True)  # noqa: S603
+
+
+def check_finding(name):
+    reproduction = reproduction_of(BY_NAME[name])
     try:
         if "Apache Kafka" in reproduction.describe(VERSION):
             installed_jars()
@@ -39,3 +59,7 @@ def test_a_finding_is_seen_and_its_control_and_remedy_are_clean(finding):
         if not due:
             break
     assert {case: outcome_of(result) for case, result in results.items()} == expected
+
+
+if __name__ == "__main__":
+    check_finding(sys.argv[1])
