@@ -124,9 +124,8 @@ def overflow_place(instance: Instance, state: Record) -> str:
     """The file, line and function where a value exceeds 64 bits in a state, and the value. Empty if there is none."""
     replica = Replica(instance)
     spec = instance.spec
-    state_checks = [
-        member for predicate in (*spec.invariants, *spec.reachable) for member in instance.predicate(predicate).members
-    ]
+    predicates = (*spec.invariants, *spec.constraints, *spec.reachable)
+    state_checks = [member for predicate in predicates for member in instance.predicate(predicate).members]
     calls = [partial(replica.function(member.source), state, *member.binding) for member in state_checks]
     step_checks = [member for predicate in spec.step_properties for member in instance.predicate(predicate).members]
     for action in instance.actions:

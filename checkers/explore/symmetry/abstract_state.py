@@ -97,9 +97,14 @@ class LocalRecord:
     since: int
 
 
+def is_anywhere(path: Path) -> bool:
+    """Whether a path begins at one of several places."""
+    return path[:1] == ANYWHERE
+
+
 def may_overlap(one: Path, other: Path) -> bool:
     """Whether two places may be the same, or one may be part of the other."""
-    if one[0] is None or other[0] is None:  # ANYWHERE
+    if is_anywhere(one) or is_anywhere(other):
         return True
     # Only field names tell places apart, since two different terms may be the same index.
     names = ((a, b) for a, b in zip(one, other, strict=False) if isinstance(a, str) and isinstance(b, str))

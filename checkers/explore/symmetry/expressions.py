@@ -22,10 +22,12 @@ from logproof.checkers.explore.symmetry.abstract_state import (
     Value,
     Variable,
     boolean,
+    is_anywhere,
     plain_number,
     stand_in,
 )
 from logproof.checkers.explore.symmetry.loop_order import Effect, Loop
+from logproof.checkers.explore.symmetry.moved_messages import mark_moved
 from logproof.checkers.explore.symmetry.obstacles import Obstacle
 from logproof.checkers.explore.symmetry.ranges import bit, constant_result, result_range
 from logproof.checkers.explore.symmetry.remarks import code, describe, describe_missing_field
@@ -200,7 +202,8 @@ def element_in(walk: Walk, base: Value, index: Number, node: ast.Subscript) -> t
     if isinstance(base, Table):
         return table_entry(walk, base, index, node)
     if isinstance(base, Place) and isinstance(base.shape, Struct) and base.shape.is_counted:
-        if (index.term, base.path) not in walk.flow.messages or index.low < 0:
+        is_below_count = (index.term, base.path) in walk.flow.messages and not is_anywhere(base.path)
+        if not is_below_count or index.low < 0:
             walk.note(node, "finding")
         use_as_slot(walk, base.shape, base.path, index, node)
         return base.shape.slots.element, (*base.path, MESSAGES if base.shape.is_bag else "items", index.term)
@@ -265,8 +268,9 @@ def value_ifexp(walk: Walk, node: ast.IfExp) -> Value:
         unset = walk.flow.unset
         branches.append(value_of(walk, branch))
         walk.flow.unset |= unset  # the branch may be skipped, and with it what it writes
+        messages &= walk.flow.messages
     walk.flow.facts = facts
-    walk.flow.messages = messages & walk.flow.messages
+    walk.flow.messages = messages
     return merge_values(walk, branches[0], branches[1], node)
 
 
@@ -367,6 +371,7 @@ def value_binop(walk: Walk, node: ast.BinOp) -> Value:
 def value_quantifier(walk: Walk, node: ast.Call, generator: ast.GeneratorExp, function: object) -> Value:
     """`all`, `any`, `sum`, `min` or `max` over a generator expression."""
     outer = walk.flow
+    moves_before = len(walk.moved)
     walk.flow = walk.flow.copy()
     starts: list[tuple[Loop, int]] = []
     for clause in generator.generators:
@@ -385,7 +390,10 @@ def value_quantifier(walk: Walk, node: ast.Call, generator: ast.GeneratorExp, fu
     outer.version = walk.flow.version
     outer.wide = walk.flow.wide
     outer.unset |= walk.flow.unset
+    outer.messages &= walk.flow.messages
     walk.flow = outer
+    for place in walk.moved[moves_before:]:
+        mark_moved(walk, place)
     return result
 
 

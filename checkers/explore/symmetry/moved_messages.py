@@ -9,7 +9,15 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import cast
 
-from logproof.checkers.explore.symmetry.abstract_state import MESSAGES, Number, Path, Place, Value, may_overlap
+from logproof.checkers.explore.symmetry.abstract_state import (
+    MESSAGES,
+    Number,
+    Path,
+    Place,
+    Value,
+    is_anywhere,
+    may_overlap,
+)
 from logproof.checkers.explore.symmetry.roles import Member, is_message
 from logproof.checkers.explore.symmetry.values import has_unordered_ids, same_shape
 from logproof.checkers.explore.symmetry.walk_state import Walk
@@ -38,7 +46,7 @@ def may_point_into(value: Value, place: Place) -> bool:
         return may_overlap(cast("Path", bag), place.path)
     if not isinstance(value, Place):
         return False
-    if value.path[0] is None:  # one of several places, so only its type tells
+    if is_anywhere(value.path):  # only its type tells
         return has_part(place.shape, value.shape)
     return MESSAGES in value.path and may_overlap(value.path, place.path)
 

@@ -21,6 +21,7 @@ from logproof.checkers.explore.symmetry.abstract_state import (
     Value,
     boolean,
     field_name,
+    may_overlap,
     plain_number,
     stand_in,
 )
@@ -278,7 +279,7 @@ def take(walk: Walk, node: ast.Call) -> Value:
 def note_removal(walk: Walk, path: Path, index: Hashable) -> None:
     """Forget what is known of the places of a container's elements, which have moved."""
     walk.require_ids(path)
-    walk.flow.messages = frozenset((term, bag) for term, bag in walk.flow.messages if bag != path)
+    walk.flow.messages = frozenset((term, bag) for term, bag in walk.flow.messages if not may_overlap(bag, path))
     walk.taken.append((path, index))
     forget_taken(walk, path, index)
 
@@ -312,7 +313,7 @@ def truncate(walk: Walk, node: ast.Call) -> Value:
         walk.note(node, "finding")
         walk.note(node, "write", path)
         note_moves(walk, struct, path)
-        walk.flow.messages = frozenset((term, bag) for term, bag in walk.flow.messages if bag != path)
+        walk.flow.messages = frozenset((term, bag) for term, bag in walk.flow.messages if not may_overlap(bag, path))
     return Nothing()
 
 

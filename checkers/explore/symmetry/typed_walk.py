@@ -31,6 +31,7 @@ from logproof.checkers.explore.symmetry.abstract_state import (
     UnknownValue,
     Value,
     boolean,
+    is_anywhere,
     stand_in,
 )
 from logproof.checkers.explore.symmetry.expressions import called_function, value_of, value_quantifier
@@ -143,7 +144,7 @@ def follow(walk: Walk, source: Source, arguments: Sequence[Value], *, is_verdict
 def term_of(argument: Value) -> object:
     """What identifies an argument: the path of a place, the term of a number, or else the value itself."""
     if isinstance(argument, Place):
-        return argument.path
+        return object() if is_anywhere(argument.path) else argument.path
     return argument.term if isinstance(argument, Number) else argument
 
 

@@ -27,6 +27,7 @@ from logproof.checkers.explore.symmetry.abstract_state import (
     Variable,
     boolean,
     field_name,
+    is_anywhere,
     stand_in,
 )
 from logproof.checkers.explore.symmetry.obstacles import Obstacle
@@ -114,7 +115,8 @@ def load(walk: Walk, shape: Shape, path: Path, node: ast.expr) -> Value:
     walk.note(node, "read", path)
     may_be_out_of_range = field_name(path) in walk.flow.wide or path == ANYWHERE
     low, high = ANY if may_be_out_of_range else (shape.low, shape.high)
-    term = object() if path == ANYWHERE else (path, walk.flow.version)
+    # Equal paths from ANYWHERE can lead to different values, so what is known of one says nothing of the other.
+    term = (path, object() if is_anywhere(path) else walk.flow.version)
     return walk.narrow(Number(role_of(shape, walk.kinds), low, high, term))
 
 
@@ -160,6 +162,9 @@ def either(walk: Walk, one: Value, other: Value, node: ast.AST) -> Value:
         return Number(one.role, min(one.low, other.low), max(one.high, other.high), term)
     if isinstance(one, Place) and isinstance(other, Place) and same_shape(one.shape, other.shape):
         match_shapes(walk, one.shape, other.shape, node)
+        if one.path != other.path and has_unordered_ids(walk, one.shape):
+            text = "a value may be one of several bags, whose messages have different orders"
+            walk.remark(node, text, renamed_kinds(walk, one.shape), Obstacle.BAG_ORDER)
         return Place(one.shape, one.path if one.path == other.path else ANYWHERE)
     if isinstance(one, Table) and isinstance(other, Table) and len(one.items) == len(other.items):
         return Table(tuple(either(walk, a, b, node) for a, b in zip(one.items, other.items, strict=True)))

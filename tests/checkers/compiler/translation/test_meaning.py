@@ -96,14 +96,15 @@ def refused(**parts: Any) -> str:
 # ---------------------------------------------------------------------------------------------------- large numbers
 
 
-def test_a_value_that_leaves_64_bits_is_told_with_its_line() -> None:
+@pytest.mark.parametrize("kind", ["invariants", "constraints"])
+def test_a_value_that_leaves_64_bits_is_told_with_its_line(kind: str) -> None:
     def grows(s: meanings.State) -> bool:
         total = 1
         for _ in range(70):
             total = total + total
         return total > s.x
 
-    found = overflow_place(at(replace(meanings.SPEC, invariants=(grows,))), INSTANCE.struct.default())
+    found = overflow_place(at(replace(meanings.SPEC, **{kind: (grows,)})), INSTANCE.struct.default())
     assert found == f"{place(grows, 3)}: 9223372036854775808 takes more than 64 bits"
 
 

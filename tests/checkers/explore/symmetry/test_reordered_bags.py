@@ -25,6 +25,8 @@ def cast(s, i):
     return True
 def keep_all(s):
     s.kept = s.votes
+def drop(s, k):
+    return take(s.votes, k).term
 @action(k=Int(0, 2))
 def look(s, k):
     if s.seen or len(s.votes) < 3 or k >= len(s.votes): return False
@@ -40,6 +42,12 @@ LOOKS = {
     "refilled": "vote = add(s.kept)\ntruncate(s.kept, 0)\nfor v in s.votes: include(s.kept, v)\ns.seen = vote.term",
     "one of two": "vote = Vote() if s.seen else s.votes[k]\ndiscard(s.votes, copy_of(vote))\ns.seen = vote.term",
     "an index": "if take(s.votes, k).term != 1 or k >= len(s.votes): return False\ns.seen = s.votes[k].term",
+    "in a sum": "if sum(drop(s, k) for _ in range(1)) > 1 or k >= len(s.votes): return False\ns.seen = s.votes[k].term",
+    "in a branch": "s.seen = drop(s, k) if s.seen == 0 else 0\ns.seen = s.votes[k].term",
+    "of another bag": (
+        "one = s.votes if s.seen else s.kept\nother = s.kept if s.seen else s.votes\n"
+        "s.seen = sum(one[j].term * other[j].term for j in range(len(one)))"
+    ),
 }
 
 
