@@ -67,6 +67,7 @@ class KafkaClient:
         except self._kafka.KafkaException as error:
             raise UserError(f"librdkafka refuses the settings of {settings.name}: {error.args[0].str()}") from error
         self._is_subscribed = False
+        self._is_closing = False
         self._member = ""
         self._was_revoked = False
         if settings.transactional:
@@ -212,8 +213,11 @@ class KafkaClient:
                 self._positions.pop(key, None)
             generation = None
             member = self._member
-            with suppress(self._kafka.KafkaException, RuntimeError):  # a consumer that closes may have no metadata
-                generation, member = membership(consumer.consumer_group_metadata())
+            # During a close, librdkafka may never return from a call in a callback (compare its issue 4041).
+            # That call holds Python's lock, so it would stop all threads.
+            if not self._is_closing:
+                with suppress(self._kafka.KafkaException, RuntimeError):
+                    generation, member = membership(consumer.consumer_group_metadata())
             if kind == "assigned":
                 self._member = member
             else:
@@ -253,6 +257,7 @@ class KafkaClient:
 
     def close(self) -> None:
         """Leave the group. Records that are still in the producer's queue are discarded."""
+        self._is_closing = True
         with suppress(self._kafka.KafkaException, RuntimeError):
             self._consumer.close()
         with suppress(self._kafka.KafkaException, RuntimeError):

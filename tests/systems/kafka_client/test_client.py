@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator
 from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
+from unittest.mock import MagicMock
 
 import pytest
 
@@ -88,3 +89,17 @@ def test_a_consumer_without_group_metadata_still_tells_of_its_revocation(mock: M
         patch.setattr(client, "_consumer", Closing())
         client.subscribe(["t"])
     assert [(it.kind, it.keys, it.generation) for it in reported] == [("revoked", (format_key("t", 0),), None)]
+
+
+def test_a_consumer_that_closes_is_not_asked_for_its_generation(mock: Mock, monkeypatch: pytest.MonkeyPatch) -> None:
+    """That call hangs now and then, if the coordinator is down."""
+    consumer = MagicMock()
+    monkeypatch.setattr(kafka, "Consumer", lambda _: consumer)
+    changes = []
+    client = connect(mock[0], replace(PLAIN, on_rebalance=changes.append))
+    client.subscribe(["t"])
+    _, _, on_revoke, _ = consumer.subscribe.call_args.args
+    consumer.close.side_effect = lambda: on_revoke(consumer, [kafka.TopicPartition("t", 0)])
+    client.close()
+    consumer.consumer_group_metadata.assert_not_called()
+    assert [(change.kind, change.keys) for change in changes] == [("revoked", ("t-0",))]
