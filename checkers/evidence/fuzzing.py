@@ -19,7 +19,7 @@ from logproof.checkers.evidence.check import (
     simulated,
 )
 from logproof.checkers.fuzzers.bugs import Bug, all_bugs
-from logproof.checkers.fuzzers.catalogue import FUZZERS, OF_CLUSTER, ReferenceFuzzer
+from logproof.checkers.fuzzers.catalogue import CLUSTER_GUARANTEES, FUZZERS, ReferenceFuzzer
 from logproof.checkers.fuzzers.cluster import fault_table
 from logproof.checkers.fuzzers.cluster.aimed_faults import seed_aimed_at
 from logproof.checkers.fuzzers.cluster.outcome import STALLED, UNFOLLOWED
@@ -50,7 +50,7 @@ def checks() -> Iterator[GuaranteeCheck]:
 
 
 def checks_of(fuzzer: ReferenceFuzzer) -> Iterator[GuaranteeCheck]:
-    is_of_cluster = fuzzer.guarantees == OF_CLUSTER
+    is_of_cluster = fuzzer.guarantees == CLUSTER_GUARANTEES
     # Results are printed when their group ends. Components take little time, so they don't wait for the cluster.
     quick_group = "fuzz-quick-cluster" if is_of_cluster else "fuzz-quick-components"
     for effort, start, end in zip(EFFORTS, (0, *fuzzer.seeds), fuzzer.seeds, strict=False):
@@ -131,7 +131,7 @@ def check_of_goals(goals: Sequence[Goals]) -> GuaranteeCheck:
         missed.setdefault(check_goals.fuzzer, set()).update(set(check_goals.missed) - reached)
     wanted = {name: sorted(own) for name, own in sorted(missed.items()) if own}
     run = partial(reach_goals, wanted, len(reached))
-    return GuaranteeCheck("fuzz-goals", "fuzz-goals", "logproof verify", (), run, "gate", OF_CLUSTER, FAMILY)
+    return GuaranteeCheck("fuzz-goals", "fuzz-goals", "logproof verify", (), run, "gate", CLUSTER_GUARANTEES, FAMILY)
 
 
 def reach_goals(wanted: Mapping[str, Iterable[str]], reached: int) -> CheckOutcome:

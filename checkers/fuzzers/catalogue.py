@@ -98,16 +98,16 @@ def properties_in(*packages: str) -> set[Property]:
 
 def guarantees_in(packages: tuple[str, ...], specs: Collection[str]) -> frozenset[str]:
     """The guarantees of the properties in some packages, and of the steps of some specs."""
-    of_steps = (guarantee for spec in specs for guarantee in step_guarantees.GUARANTEES.get(spec, {}).values())
-    return frozenset(rule.guarantee for rule in properties_in(*packages)).union(of_steps)
+    spec_guarantees = (guarantee for spec in specs for guarantee in step_guarantees.GUARANTEES.get(spec, {}).values())
+    return frozenset(rule.guarantee for rule in properties_in(*packages)).union(spec_guarantees)
 
 
 CLUSTER_CODE: Final = "logproof.checkers.simulator", "logproof.checkers.refinement", "logproof.checkers.fuzzers.cluster"
-OF_CLUSTER: Final = guarantees_in(CLUSTER_CODE, step_guarantees.GUARANTEES)
+CLUSTER_GUARANTEES: Final = guarantees_in(CLUSTER_CODE, step_guarantees.GUARANTEES)
 
 
 def of_cluster(name: str, summary: str, seeds: Seeds, run: Run) -> ReferenceFuzzer:
-    return ReferenceFuzzer(name, summary, seeds, run, OF_CLUSTER, PARTS)
+    return ReferenceFuzzer(name, summary, seeds, run, CLUSTER_GUARANTEES, PARTS)
 
 
 def of_profile(profile: Profile, summary: str, seeds: Seeds) -> ReferenceFuzzer:

@@ -86,7 +86,7 @@ class ChoiceShrinker:
     def lower_choices(self) -> None:
         """Search each choice for its lowest alternative that still fails, by bisection."""
         for position in self.unusual_positions():
-            low = 1
+            low = 1  # `change_spans` tries the alternative 0
             while self.runs_left > 0:
                 record = self.best.record
                 if position >= len(record) or low >= record[position].taken:

@@ -14,7 +14,7 @@ from statistics import geometric_mean
 
 import pytest
 
-from logproof.checkers.fuzzers.catalogue import FUZZERS, OF_CLUSTER
+from logproof.checkers.fuzzers.catalogue import CLUSTER_GUARANTEES, FUZZERS
 from logproof.checkers.fuzzers.runner import run_seeds
 from logproof.checkers.simulator.bugs import PARTS, PROFILES
 from tests.benchmarks.releases import RELEASE_0_4, clone
@@ -47,7 +47,9 @@ def find(bug, first_seed):
     """
     seconds = Counter(dict.fromkeys(fuzzers_for(bug), 0.0))
     seeds = {name: count(first_seed) for name in seconds}
-    run_seconds = {name: CLUSTER_RUN_SECONDS if FUZZERS[name].guarantees == OF_CLUSTER else 0 for name in seconds}
+    run_seconds = {
+        name: CLUSTER_RUN_SECONDS if FUZZERS[name].guarantees == CLUSTER_GUARANTEES else 0 for name in seconds
+    }
     while seconds.total() < SECONDS_MAX:
         name = min(seconds, key=lambda fuzzer: seconds[fuzzer] + run_seconds[fuzzer])
         seed = next(seeds[name])

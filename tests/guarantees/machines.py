@@ -10,7 +10,7 @@ import pytest
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
-from logproof.checkers.fuzzers.catalogue import OF_CLUSTER
+from logproof.checkers.fuzzers.catalogue import CLUSTER_GUARANTEES
 from logproof.checkers.simulator.bugs import NO_BUGS
 from logproof.checkers.simulator.options import RunOptions, Size
 from logproof.checkers.simulator.profiles import draw_scenario
@@ -35,7 +35,7 @@ class Violated(AssertionError):
 
 def cases_of(machine):
     """The test case of a machine. It has the properties of the fuzzers, and supports what these have counted."""
-    return [pytest.param(machine, id=machine.__name__, marks=pytest.mark.guarantees(*sorted(OF_CLUSTER)))]
+    return [pytest.param(machine, id=machine.__name__, marks=pytest.mark.guarantees(*sorted(CLUSTER_GUARANTEES)))]
 
 
 def pick(things, number):

@@ -11,7 +11,7 @@ from typing import get_args
 import pytest
 
 from logproof.checkers.evidence.fuzzing import check_of_seeds, fuzz
-from logproof.checkers.fuzzers.catalogue import FUZZERS, OF_CLUSTER
+from logproof.checkers.fuzzers.catalogue import CLUSTER_GUARANTEES, FUZZERS
 from logproof.checkers.simulator.bugs import Profile
 from logproof.checkers.simulator.options import RunOptions
 from logproof.checkers.simulator.profiles import draw_scenario
@@ -20,7 +20,7 @@ from tests.guarantees.cases import CHECKS, case_of, is_in_gate
 from tests.guarantees.plugin import fresh_seeds, is_long
 from tests.guarantees.summary import GOALS
 
-SHARING_GOALS = {check.name for check in CHECKS if check.may_examine == OF_CLUSTER and is_in_gate(check)}
+SHARING_GOALS = {check.name for check in CHECKS if check.may_examine == CLUSTER_GUARANTEES and is_in_gate(check)}
 FIXED = {
     "cluster.Settings.fetch_size": "each value takes a spec that must be compiled",
     "quorum.Settings.entries_max": "the same",

@@ -27,12 +27,12 @@ class Agenda:
         self.now = 0
         self.appointments: list[Appointment] = []
         self.cut: tuple[int, str] | None = None
-        """A broker that can't reach the "brokers" or the "controller"."""
+        """The broker that is cut off, and from whom: the "brokers" or the "controller"."""
 
     def is_lost(self, message: Message) -> bool:
         ends = message.sender, message.receiver
-        others = "controller" if CONTROLLER in ends else "brokers"
-        return any(self.cut == (node, others) for node in ends)
+        peer_kind = "controller" if CONTROLLER in ends else "brokers"
+        return any(self.cut == (node, peer_kind) for node in ends)
 
     def add(self, effect: Effect) -> None:
         if isinstance(effect, Timer):

@@ -38,7 +38,7 @@ METADATA_AGE_MS: Final = 400
 
 
 def topic_named(name: str) -> Topic:
-    return Topic(name, 1, len(BROKERS), min_insync_replicas=1)
+    return Topic(name, partitions=1, replication_factor=len(BROKERS), min_insync_replicas=1)
 
 
 GROUP: Final = GroupSettings(
@@ -65,7 +65,9 @@ PRODUCER: Final = ProducerSettings(
 def draw_system(choices: Choices) -> System:
     kind = choices.pick(("group", "group", "transactions", "share group"), "applications")
     if kind == "share group":
-        share = ShareSettings(topic_named(protocol.SHARE_STATE_TOPIC), 60, request_timeout_ms=TIMEOUT_MS)
+        share = ShareSettings(
+            topic_named(protocol.SHARE_STATE_TOPIC), record_lock_duration_ms=60, request_timeout_ms=TIMEOUT_MS
+        )
         return System(replace(CLUSTER, share=share), (PRODUCER,), share_members=("s",))
     if kind == "transactions":
         outputs = topic_named(protocol.OUTPUT_TOPIC)
@@ -81,7 +83,9 @@ def draw_system(choices: Choices) -> System:
         cluster = replace(CLUSTER, topics=(*CLUSTER.topics, outputs), transactions=settings)
         return System(cluster, (PRODUCER,), processors=("app",))
     group = choices.one_of(GROUP, replace(GROUP, protocol=Protocol.CONSUMER, assignor="server-uniform"))
-    reader = ConsumerSettings("earliest", None, TIMEOUT_MS, 9, METADATA_AGE_MS)
+    reader = ConsumerSettings(
+        "earliest", request_timeout_ms=TIMEOUT_MS, retry_backoff_ms=9, metadata_max_age_ms=METADATA_AGE_MS
+    )
     member = replace(reader, group_id=group.group_id, group_instance_id=choices.one_of(None, 0))
     return System(replace(CLUSTER, groups=(group,)), (PRODUCER,), (member, choices.one_of(reader, member)))
 
@@ -98,6 +102,7 @@ class ClientsDriver:
         self.agenda = Agenda(self.choices)
         self.duties = ClientDuties(Duties(self.cluster, self.agenda))
         self.is_in_doubt = False
+        """Whether a record of the current producer has had an unknown outcome."""
 
     def run(self) -> None:
         self.perform(client_events.Wake(self.sender.number))
@@ -142,7 +147,8 @@ class ClientsDriver:
         if outcomes:
             is_due = self.is_in_doubt and not self.sender.pending
             REOPENED.require_equal("whether it has a new producer", self.sender.producer is not producer, is_due)
-            self.is_in_doubt &= not is_due
+            if is_due:
+                self.is_in_doubt = False
 
     # -- steps
 

@@ -22,10 +22,12 @@ SHARES = Property("GRP-6", "shares_follow_leaders", "only the leader of an epoch
 def awaited(client: NetworkClient, kind: type[protocol.Request]) -> list[int]:
     """The correlation ids of the requests of a kind for which a client waits."""
     exchanges = client.exchanges.items()
+    # `done` is the callback that waits for the response.
     return [number for number, exchange in exchanges if exchange.done and isinstance(exchange.request, kind)]
 
 
 def led_epochs(broker: Broker, topic: str) -> dict[int, int]:
+    """The leader epoch of each partition of a topic that a broker leads, by the index of the partition."""
     states = (replica.state for replica in broker.replicas.values() if replica.leads)
     return {state.index: state.leader_epoch for state in states if state.topic.name == topic}
 

@@ -39,8 +39,10 @@ class BrokersDriver:
         self.settings = Settings(
             topics=(self.topic,),
             groups=(GroupSettings(offsets_retention_check_interval_ms=90),) if choices.flag("a group") else (),
-            offsets_topic=Topic(OFFSETS_TOPIC, 1, 2, 1, is_compacted=True),
-            disk=DiskSettings(300) if choices.happens("logs on disks", once_in=3) else None,
+            offsets_topic=Topic(
+                OFFSETS_TOPIC, partitions=1, replication_factor=2, min_insync_replicas=1, is_compacted=True
+            ),
+            disk=DiskSettings(segment_bytes=300) if choices.happens("logs on disks", once_in=3) else None,
             replica_lag_time_max_ms=24,
             replica_fetch_backoff_ms=7,
             replica_fetch_wait_max_ms=choices.pick((15, 15, None), "wait of a fetch in ms"),
@@ -58,7 +60,7 @@ class BrokersDriver:
         self.reactions = Reactions(self.cluster)
         self.pending: dict[RequestId, PendingRequest] = {}
         self.sound_disks = set(BROKERS)
-        self.numbers = count()
+        self.correlation_ids = count()
 
     def run(self) -> None:
         weights = {self.produce: 8, self.fetch: 6, self.delete_records: 3, self.commit_offset: 2}
@@ -104,7 +106,7 @@ class BrokersDriver:
     def send(self, number: int, request: Request) -> None:
         self.announce(f"{self.agenda.now} ms: broker {number} gets {request}")
         broker = self.cluster.brokers[number]
-        request_id = RequestId(CLIENT, next(self.numbers))
+        request_id = RequestId(CLIENT, next(self.correlation_ids))
         has_stopped = broker.has_stopped
         if not (isinstance(request, protocol.ProduceRequest) and request.acks == 0):
             self.pending[request_id] = PendingRequest(broker, request, self.agenda.now)
@@ -116,7 +118,7 @@ class BrokersDriver:
     # -- clients
 
     def choose_replica(self, topic: str = "t") -> tuple[int, int]:
-        """A partition, and a broker. That is its leader most of the time."""
+        """The first partition of a topic (0 if the topic is missing), and a broker, which is mostly its leader."""
         metadata = self.cluster.metadata
         partition = metadata.topics.get(topic, (0,))[0]
         leader = metadata.partitions[partition].leader if partition in metadata.partitions else None
@@ -164,7 +166,7 @@ class BrokersDriver:
 
     def commit_offset(self) -> None:
         _, broker = self.choose_replica(OFFSETS_TOPIC)
-        offsets = (protocol.PartitionOffset(0, 1),)
+        offsets = (protocol.PartitionOffset(partition=0, offset=1),)
         self.send(
             broker,
             protocol.OffsetCommitRequest(protocol.NO_MEMBER, None, protocol.NO_GENERATION, offsets, group_id="g"),
@@ -209,7 +211,7 @@ class BrokersDriver:
             events.ShutDown(broker): 1,
             events.Restart(broker, KILLED): 1,
             events.Readd(partition, broker): 1,
-            events.FailDisk(broker, 1): 1,
+            events.FailDisk(broker, fault=1): 1,  # its next operation fails
         }
         fault = self.choices.pick_by_weight(weights, "fault")
         if isinstance(fault, events.FailDisk):

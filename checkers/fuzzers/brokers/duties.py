@@ -68,7 +68,8 @@ class Duties:
             replica = partition.replicas.get(broker.number)
             if replica is None:
                 continue
-            leader = replica.state.leader if partition.id in broker.replicas and not broker.has_stopped else None
+            is_served = partition.id in broker.replicas and not broker.has_stopped
+            leader = replica.state.leader if is_served else None
             roles = leader == broker.number, leader not in (None, broker.number)
             ROLES.require_equal("whether a replica leads and follows", (replica.leads, replica.follows), roles)
             if partition.id not in broker.replicas and not partition.is_deleted:
@@ -142,4 +143,5 @@ def check_files(broker: Broker) -> None:
             FILES.require_equal(
                 "the retention and compaction of a log", settings, (topic.retention_ms, topic.is_compacted)
             )
-    FILES.require_equal(f"the logs on disk {broker.number}", sorted(filter(disk.names, paths)), sorted(directories))
+    nonempty_paths = [path for path in paths if disk.names(path)]
+    FILES.require_equal(f"the logs on disk {broker.number}", sorted(nonempty_paths), sorted(directories))

@@ -36,8 +36,9 @@ def read_replica(leader: Replica, rack: int | None, offset: int) -> int | None:
     if rack is None or not leader.leads or rack not in leader.state.isr - {leader.number}:
         return None
     known = leader.followers[rack]
-    end_offset = -1 if known.log_end_offset is None else known.log_end_offset
-    return rack if offset in range(known.log_start_offset, end_offset + 1) else None
+    if known.log_end_offset is None:
+        return None
+    return rack if offset in range(known.log_start_offset, known.log_end_offset + 1) else None
 
 
 def fetch_result(broker: Broker, request: protocol.FetchRequest) -> Fetched:
@@ -46,15 +47,16 @@ def fetch_result(broker: Broker, request: protocol.FetchRequest) -> Fetched:
         state = broker.metadata.partitions.get(part.partition)
         return Fetched(error, current_leader=protocol.NO_HINT if state is None else state.current_leader)
     replica = broker.replicas[part.partition]
-    offsets = replica.high_watermark, replica.log.start_offset
-    if part.fetch_offset not in range(replica.log.start_offset, replica.log.end_offset + 1):
-        return Fetched(Error.OFFSET_OUT_OF_RANGE, b"", *offsets)
+    high_watermark = replica.high_watermark
+    start_offset = replica.log.start_offset
+    if part.fetch_offset not in range(start_offset, replica.log.end_offset + 1):
+        return Fetched(Error.OFFSET_OUT_OF_RANGE, b"", high_watermark, start_offset)
     follower = read_replica(replica, request.rack_id, part.fetch_offset)
     if follower is not None:
-        return Fetched(Error.NONE, b"", *offsets, follower)
-    readable = range(part.fetch_offset, replica.high_watermark)
+        return Fetched(Error.NONE, b"", high_watermark, start_offset, preferred_read_replica=follower)
+    readable = range(part.fetch_offset, high_watermark)
     batches = [batch.data for batch in replica.log.batches if batch.header.last_offset in readable]
-    return Fetched(Error.NONE, b"".join(batches[: broker.context.fetch_batches_max]), *offsets)
+    return Fetched(Error.NONE, b"".join(batches[: broker.context.fetch_batches_max]), high_watermark, start_offset)
 
 
 @dataclass(slots=True)
@@ -69,6 +71,7 @@ class PendingRequest:
     offset: int = 0
     """The offset of the produced batch, or the new start of the log."""
     is_new: bool = True
+    """True through the first check, which comes right after the broker has got the request."""
 
     def __post_init__(self) -> None:
         request = self.request
@@ -88,6 +91,7 @@ class PendingRequest:
                     self.refusal = Error.OFFSET_OUT_OF_RANGE
 
     def find_leader(self, partition: int) -> Replica | None:
+        """Set `replica` to the broker's replica if that leads, or else set `refusal`. Return `replica`."""
         self.refusal = access_error(self.broker, partition)
         self.replica = None if self.refusal else self.broker.replicas[partition]
         return self.replica
@@ -115,19 +119,19 @@ class PendingRequest:
             TIMELY.require(self.broker.groups.contexts, "a request waits for a coordinator that has ended")
         self.is_new = False
 
-    def check_fetch(self, offset: int, right: Fetched, response: Response | None, now: int) -> None:
-        """Compare a response, or the lack of one, with `right`, the expected result."""
+    def check_fetch(self, offset: int, expected: Fetched, response: Response | None, now: int) -> None:
+        """Compare a response, or the lack of one, with the expected result."""
         # Nothing wakes a fetch when a follower becomes able to serve it, or when retention passes its offset.
-        names_follower = right.preferred_read_replica is not None
-        is_due = right.records or right.error not in (Error.NONE, Error.OFFSET_OUT_OF_RANGE)
-        has_news = is_due or right.error or names_follower
+        names_follower = expected.preferred_read_replica is not None
+        is_due = expected.records or expected.error not in (Error.NONE, Error.OFFSET_OUT_OF_RANGE)
+        has_news = is_due or expected.error or names_follower
         if isinstance(response, protocol.FetchResponse):
             (result,) = response.partitions
             # A replica that is moved away first learns of its next epoch.
-            is_moved = (result.error, right.error) == (Error.FENCED_LEADER_EPOCH, Error.NOT_LEADER_OR_FOLLOWER)
+            is_moved = (result.error, expected.error) == (Error.FENCED_LEADER_EPOCH, Error.NOT_LEADER_OR_FOLLOWER)
             if self.is_new or not is_moved:
-                FETCHED.require_equal("the result of a fetch", result, right)
-            is_behind = offset < right.high_watermark  # compaction may have removed all that lies between
+                FETCHED.require_equal("the result of a fetch", result, expected)
+            is_behind = offset < expected.high_watermark  # compaction may have removed all that lies between
             TIMELY.require(has_news or is_behind or now == self.deadline_ms, "a fetch without news does not wait")
         else:
             TIMELY.require(not (has_news if self.is_new else is_due), "a fetch waits although there is news for it")

@@ -26,6 +26,7 @@ class Reactions:
     def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
         self.heard_ms: dict[int, int] = {}
+        """When the controller last heard from each broker. All sessions begin at the first heartbeat or check."""
 
     def check(self, event: Event, before: Metadata, now: int) -> None:
         if isinstance(event, events.Heartbeat | events.CheckSessions) and not self.heard_ms:
@@ -61,8 +62,8 @@ class Reactions:
         MOVES.require(completion is None, f"the reassignment of partition {partition} could be complete")
 
     def check_shutdown(self, number: int, before: Metadata) -> None:
-        others = [broker for broker in self.cluster.brokers if broker.number not in before.fenced]
-        leaders = {replica.state.leader for broker in others for replica in broker.replicas.values()}
+        unfenced = [broker for broker in self.cluster.brokers if broker.number not in before.fenced]
+        leaders = {replica.state.leader for broker in unfenced for replica in broker.replicas.values()}
         has_restarted = self.cluster.metadata.broker_epochs[number] > before.broker_epochs[number]
         may_stop = number in before.shutting_down and number not in leaders
         SHUTDOWNS.require_equal("whether it has restarted", has_restarted, may_stop)

@@ -16,7 +16,7 @@ from logproof.checkers.fuzzers.cluster.applications import CHECKS, run_to_the_en
 from logproof.checkers.fuzzers.cluster.fault_table import (
     FAULTS_OF,
     GOALS,
-    OF_OPERATORS,
+    OPERATOR_APIS,
     PAIRS,
     Fault,
     MessageKind,
@@ -94,7 +94,7 @@ def seed_aimed_at(goal: str, attempt: int) -> int:
 
 def size_with(api: str) -> Size:
     """The system that sends the requests of an API."""
-    if api in (*OF_OPERATORS, "Envelope", "Vote", "Fetch of a controller", "BrokerHeartbeat"):
+    if api in (*OPERATOR_APIS, "Envelope", "Vote", "Fetch of a controller", "BrokerHeartbeat"):
         return WITH_OPERATOR
     if api.startswith("Share"):
         return WITH_SHARE_GROUPS
@@ -121,7 +121,11 @@ def adapt(scenario: Scenario, choices: Choices, options: RunOptions, *, has_disk
         first, second = cluster.topics
         cluster = replace(cluster, quorum=quorum, topics=(replace(first, retention_ms=1000), second))
         actions += list_operations(first.name, second.name)
-    faults: list[Action] = [Network(2, timeout_ms=20), ElectLeader(when=Every(300)), Reassign(when=Every(500))]
+    faults: list[Action] = [
+        Network(latency_ms=2, timeout_ms=20),
+        ElectLeader(when=Every(300)),
+        Reassign(when=Every(500)),
+    ]
     if system.processors:
         faults += AbortTransaction(when=Every(400)), TakeOver(when=Every(1000))
     first_consumer = CLIENT + len(system.producers)
@@ -158,13 +162,14 @@ class Arrival(NamedTuple):
 
 
 class FaultInjector:
-    """Takes messages out of a run, and delivers them with a fault. Each method of a fault says if that has struck."""
+    """Takes messages out of a run, and delivers them with a fault. An injection returns whether it has struck."""
 
     def __init__(self, run: Run, choices: Choices, pairs: Sequence[tuple[Fault, MessageKind]]) -> None:
         self.run = run
         self.scheduler = run.scheduler
         self.choices = choices
         self.waiting = {kind: [fault for fault, target in pairs if target == kind] for kind in FAULTS_OF}
+        """The faults that have yet to strike each kind of message."""
         self.struck = set[tuple[Fault, MessageKind]]()
         self.doomed = set[MessageKind]()
         """The kinds of which the next request is lost."""
@@ -185,8 +190,10 @@ class FaultInjector:
         self.scheduler.interceptors.setdefault(GiveUp, []).append(lambda timeout: timeout not in self.held)
 
     def divert(self, event: Event, node: int, loss: Event | None) -> bool:
-        """See `Scheduler.divert`."""
-        kind = None if self.run.is_healed or node == NETWORK else kind_of(self.run, event)
+        """Perhaps strike a message that reaches a node. Return True if the scheduler must not deliver it."""
+        if self.run.is_healed or node == NETWORK:
+            return False
+        kind = kind_of(self.run, event)
         if kind is None:
             return False
         arrival = Arrival(kind, event, node, loss)
@@ -225,7 +232,8 @@ class FaultInjector:
 
     def fail_disk(self, arrival: Arrival) -> bool:
         """Let the disk fail while the broker handles a message. It is spared if the broker writes nothing."""
-        self.scheduler.perform(events.FailDisk(arrival.node, self.choices.one_of(1, 1, 2, 3)))
+        failing_operation = self.choices.one_of(1, 1, 2, 3)
+        self.scheduler.perform(events.FailDisk(arrival.node, failing_operation))
         self.deliver(arrival)
         if self.run.cluster.brokers[arrival.node].has_stopped:
             self.fence_soon(arrival.node)

@@ -106,7 +106,7 @@ def wait_for(simulation: Simulation, find_pending: Callable[[], Violation | None
     """Run until nothing is pending. Returns what still is after a long time."""
     end_ms = simulation.now + WAIT_MS
     while simulation.now < end_ms:
-        with count_examined():  # only the last look is a case, so these counts are dropped
+        with count_examined():  # drops these counts, since only the final call is to count as a case
             if find_pending() is None:
                 break
         simulation.run_for(POLL_INTERVAL_MS)
@@ -139,7 +139,7 @@ def is_accepted(simulation: Simulation, sender: Sender, topic: str, key: int) ->
     """Send a record, and wait for its outcome."""
     seen = simulation.deployment.seen
     start = len(seen)
-    simulation.perform(Send(sender.number, 1, topic, key))
+    simulation.perform(Send(sender.number, count=1, topic=topic, key=key))
     with suppress(TimeoutError):
         simulation.run_until(lambda: not sender.pending, WAIT_MS)
     reports = (item for item in seen[start:] if isinstance(item, Delivered) and item.client == sender.number)

@@ -36,35 +36,35 @@ from logproof.model.protocol import INTERNAL_TOPICS, OFFSETS_TOPIC, PartitionOff
 
 ROUNDS: Final = 250
 EVENTS_BETWEEN: Final = 0, 12, 24
-REMEMBERED: Final = 30
+REMEMBERED_REQUESTS: Final = 30
 FIRST_NUMBER: Final = 5
 """`OddRequests` has the member ids below it. A coordinator never gives one id to two members."""
 BRIEFLY_MS: Final = range(1, 100)
 
 
-def scenario_of(seed: int, options: RunOptions, log: str) -> Scenario:
+def scenario_of(seed: int, options: RunOptions, internal_topic: str) -> Scenario:
     """The cluster of a seed, in memory. In every third one, brokers create the internal topics when they need them."""
     scenario = draw_scenario(seed, options, (*BROKER_CHECKS, Traffic, Punctuality, Membership))
     assert isinstance(scenario.system, System)
     names = {"t", *INTERNAL_TOPICS}
     if seed % 3 == 0:
         names = {"t"}
-        log = OFFSETS_TOPIC
+        internal_topic = OFFSETS_TOPIC
     topics = tuple(topic for topic in scenario.system.cluster.topics if topic.name in names)
     cluster = replace(scenario.system.cluster, topics=topics, disk=None, quorum=None, load_batches=4 if seed % 2 else 1)
     if seed % 4 == 1:  # a short cut then shrinks the ISR, and the coordinator can't write
         cluster = replace(cluster, replica_lag_time_max_ms=30, replica_fetch_wait_max_ms=20)
     anyone = AnyOf(0, 1, 2)
     faults = (
-        Network(2, timeout_ms=20),
+        Network(latency_ms=2, timeout_ms=20),
         ElectLeader(Leader(None, None), when=Every(60)),
-        ElectLeader(Leader(log, None), None, BRIEFLY_MS, when=Every(300)),
+        ElectLeader(Leader(internal_topic, None), unnoticed_ms=BRIEFLY_MS, when=Every(300)),
         Isolate(anyone, range(1, 3 * cluster.replica_lag_time_max_ms), Role.BROKERS, when=Every(700)),
         Isolate(anyone, BRIEFLY_MS, Role.BROKERS, when=Every(150)),
         Isolate(anyone, range(1, 300), Role.CONTROLLERS, "received", when=Every(200)),
         Stop(anyone, BRIEFLY_MS, when=Every(1500)),
         Kill(0, BRIEFLY_MS, "unflushed", when=Every(1500)),
-        *(CleanLog(topic, when=Every(100)) for topic in dict.fromkeys(("t", OFFSETS_TOPIC, log))),
+        *(CleanLog(topic, when=Every(100)) for topic in dict.fromkeys(("t", OFFSETS_TOPIC, internal_topic))),
     )
     return replace(scenario, system=System(cluster), workload=(), faults=faults)
 
@@ -73,12 +73,16 @@ class CoordinatorRun:
     """What the fuzzers of the three kinds of coordinator share."""
 
     def __init__(
-        self, choices: Choices, options: RunOptions, log: str, adapt: Callable[[Scenario], Scenario] | None = None
+        self,
+        choices: Choices,
+        options: RunOptions,
+        internal_topic: str,
+        adapt: Callable[[Scenario], Scenario] | None = None,
     ) -> None:
-        """`log` is the internal topic of the coordinators. `adapt` changes the cluster or its faults."""
+        """`internal_topic` is where the coordinators write. `adapt` changes the cluster or its faults."""
         seed = choices.seed()
         self.choices = choices
-        scenario = scenario_of(seed, options, log)
+        scenario = scenario_of(seed, options, internal_topic)
         self.simulation = Simulation(scenario if adapt is None else adapt(scenario), seed)
         self.cluster = self.simulation.cluster
         self.client = OutsideClient(self.simulation)
@@ -94,7 +98,7 @@ class CoordinatorRun:
             self.simulation.run_events(self.choices.pick(EVENTS_BETWEEN, "events"))
             send_next()
             if self.past and self.choices.happens("an earlier request", once_in=4):
-                broker, request = self.choices.pick(self.past[-REMEMBERED:], "earlier request")
+                broker, request = self.choices.pick(self.past[-REMEMBERED_REQUESTS:], "earlier request")
                 self.client.send(broker, self.choices.one_of(request, self.odd.variant_of(request)))
 
         return self.client.run(send_round, ROUNDS)

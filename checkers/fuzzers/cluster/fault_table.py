@@ -60,7 +60,7 @@ APIS: Final[Mapping[type, str]] = {
 }
 VERIFICATION: Final = "AddPartitionsToTxn of a broker"
 SENT_BY_BROKERS: Final = frozenset({VERIFICATION, "WriteTxnMarker", "ShareGroupState"})
-OF_OPERATORS: Final = frozenset({
+OPERATOR_APIS: Final = frozenset({
     "CreateTopics", "CreatePartitions", "DeleteTopics", "AlterConfigs", "AlterPartitionReassignments", "DeleteRecords",
     "OffsetDelete",
 })  # fmt: skip
@@ -81,7 +81,7 @@ def reason_to_exclude(fault: Fault, kind: MessageKind) -> str | None:
     is_between_nodes = kind in BETWEEN_NODES.values()
     goes_to_client = kind.is_response and not is_between_nodes and kind.api not in SENT_BY_BROKERS
     is_written = kind.api in (WRITING_RESPONSES if kind.is_response else WRITING_REQUESTS)
-    is_of_operator = kind.api in OF_OPERATORS and not kind.is_response
+    is_of_operator = kind.api in OPERATOR_APIS and not kind.is_response
     is_crash = fault in (Fault.CRASH_BEFORE, Fault.CRASH_AFTER)
     is_follow_up = fault in (Fault.ELECTION_AFTER, Fault.NEW_REPLICA_AFTER)
     reasons = {
@@ -120,6 +120,7 @@ def kind_of(run: Run, event: Event) -> MessageKind | None:
     is_response = isinstance(event, ReceiveResponse)
     if exchange is None or exchange.done is None or exchange.has_arrived != is_response:
         return None
-    if event.client < CLIENT and isinstance(exchange.request, protocol.AddPartitionsToTxnRequest):
+    is_from_broker = event.client < CLIENT
+    if is_from_broker and isinstance(exchange.request, protocol.AddPartitionsToTxnRequest):
         return MessageKind(VERIFICATION, is_response)
     return MessageKind(APIS[type(exchange.request)], is_response)

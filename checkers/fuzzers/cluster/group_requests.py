@@ -58,7 +58,8 @@ class Members:
         if self.choices.happens("an odd request", once_in=6):
             requests = [self.run.odd.about_group(name)]
         elif name == OWN_GROUP and is_unused(group):
-            self.is_classic ^= self.choices.happens("the other protocol", once_in=5)
+            if self.choices.happens("the other protocol", once_in=5):
+                self.is_classic = not self.is_classic
             requests = [self.first_join(self.timeouts()) if self.is_classic else self.first_heartbeat()]
         elif group is None:
             requests = [self.first_join(self.timeouts())]
@@ -82,7 +83,7 @@ class Members:
 
     def first_join(self, timeouts: Timeouts) -> GroupRequest:
         spare = next(self.run.numbers)
-        join = JoinGroupRequest(NO_MEMBER, spare, self.instance_id(), NO_GENERATION, 0, timeouts_ms=timeouts)
+        join = JoinGroupRequest(NO_MEMBER, spare, self.instance_id(), NO_GENERATION, owned=0, timeouts_ms=timeouts)
         return structs.replace(join, changes_protocol=self.choices.happens("another assignor", once_in=3))
 
     def classic_requests(self, group: Generations) -> Iterator[GroupRequest]:
@@ -91,7 +92,9 @@ class Members:
             yield self.first_join(timeouts)
         if not self.choices.happens("new members wait", once_in=3):
             for number in group.expected:
-                yield JoinGroupRequest(number, number, None, NO_GENERATION, 0, timeouts_ms=timeouts)
+                yield JoinGroupRequest(
+                    number, spare=number, instance_id=None, generation=NO_GENERATION, owned=0, timeouts_ms=timeouts
+                )
         for number in group.members:
             if not self.choices.happens("a member is silent", once_in=3):
                 yield self.classic_request(group, number, timeouts)
@@ -100,8 +103,16 @@ class Members:
         one_of = self.choices.one_of
         member = group.members[number]
         identity = number, member.instance, group.generation
-        join = JoinGroupRequest(number, *identity, member.assignment, timeouts_ms=timeouts)
-        sync = protocol.SyncGroupRequest(*identity, {other: 1 << one_of(0, 1, 2) for other in group.members})
+        join = JoinGroupRequest(
+            number,
+            spare=number,
+            instance_id=member.instance,
+            generation=group.generation,
+            owned=member.assignment,
+            timeouts_ms=timeouts,
+        )
+        assignments = {other: 1 << one_of(0, 1, 2) for other in group.members}  # one partition each, as a bit set
+        sync = protocol.SyncGroupRequest(*identity, assignments)
         heartbeat = protocol.HeartbeatRequest(*identity)
         commit = protocol.OffsetCommitRequest(*identity, self.run.new_offsets())
         if self.choices.happens("a member leaves or restarts", once_in=28):
@@ -117,7 +128,9 @@ class Members:
     def first_heartbeat(self) -> GroupRequest:
         number = next(self.run.numbers)
         timeout_ms = self.choices.one_of(None, 80)
-        return ConsumerGroupHeartbeatRequest(number, self.instance_id(), protocol.JOINS, 0, ("t",), timeout_ms)
+        return ConsumerGroupHeartbeatRequest(
+            number, self.instance_id(), protocol.JOINS, owned=0, topics=("t",), rebalance_timeout_ms=timeout_ms
+        )
 
     def consumer_requests(self, group: ConsumerGroup) -> Iterator[GroupRequest]:
         if self.needs_member(group.members):
@@ -131,7 +144,8 @@ class Members:
         one_of = self.choices.one_of
         member = group.members[number]
         held = member.assigned | member.pending_revocation
-        owned = member.assigned if number % 3 and self.choices.flag("it has revoked") else held
+        has_revoked = number % 3 != 0 and self.choices.flag("it has revoked")
+        owned = member.assigned if has_revoked else held
         heartbeat = ConsumerGroupHeartbeatRequest(number, member.instance, member.epoch, owned, member.topics)
         if not self.choices.happens("no usual heartbeat", once_in=4):
             return heartbeat
@@ -142,5 +156,5 @@ class Members:
         return one_of(
             structs.replace(heartbeat, member_epoch=odd_epoch, owned=one_of(owned, 0)),
             protocol.OffsetCommitRequest(number, member.instance, epoch, offsets),
-            protocol.OffsetFetchRequest(number, epoch, 0b11, require_stable=False),
+            protocol.OffsetFetchRequest(number, epoch, partitions=0b11, require_stable=False),
         )

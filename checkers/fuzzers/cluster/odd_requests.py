@@ -33,7 +33,7 @@ from logproof.model.protocol import (
     Topic,
 )
 
-LOWEST: Final = {"generation": 1, "member_epoch": 0, "member_id": 0, "max_records": 0}
+LOWEST_VALUES: Final = {"generation": 1, "member_epoch": 0, "member_id": 0, "max_records": 0}
 """The numbers that may be off by one, each with its lowest value."""
 FLAGS: Final = "committed", "require_stable", "verify_only"
 OTHER_VALUES: Final[Mapping[str, object]] = {
@@ -74,7 +74,8 @@ class OddRequests:
         bytes_max = sum(len(batch.data) for batch in batches) + deviation
         part = protocol.FetchPartition(replica.partition, offset, epoch, bytes_max)
         rack = one_of(None, None, *replica.state.replicas)
-        yield protocol.FetchRequest((part,), one_of(0, 0, 30), rack, self.choices.flag("read_committed"))
+        max_wait_ms = one_of(0, 0, 30)
+        yield protocol.FetchRequest((part,), max_wait_ms, rack, self.choices.flag("read_committed"))
         yield protocol.ListOffsetsRequest((protocol.OffsetQuery(replica.partition, timestamp, epoch),))
         requested_epoch = self.choices.choose(known_epoch + 2, "leader epoch")
         yield protocol.OffsetForLeaderEpochRequest((protocol.EpochQuery(replica.partition, requested_epoch, epoch),))
@@ -82,10 +83,10 @@ class OddRequests:
     def wrong_write(self, partition: int) -> tuple[Request, Error]:
         """A Produce request that is wrong, and its error."""
         record = Record(0, 0, b"k", b"0")
-        producer = Producer(1 << 20, 0, 0)
+        producer = Producer(id=1 << 20, epoch=0, base_sequence=0)
         plain = encode(Batch(0, [record]))
         transactional = encode(Batch(0, [record], producer=producer, is_transactional=True))
-        abort = Record(0, 0, *encode_control(EndTransaction(ControlType.ABORT, 0)))
+        abort = Record(0, 0, *encode_control(EndTransaction(ControlType.ABORT, coordinator_epoch=0)))
         marker = encode(Batch(0, [abort], producer=producer, is_transactional=True, is_control=True))
         acks, batch, error = self.choices.one_of(
             (2, plain, Error.INVALID_REQUIRED_ACKS),
@@ -95,7 +96,8 @@ class OddRequests:
             (1, encode(Batch(0, [record], last_offset=1)), Error.INVALID_RECORD),
             (ACKS_ALL, plain + bytes(MESSAGE_BYTES_MAX), Error.MESSAGE_TOO_LARGE),
         )
-        return protocol.ProduceRequest(acks, 50, ((partition, batch),) * self.choices.one_of(1, 2)), error
+        copies = self.choices.one_of(1, 2)
+        return protocol.ProduceRequest(acks, timeout_ms=50, batches=((partition, batch),) * copies), error
 
     def deletion(self, broker: Broker) -> protocol.DeleteRecordsRequest:
         """A request to delete records at the borders of some logs."""
@@ -105,7 +107,7 @@ class OddRequests:
             replica = one_of(*broker.replicas.values())
             border = one_of(LATEST, replica.log.start_offset, replica.high_watermark, replica.high_watermark)
             parts[replica.partition] = protocol.DeletePartition(replica.partition, border + one_of(0, 0, -1, 1))
-        return protocol.DeleteRecordsRequest(tuple(parts.values()), one_of(5, 300))
+        return protocol.DeleteRecordsRequest(tuple(parts.values()), timeout_ms=one_of(5, 300))
 
     # -- topics
 
@@ -127,6 +129,7 @@ class OddRequests:
             protocol.AlterConfigsRequest((changed,)),
             self.reassignment(one_of(*partitions) if partitions else UNKNOWN_PARTITION),
         )
+        # A missing topic is most often created, and one with many partitions is most often reassigned.
         weights = (1 if partitions else 4, 1, 1, 1, 1 + len(partitions))
         return requests[self.choices.choose(len(requests), "request about a topic", weights)]
 
@@ -135,7 +138,8 @@ class OddRequests:
         replicas: Replicas = one_of((), (), (0,), (0, 0), (UNKNOWN_BROKER,))
         replication_factor = len(replicas) or one_of(1, 1, 1, UNKNOWN_BROKER)
         configs: tuple[tuple[str, str], ...] = one_of((), (("max.message.bytes", "900"),))
-        return Topic(name, one_of(1, 1, 2, 0), replication_factor, 1, replicas=replicas, configs=configs)
+        partitions = one_of(1, 1, 2, 0)
+        return Topic(name, partitions, replication_factor, min_insync_replicas=1, replicas=replicas, configs=configs)
 
     def placement(self) -> tuple[tuple[Replicas, ...], ...]:
         """The replicas of the new partitions of one topic, or nothing."""
@@ -147,7 +151,7 @@ class OddRequests:
     def reassignment(self, number: int) -> Request:
         partition = self.cluster.partitions.get(number)
         present = () if partition is None else partition.replicas
-        two_brokers = tuple(dict.fromkeys((*present, 0, 1)))[:2]
+        two_brokers = tuple(dict.fromkeys((*present, 0, 1)))[:2]  # the present replicas come first
         targets = (
             two_brokers,
             two_brokers[::-1],
@@ -190,7 +194,13 @@ class OddRequests:
             ),
             protocol.JoinGroupRequest(NO_MEMBER, spare=one_of(1, 2), instance_id=0, generation=NO_GENERATION, owned=0),
             protocol.LeaveGroupRequest(one_of(0, 1, 2)),
-            protocol.ConsumerGroupHeartbeatRequest(3, None, one_of(protocol.JOINS, protocol.LEAVES), 0, ("t",)),
+            protocol.ConsumerGroupHeartbeatRequest(
+                member_id=3,
+                instance_id=None,
+                member_epoch=one_of(protocol.JOINS, protocol.LEAVES),
+                owned=0,
+                topics=("t",),
+            ),
         )
         return structs.replace(request, group_id=group_id)
 
@@ -211,8 +221,8 @@ class OddRequests:
         fields = structs.asdict(request)
         transactions = self.cluster.settings.transactions
         for name, value in fields.items():
-            if name in LOWEST and value >= 0:
-                yield name, max(value + self.choices.one_of(-1, 1), LOWEST[name])
+            if name in LOWEST_VALUES and value >= 0:
+                yield name, max(value + self.choices.one_of(-1, 1), LOWEST_VALUES[name])
             elif name in FLAGS:
                 yield name, not value
             elif name == "metadata":

@@ -74,6 +74,7 @@ class Traffic(Check):
     def __init__(self, run: Run) -> None:
         super().__init__(run)
         self.forms = set[tuple[type, str]]()
+        """Each type of request that was sent, with "", and with each field that has not had its default."""
         self.errors = set[Error]()
 
     @classmethod

@@ -33,7 +33,7 @@ REFUSED = Property("LOG-1", "wrong_batches_are_refused", "a leader refuses what 
 ENDED = Property("TXN-6", "decided_transactions_end", "without faults, a decided transaction completes", "service")
 MAY_WAIT: Final = protocol.JoinGroupRequest, protocol.SyncGroupRequest
 """The requests that wait for other members. A later request of the same member takes their place."""
-FOR_ANY_BATCH: Final = (
+ERRORS_OF_ANY_BATCH: Final = (
     Error.NOT_LEADER_OR_FOLLOWER,
     Error.UNKNOWN_TOPIC_ID,
     Error.NOT_ENOUGH_REPLICAS,
@@ -49,7 +49,7 @@ class SentRequest(NamedTuple):
 
     broker: Broker
     service: RecordService
-    """A broker that has stopped since has another one."""
+    """The broker's service when the request was sent. If the broker has another one now, it has stopped since."""
     request: Request
     error: Error | None
 
@@ -149,21 +149,28 @@ class OutsideClient:
             expected = self.sent[message.request_id.correlation_id].error
             if expected is not None and isinstance(message.response, protocol.ProduceResponse):
                 for result in message.response.partitions:
-                    if result.error not in FOR_ANY_BATCH:
+                    if result.error not in ERRORS_OF_ANY_BATCH:
                         REFUSED.require_equal("the error of a wrong batch", result.error.name, expected.name)
 
     def use_a_new_topic(self) -> int:
         """Create a topic, write to it and read from it. Returns its partition."""
         configs = (("message.timestamp.type", "LogAppendTime"),)
-        topic = Topic("last", 1, 1, 1, unclean_leader_election_enable=True, configs=configs)
+        topic = Topic(
+            "last",
+            partitions=1,
+            replication_factor=1,
+            min_insync_replicas=1,
+            unclean_leader_election_enable=True,
+            configs=configs,
+        )
         create = protocol.CreateTopicsRequest((topic,))
-        self.insist(create, lambda response: response.errors[0] in (Error.NONE, Error.TOPIC_ALREADY_EXISTS))
+        self.send_until_served(create, lambda response: response.errors[0] in (Error.NONE, Error.TOPIC_ALREADY_EXISTS))
         self.simulation.run_until(lambda: topic.name in self.cluster.metadata.topics)
         (partition,) = self.cluster.metadata.topics[topic.name]
-        write = protocol.ProduceRequest(ACKS_ALL, 100, ((partition, ONE_RECORD),))
-        self.insist(write, lambda response: not response.partitions[0].error)
-        read = protocol.FetchRequest((protocol.FetchPartition(partition, 0, NO_EPOCH),), 0)
-        self.insist(read, lambda response: response.partitions[0].records)
+        write = protocol.ProduceRequest(ACKS_ALL, timeout_ms=100, batches=((partition, ONE_RECORD),))
+        self.send_until_served(write, lambda response: not response.partitions[0].error)
+        read = protocol.FetchRequest((protocol.FetchPartition(partition, 0, NO_EPOCH),), max_wait_ms=0)
+        self.send_until_served(read, lambda response: response.partitions[0].records)
         return partition
 
     def move_and_empty(self, partition: int) -> None:
@@ -172,17 +179,19 @@ class OutsideClient:
         replicas_first = dict.fromkeys((*states[partition].replicas, *range(len(self.cluster.brokers))))
         two_brokers = tuple(replicas_first)[:2]
         move = protocol.AlterPartitionReassignmentsRequest(((partition, two_brokers),))
-        self.insist(move, lambda _: states[partition].isr == set(two_brokers) and not states[partition].adding)
-        delete = protocol.DeleteRecordsRequest((protocol.DeletePartition(partition, 1),), 1000)
-        self.insist(delete, lambda response: not response.partitions[0].error)
+        self.send_until_served(
+            move, lambda _: states[partition].isr == set(two_brokers) and not states[partition].adding
+        )
+        delete = protocol.DeleteRecordsRequest((protocol.DeletePartition(partition, offset=1),), timeout_ms=1000)
+        self.send_until_served(delete, lambda response: not response.partitions[0].error)
 
-    def insist(self, request: Request, is_served: Callable[[Any], object]) -> None:
+    def send_until_served(self, request: Request, is_served: Callable[[Any], object]) -> None:
         """Send a request to the brokers in turn. Raises PropertyViolated unless one serves it in time."""
         SERVED.count()
         first = len(self.sent)
-        for turn in range(ATTEMPTS):
-            self.send(turn % len(self.cluster.brokers), request)
-            self.simulation.run_for(min(turn, PAUSE_MS))
+        for attempt in range(ATTEMPTS):
+            self.send(attempt % len(self.cluster.brokers), request)
+            self.simulation.run_for(min(attempt, PAUSE_MS))
             responses = (message.response for message in self.responses if message.request_id.correlation_id >= first)
             if any(map(is_served, responses)):
                 return

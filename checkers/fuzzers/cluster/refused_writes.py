@@ -59,7 +59,7 @@ def with_lagging_followers(scenario: Scenario) -> Scenario:
     )
     anyone = AnyOf(0, 1, 2)
     faults = (
-        Network(2, timeout_ms=20),
+        Network(latency_ms=2, timeout_ms=20),
         Isolate(anyone, range(40, 120), Role.BROKERS, when=Every(300)),
         Isolate(anyone, range(40, 200), Role.BROKERS, when=OnRequest("WriteTxnMarkers", once_in=4)),
         JumpClock(anyone, range(1, 200), when=Every(40)),

@@ -14,11 +14,14 @@ from logproof.checkers.simulator.options import RunOptions, Size
 from logproof.model.cluster.replica import Replica
 from logproof.model.log.records.batch import Batch, Producer, encode
 from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
+from logproof.model.log.records.header import NO_SEQUENCE
 from logproof.model.log.records.record import Record
 from logproof.model.outside_events import OutsideAppend
 from logproof.model.protocol import SHARE_STATE_TOPIC, ShareAcknowledgeRequest, ShareFetchRequest
 
 REQUESTS_PER_GROUP: Final = 40
+"""After so many requests, another share group begins."""
+PRODUCER_ID: Final = 0
 
 
 def send_share_requests(choices: Choices, bug: str | None) -> Outcome:
@@ -57,11 +60,12 @@ def send_next(run: CoordinatorRun) -> None:
 
 def next_batch(choices: Choices, leader: Replica, now: int) -> Batch:
     """A batch of a producer whose transactions need no coordinator, or a marker."""
-    entry = leader.producers.states.entries.get(0)
+    entry = leader.producers.states.entries.get(PRODUCER_ID)
     if entry and entry.transaction_start is not None and choices.happens("a marker", once_in=3):
-        end = EndTransaction(choices.one_of(ControlType.COMMIT, ControlType.ABORT), 0)
+        end = EndTransaction(choices.one_of(ControlType.COMMIT, ControlType.ABORT), coordinator_epoch=0)
         marker = Record(0, now, *encode_control(end))
-        return Batch(0, [marker], producer=Producer(0, 0, -1), is_transactional=True, is_control=True)
+        producer = Producer(PRODUCER_ID, epoch=0, base_sequence=NO_SEQUENCE)
+        return Batch(0, [marker], producer=producer, is_transactional=True, is_control=True)
     records = [Record(offset, now, choices.one_of(b"a", b"b"), b"") for offset in range(choices.one_of(1, 2))]
     sequence = entry.last_sequence + 1 if entry else 0
-    return Batch(0, records, producer=Producer(0, 0, sequence), is_transactional=True)
+    return Batch(0, records, producer=Producer(PRODUCER_ID, epoch=0, base_sequence=sequence), is_transactional=True)

@@ -29,8 +29,13 @@ from logproof.model.protocol import NO_GENERATION, NO_MEMBER, Request, RequestId
 
 ROUNDS: Final = 80
 EVENTS_BETWEEN: Final = 25
-REMEMBERED: Final = 4
-REPEATED: Final = protocol.GroupRequest, protocol.TransactionRequest, protocol.ShareRequest, protocol.ProduceRequest
+REMEMBERED_PER_TYPE: Final = 4
+REPEATED_TYPES: Final = (
+    protocol.GroupRequest,
+    protocol.TransactionRequest,
+    protocol.ShareRequest,
+    protocol.ProduceRequest,
+)
 FIRST_PARTITIONS: Final = 0b1111
 
 
@@ -42,8 +47,8 @@ class RecentRequests(Check):
         self.by_type: dict[type, deque[tuple[int, Request]]] = {}
 
     def receive_request(self, broker: int, request_id: RequestId, request: Request, _now: int) -> None:
-        if request_id.client != OUTSIDE and isinstance(request, REPEATED):
-            self.by_type.setdefault(type(request), deque(maxlen=REMEMBERED)).append((broker, request))
+        if request_id.client != OUTSIDE and isinstance(request, REPEATED_TYPES):
+            self.by_type.setdefault(type(request), deque(maxlen=REMEMBERED_PER_TYPE)).append((broker, request))
 
 
 def send_stray_requests(choices: Choices, bug: str | None) -> Outcome:
@@ -103,8 +108,8 @@ class StrayRequests:
     def write_to_a_failing_disk(self, partition: int, leader: int) -> None:
         """With acks=1 nothing but the append itself can report the error. The applications seldom use that."""
         scheduler = self.client.simulation.scheduler
-        if scheduler.is_running(leader) and scheduler.perform(events.FailDisk(leader, 1)):
-            self.client.send(leader, protocol.ProduceRequest(1, 50, ((partition, ONE_RECORD),)))
+        if scheduler.is_running(leader) and scheduler.perform(events.FailDisk(leader, fault=1)):
+            self.client.send(leader, protocol.ProduceRequest(acks=1, timeout_ms=50, batches=((partition, ONE_RECORD),)))
 
     def administer(self, broker: Broker) -> None:
         """Send an admin request. The fuzzer's own topics get records, so that a wrong change has something to lose."""

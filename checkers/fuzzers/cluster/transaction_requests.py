@@ -21,6 +21,7 @@ NO_PRODUCER: Final = NO_PRODUCER_ID, NO_EPOCH
 VERSIONS: Final = {"a": 1, "b": 2, "c": 2}
 """The version of transactions that each transactional id uses."""
 PARTITIONS_MAX: Final = 12
+PRODUCE_TIMEOUT_MS: Final = 50
 
 
 def send_transaction_requests(choices: Choices, bug: str | None) -> Outcome:
@@ -55,12 +56,13 @@ class Producers:
             if index in service.coordinators:
                 candidates.append((broker.number, service.coordinators[index]))
         if not candidates:
-            self.write(0, name, (0, 0))  # no coordinator can verify this batch for its leader
+            self.write(broker=0, name=name, producer=(0, 0))  # no coordinator can verify this batch for its leader
             self.run.client.send(0, protocol.FindTransactionCoordinatorRequest(name))
             return
-        self.advance(name, *self.choices.pick(candidates, "coordinator"))
-        others = self.read, self.read, self.use_offsets, self.use_offsets, self.change_topics, self.write_everywhere
-        self.choices.pick(others, "other request")()
+        number, coordinator = self.choices.pick(candidates, "coordinator")
+        self.advance(name, number, coordinator)
+        side_steps = self.read, self.read, self.use_offsets, self.use_offsets, self.change_topics, self.write_everywhere
+        self.choices.pick(side_steps, "other request")()
 
     def advance(self, name: str, broker: int, coordinator: TransactionCoordinator) -> None:
         one_of = self.choices.one_of
@@ -77,7 +79,8 @@ class Producers:
             self.send_as_zombie(broker, name)
         if entry is None or not is_usable or self.choices.happens("a producer restarts", once_in=20):
             known = one_of(NO_PRODUCER, producer) if is_usable else NO_PRODUCER
-            self.run.send(broker, protocol.InitTransactionsRequest(name, known, one_of(None, 300), version=version))
+            timeout_ms = one_of(None, 300)
+            self.run.send(broker, protocol.InitTransactionsRequest(name, known, timeout_ms, version=version))
         elif entry.current.partitions and self.choices.happens("a transaction ends", once_in=3):
             commits = not self.choices.happens("it aborts", once_in=3)
             self.run.send(broker, protocol.EndTxnRequest(name, producer, commits, version=version))
@@ -131,7 +134,8 @@ class Producers:
         version = VERSIONS[name]
         run.send(broker, protocol.AddPartitionsToTxnRequest(name, producer, leader.partition, version=version))
         run.send(
-            leader.number, protocol.TransactionalProduceRequest(name, 50, leader.partition, batch, version=version)
+            leader.number,
+            protocol.TransactionalProduceRequest(name, PRODUCE_TIMEOUT_MS, leader.partition, batch, version=version),
         )
 
     def stage_offsets(self, broker: int, name: str, producer: ProducerIdAndEpoch) -> None:
@@ -139,10 +143,14 @@ class Producers:
         version = VERSIONS[name]
         run.send(broker, protocol.AddOffsetsToTxnRequest(name, producer, OWN_GROUP, version=version))
         offsets = run.new_offsets()
-        consumer = protocol.NO_MEMBER, None, protocol.NO_GENERATION
+        member_id = protocol.NO_MEMBER
+        generation = protocol.NO_GENERATION
         if self.choices.happens("a consumer that is no member", once_in=8):
-            consumer = 1, None, 1
-        commit = protocol.TxnOffsetCommitRequest(*consumer, offsets, name, producer, version, group_id=OWN_GROUP)
+            member_id = 1
+            generation = 1
+        commit = protocol.TxnOffsetCommitRequest(
+            member_id, None, generation, offsets, name, producer, version, group_id=OWN_GROUP
+        )
         group_coordinator, _ = run.find_group(OWN_GROUP)
         run.send(group_coordinator, commit)
 
@@ -154,7 +162,8 @@ class Producers:
         partitions = [number for number, replica in broker.replicas.items() if replica.state.topic.name in ("t", "x")]
         if len(partitions) > 1:
             batches = tuple((partition, batch) for partition in partitions)
-            self.run.client.send(broker.number, protocol.ProduceRequest(ACKS_ALL, self.choices.one_of(1, 50), batches))
+            timeout_ms = self.choices.one_of(1, PRODUCE_TIMEOUT_MS)
+            self.run.client.send(broker.number, protocol.ProduceRequest(ACKS_ALL, timeout_ms, batches))
 
     def read(self) -> None:
         if (leader := self.run.find_leader("t")) is not None:
@@ -173,4 +182,5 @@ class Producers:
         if self.choices.happens("a topic is deleted", once_in=5):
             self.run.client.send(broker, protocol.DeleteTopicsRequest(("x",)))
         else:
-            self.run.client.send(broker, protocol.CreateTopicsRequest((Topic("x", 1, 1, 1),)))
+            topic = Topic("x", partitions=1, replication_factor=1, min_insync_replicas=1)
+            self.run.client.send(broker, protocol.CreateTopicsRequest((topic,)))

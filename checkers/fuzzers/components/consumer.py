@@ -23,6 +23,8 @@ from logproof.model.protocol import NO_EPOCH, NO_LEADER, NO_OFFSET, Error, Fetch
 
 PARTITIONS: Final = 2
 BROKERS: Final = 3
+FOLLOWER: Final = BROKERS
+"""The preferred read replica: one more broker, which never leads."""
 STEPS: Final = 150
 LEADER_ERRORS: Final = Error.NOT_LEADER_OR_FOLLOWER, Error.FENCED_LEADER_EPOCH, Error.UNKNOWN_LEADER_EPOCH
 FETCH_ERRORS: Final = *LEADER_ERRORS, Error.OFFSET_OUT_OF_RANGE, Error.OFFSET_OUT_OF_RANGE
@@ -46,11 +48,18 @@ class ConsumerDriver:
         )
         self.fetcher = Fetcher(settings, ClientMetadata())
         self.now = 0
-        self.journal = self.fetcher.observer = ConsumerStates()
+        self.journal = ConsumerStates()
+        self.fetcher.observer = self.journal
         self.under_way: list[tuple[int, ReadRequest]] = []
         self.followers: dict[int, tuple[int, int]] = {}
         """The follower that a leader has named for a partition, and until when."""
-        self.steps: Sequence[Callable[[], None]] = (*(self.respond,) * 5, self.take, self.take, self.elect, self.assign)
+        self.steps: Sequence[Callable[[], None]] = (
+            *(self.respond,) * 5,
+            self.take_records,
+            self.take_records,
+            self.elect,
+            self.assign,
+        )
 
     def run(self) -> None:
         spec = SpecChecker("consumer", self.journal)
@@ -90,7 +99,8 @@ class ConsumerDriver:
 
     def elect(self, partition: int | None = None) -> None:
         """The consumer hears of a leader, which may be an old one."""
-        partition = self.choices.choose(PARTITIONS, "partition") if partition is None else partition
+        if partition is None:
+            partition = self.choices.choose(PARTITIONS, "partition")
         if (position := self.fetcher.positions.get(partition)) is not None:
             epoch = position.leader.epoch + self.choices.between(-1, 2, "epochs")
             leader = Leader(self.choices.choose(BROKERS, "leader"), epoch)
@@ -98,9 +108,9 @@ class ConsumerDriver:
             position.update_leader(leader)
         self.poll()
 
-    def take(self) -> None:
+    def take_records(self) -> None:
         """The application polls. It gets nothing of a paused partition."""
-        paused = self.choices.choose(PARTITIONS + 1, "paused partition")
+        paused = self.choices.choose(PARTITIONS + 1, "paused partition")  # the last number pauses none
         self.announce(f"the application polls, and partition {paused} is paused")
         taken = self.fetcher.take_records(self.choices.between(1, 4, "records"), 1 << paused)
         APART.require(all(records.partition != paused for records in taken), "it reads the paused partition")
@@ -113,14 +123,14 @@ class ConsumerDriver:
             queries: Sequence[Query] = request.partitions
             results = tuple(self.result_of(query) for query in queries)
             kind = protocol.FetchResponse if isinstance(request, protocol.FetchRequest) else protocol.OffsetsResponse
-            others = [
+            other_queries = [
                 (position, position.query)
                 for position in self.fetcher.positions.values()
                 if all(position.query is not query for query in queries)
             ]
             self.announce(f"broker {broker} responds to {queries}: {', '.join(map(describe, results))}")
             self.fetcher.handle_response(broker, request, kind(Error.NONE, results), self.now)  # type: ignore[arg-type]
-            APART.require(all(position.query is query for position, query in others), "it ends another query")
+            APART.require(all(position.query is query for position, query in other_queries), "it ends another query")
         self.poll()
 
     def result_of(self, query: Query) -> Fetched | FoundOffset:
@@ -136,8 +146,8 @@ class ConsumerDriver:
             offset = max(self.fetcher.positions[query.partition].offset + choices.between(-2, 1, "offsets"), 0)
             return FoundOffset(Error.NONE, offset, choices.between(NO_EPOCH, query.current_leader_epoch, "epoch"))
         if choices.happens("a follower is named", once_in=6):
-            self.followers[query.partition] = BROKERS, self.now + self.fetcher.settings.metadata_max_age_ms
-            return Fetched(Error.NONE, preferred_read_replica=BROKERS)
+            self.followers[query.partition] = FOLLOWER, self.now + self.fetcher.settings.metadata_max_age_ms
+            return Fetched(Error.NONE, preferred_read_replica=FOLLOWER)
         return self.some_batches(
             max(query.fetch_offset + choices.between(-1, 1, "offsets"), 0), query.current_leader_epoch
         )
@@ -153,19 +163,21 @@ class ConsumerDriver:
             records = [Record(offset + number, 0, b"k", b"%d" % self.now) for number in range(2)]
             is_marker = producer in will_abort and self.choices.flag("a marker")
             if is_marker:
-                end = EndTransaction(ControlType.ABORT if will_abort.pop(producer) else ControlType.COMMIT, 0)
+                end = EndTransaction(
+                    ControlType.ABORT if will_abort.pop(producer) else ControlType.COMMIT, coordinator_epoch=0
+                )
                 records = [Record(offset, 0, *encode_control(end))]
             elif producer and producer not in will_abort:
                 will_abort[producer] = self.choices.flag("aborted")
                 if will_abort[producer]:
                     aborted.append((producer, offset))
-            sender = batch.Producer(producer, 0, 0)
+            sender = batch.Producer(producer, epoch=0, base_sequence=0)
             epoch = min(epoch + self.choices.choose(2, "epochs"), last_epoch)
             data += batch.encode(
                 batch.Batch(offset, records, epoch, sender, is_transactional=producer > 0, is_control=is_marker)
             )
             offset += len(records)
-        return Fetched(Error.NONE, data, offset, 0, aborted_transactions=tuple(aborted))
+        return Fetched(Error.NONE, data, high_watermark=offset, log_start_offset=0, aborted_transactions=tuple(aborted))
 
 
 def describe(result: Fetched | FoundOffset) -> str:

@@ -63,10 +63,12 @@ class ControllersDriver:
         self.controllers = ControllerQuorum(settings, metadata, self.take_effect, self.network.effects, Observer())
         self.nodes = self.controllers.quorum.nodes
         self.causes: list[Event] = []
+        """The cause of each decision. The value of a decision's entry in the log is an index into this list."""
         self.effective: list[Event] = []
         self.log: list[Event | None] = []
         """The causes of the committed entries."""
         self.known_to_brokers = 0
+        """How many entries were committed at the last decision. Brokers count as having read just those."""
         self.active_epochs: dict[int, int] = {}
         self.waiting: list[WaitingRequest] = []
         self.responded: list[WaitingRequest] = []
@@ -106,6 +108,7 @@ class ControllersDriver:
         self.controllers.respond(node.number, partial(self.responded.append, request))
 
     def causes_in(self, node: Node, start: int, end: int) -> Iterator[Event | None]:
+        """The causes of some entries of a node's log. The quorum's own entries have negative values, and no cause."""
         for entry in node.log.read(start, end - start):
             yield self.causes[entry.value] if entry.value >= 0 else None
 

@@ -32,7 +32,9 @@ class DeposedControllersDriver:
         self.versions = [self.active.metadata.copy()]
 
     def run(self) -> None:
-        self.commit(self.active.create_topic(Topic("t", 1, len(BROKERS), 1)))
+        self.commit(
+            self.active.create_topic(Topic("t", partitions=1, replication_factor=len(BROKERS), min_insync_replicas=1))
+        )
         for _ in range(STEPS):
             broker = self.choices.pick(BROKERS, "broker")
             self.announce(f"the active controller elects, fences or unfences broker {broker}")
@@ -46,12 +48,15 @@ class DeposedControllersDriver:
             self.versions.append(self.active.metadata.copy())
 
     def request_change(self) -> None:
-        state = self.choices.pick(self.versions[1:], "metadata of the leader").partitions[PARTITION]
+        versions_with_topic = self.versions[1:]
+        state = self.choices.pick(versions_with_topic, "metadata of the leader").partitions[PARTITION]
         metadata = self.choices.pick(self.versions, "metadata of the controller")
         if state.leader is None:
             return
         isr = frozenset({state.leader})
-        request = AlterPartitionRequest(state.leader, isr, state.leader_epoch, state.partition_epoch, 0)
+        request = AlterPartitionRequest(
+            state.leader, isr, state.leader_epoch, state.partition_epoch, new_member_epoch=0
+        )
         known = metadata.partitions.get(PARTITION)
         self.announce(f"a controller that has {known} gets {request}")
         decision = Controller(metadata, self.active.switches).alter_partition(PARTITION, request)

@@ -36,6 +36,7 @@ class ElectionsDriver:
         self.metadata = Metadata([0] * len(BROKERS))
         self.controller = Controller(self.metadata)
         self.complete = set(BROKERS)
+        """The brokers that have all acknowledged records."""
 
     @property
     def state(self) -> PartitionState:
@@ -43,7 +44,8 @@ class ElectionsDriver:
 
     def run(self) -> None:
         self.announce("a partition is created on brokers 0, 1 and 2, with min.insync.replicas 2")
-        self.commit(self.controller.create_topic(Topic("t", 1, 3, 2), [(0, 1, 2)]))
+        topic = Topic("t", partitions=1, replication_factor=3, min_insync_replicas=2)
+        self.commit(self.controller.create_topic(topic, [(0, 1, 2)]))
         steps = self.elect, self.change_isr, self.change_isr, self.change_session, self.reassign, self.configure
         for _ in range(STEPS):
             self.choices.pick(steps, "step")()

@@ -38,19 +38,20 @@ SETTLES = Property("GRP-5", "members_settle", "without errors, a member soon doe
 ROUNDS: Final = 6
 STEPS: Final = 30
 CALM_POLLS: Final = 12
-UNCLEAR: Final = None, Error.NOT_COORDINATOR, Error.COORDINATOR_LOAD_IN_PROGRESS
-FENCES: Final = (
+UNCLEAR_RESULTS: Final = None, Error.NOT_COORDINATOR, Error.COORDINATOR_LOAD_IN_PROGRESS
+"""The results that say nothing about the membership. None stands for a lost response."""
+FENCING_ERRORS: Final = (
     Error.UNKNOWN_MEMBER_ID,
     Error.ILLEGAL_GENERATION,
     Error.FENCED_MEMBER_EPOCH,
     Error.FENCED_INSTANCE_ID,
     Error.GROUP_MAX_SIZE_REACHED,
 )
-CLASSIC: Final = Error.UNKNOWN_MEMBER_ID, Error.ILLEGAL_GENERATION, Error.REBALANCE_IN_PROGRESS
+CLASSIC_ERRORS: Final = Error.UNKNOWN_MEMBER_ID, Error.ILLEGAL_GENERATION, Error.REBALANCE_IN_PROGRESS
 ERRORS: Final[Mapping[type, tuple[Error, ...]]] = {
     protocol.JoinGroupRequest: (Error.UNKNOWN_MEMBER_ID, Error.GROUP_MAX_SIZE_REACHED),
-    protocol.SyncGroupRequest: CLASSIC,
-    protocol.HeartbeatRequest: CLASSIC,
+    protocol.SyncGroupRequest: CLASSIC_ERRORS,
+    protocol.HeartbeatRequest: CLASSIC_ERRORS,
     ConsumerGroupHeartbeatRequest: (Error.UNKNOWN_MEMBER_ID, Error.FENCED_MEMBER_EPOCH),
 }
 
@@ -115,7 +116,7 @@ class MemberRules(MemberObserver):
             TRUTHFUL.require(request.member_id != self.unknown_id, "it joins with an id that it was told is unknown")
             USER_DATA.require_equal("the user data in JoinGroup", request.user_data, self.last_taken)
         elif isinstance(request, ConsumerGroupHeartbeatRequest):
-            self.has_left |= request.member_epoch < 0
+            self.has_left |= request.member_epoch < protocol.JOINS
             TRUTHFUL.require_equal("what its heartbeat leaves out", listed(member.owned & ~request.owned), [])
         elif isinstance(request, protocol.OffsetCommitRequest):
             for offset in request.offsets:
@@ -185,6 +186,7 @@ class MemberDriver:
                 self.check_settled()
 
     def calm_down(self) -> None:
+        """Let the member run for a while, with a response to each request and no injected errors."""
         self.is_calm = True
         for _ in range(CALM_POLLS):
             self.poll()
@@ -246,6 +248,7 @@ class MemberDriver:
         rules = self.rules
         self.announce("the application hangs for about max.poll.interval.ms")
         self.now += self.settings.max_poll_interval_ms + self.choices.pick((1, 1, 0, -1), "ms beyond the interval")
+        # The member may drop its partitions in this heartbeat. It stays fenced only if it was, or if it leaves.
         was_fenced = rules.is_fenced
         rules.is_fenced = True
         rules.has_left = False
@@ -283,8 +286,11 @@ class MemberDriver:
         member = self.member
         if not member.awaited:
             return
-        others = [key for key, request in member.awaited.items() if type(request) is not protocol.OffsetCommitRequest]
-        number = self.choices.pick([next(iter(member.awaited)), *others], "request")
+        oldest = next(iter(member.awaited))
+        overtaking = [
+            key for key, request in member.awaited.items() if type(request) is not protocol.OffsetCommitRequest
+        ]
+        number = self.choices.pick([oldest, *overtaking], "request")
         request = member.awaited[number]
         error = Error.NONE if self.is_calm else self.draw_error(request)
         if error is None:
@@ -295,11 +301,12 @@ class MemberDriver:
         self.send_all()
 
     def draw_error(self, request: Request) -> Error | None:
+        """The error of a response, which is mostly Error.NONE. None means that the response is lost."""
         if isinstance(request, protocol.OffsetCommitRequest) and self.refuses_commits:
-            return self.choices.pick(UNCLEAR, "error of a commit")
+            return self.choices.pick(UNCLEAR_RESULTS, "error of a commit")
         if not self.choices.happens("an error", once_in=5):
             return Error.NONE
-        errors = [*UNCLEAR, *ERRORS.get(type(request), ()) * 2]
+        errors = [*UNCLEAR_RESULTS, *ERRORS.get(type(request), ()) * 2]
         if isinstance(request, protocol.OffsetFetchRequest):
             errors += Error.UNSTABLE_OFFSET_COMMIT, Error.STALE_MEMBER_EPOCH
         if type(request) in ERRORS and self.instance is not None:
@@ -310,7 +317,7 @@ class MemberDriver:
         member = self.member
         was_ending = member.is_closing or member.is_closed
         is_current = self.is_current(request, error)
-        if is_current and error in FENCES:
+        if is_current and error in FENCING_ERRORS:
             self.rules.fence()
         if is_current and error is Error.UNKNOWN_MEMBER_ID and isinstance(request, protocol.JoinGroupRequest):
             self.rules.unknown_id = None if request.member_id == protocol.NO_MEMBER else request.member_id
@@ -344,7 +351,7 @@ class MemberDriver:
         if isinstance(request, protocol.OffsetFetchRequest):
             offsets = (protocol.PartitionOffset(number, next(self.numbers)) for number in listed(request.partitions))
             if error is Error.UNSTABLE_OFFSET_COMMIT:
-                return protocol.OffsetFetchResponse(error, tuple(offsets)[1:])
+                return protocol.OffsetFetchResponse(error, tuple(offsets)[1:])  # the first one is unstable
             return protocol.OffsetFetchResponse(error, () if error else tuple(offsets))
         if isinstance(request, ConsumerGroupHeartbeatRequest):
             if grants:
@@ -383,6 +390,6 @@ class MemberDriver:
             rules.id_and_generation = number, self.generation
             rules.granted = 0
             rules.assignments = None
-        itself = protocol.ClaimingMember(number, self.instance, request.generation, 0)
+        itself = protocol.ClaimingMember(number, self.instance, request.generation, owned=0)
         members = (itself,) if self.choices.flag("it leads") else None
         return protocol.JoinGroupResponse(error, number, self.generation, members)

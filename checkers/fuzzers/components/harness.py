@@ -55,12 +55,12 @@ class FailedDriver:
     bug: str | None
     steps: list[object]
 
-    def repeat(self, before_step: Callable[[], None], last: int = 1) -> None:
+    def repeat(self, before_step: Callable[[], None], last_steps: int = 1) -> None:
         """Run again, and call a function before each of the last steps."""
         numbers = count(1)
 
         def announce(_step: object) -> None:
-            if next(numbers) > len(self.steps) - last:
+            if next(numbers) > len(self.steps) - last_steps:
                 before_step()
 
         with suppress(PropertyViolated):
@@ -69,13 +69,14 @@ class FailedDriver:
     def build_story(self) -> list[str]:
         """All steps, and the functions that handle the last ones."""
         traces: list[ModelCalls] = []
+        recording = ExitStack()
 
         def trace() -> None:
-            recording.close()
+            recording.close()  # ends the trace of the step before
             traces.append(ModelCalls())
             recording.enter_context(traces[-1].recording())
 
-        with ExitStack() as recording:
+        with recording:
             self.repeat(trace, STEPS_TRACED)
         lines = [f"{quantity(len(self.steps), 'step')}:"]
         lines += (f"{number:>4}  {step}" for number, step in enumerate(self.steps, 1))

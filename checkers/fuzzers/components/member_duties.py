@@ -24,7 +24,7 @@ HEARTBEATS = Property("GRP-5", "members_send_heartbeats_or_leave", "a member lea
 COORDINATORS = Property("GRP-5", "members_look_for_coordinators", "a member backs off and looks, if one is gone")
 ONE_AT_A_TIME = Property("GRP-1", "requests_do_not_overtake", "a member has one request of a kind under way")
 NEW_IDS = Property("GRP-1", "member_ids_are_not_used_again", "a member that has left joins with another id")
-SINGLE: Final = protocol.JoinGroupRequest, protocol.HeartbeatRequest, protocol.OffsetFetchRequest
+ONE_AT_A_TIME_REQUESTS: Final = protocol.JoinGroupRequest, protocol.HeartbeatRequest, protocol.OffsetFetchRequest
 
 
 def is_leave(request: Request) -> bool:
@@ -43,7 +43,7 @@ class MemberDuties:
     def __init__(self, member: GroupMember) -> None:
         self.member = member
         self.polled_ms = 0
-        self.commit_ms = 0
+        self.next_commit_ms = 0
         self.revoking_since_ms: int | None = None
         self.confirmed: dict[int, int] = {}
         """The offsets that it knows to be committed."""
@@ -59,7 +59,7 @@ class MemberDuties:
     def finish_step(self) -> None:
         member = self.member
         kinds = Counter(type(request) for request in (*member.awaited.values(), *member.requests))
-        for kind in SINGLE:
+        for kind in ONE_AT_A_TIME_REQUESTS:
             ONE_AT_A_TIME.require(kinds[kind] <= 1, "it repeats a request that is under way")
         for request in member.requests:
             self.check_id(request)
@@ -114,8 +114,8 @@ class MemberDuties:
             ONE_AT_A_TIME.require(not is_repetition, "it repeats a commit that is under way")
             return
         due = []
-        if now >= self.commit_ms and not is_awaiting:
-            self.commit_ms = now + settings.auto_commit_interval_ms
+        if now >= self.next_commit_ms and not is_awaiting:
+            self.next_commit_ms = now + settings.auto_commit_interval_ms
             changed = [offset for offset in processed if offset.offset != self.confirmed.get(offset.partition)]
             due = processed if settings.commits_old_positions else changed
         AUTO_COMMITS.require_equal("what it commits", sent, due if settings.enable_auto_commit else [])

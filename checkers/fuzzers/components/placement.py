@@ -23,6 +23,7 @@ STICKY = Property("PART-2", "partitioners_switch_when_due", "a partitioner stays
 WEIGHTS = Property("PART-2", "short_queues_are_preferred", "a partition is as likely as its queue is short")
 BATCH_BYTES: Final = 4
 FIRST_BROKER: Final = 10
+PARTITIONS: Final = 3
 
 
 def is_even(items: Iterable[object], among: Collection[object]) -> bool:
@@ -97,8 +98,8 @@ class PlacementDriver:
         for partition, replicas in enumerate(placed, rounds.first_partition):
             if partition and partition % count == 0:
                 shift += 1
-            turn = (partition + rounds.start) % count
-            leader, *others = brokers[turn:] + brokers[:turn]
+            leader_index = (partition + rounds.start) % count
+            leader, *others = brokers[leader_index:] + brokers[:leader_index]
             followers = [others[(shift + number) % len(others)] for number in range(self.factor - 1)]
             EVEN.require_equal(f"partition {partition} of {rounds}", replicas, [leader, *followers])
 
@@ -110,19 +111,20 @@ class PlacementDriver:
     def switch_by_batches(self) -> None:
         partitioner = StickyBatches()
         for _ in range(8):
-            available = self.choices.subset(range(3), "partitions with a leader")
+            available = self.choices.subset(range(PARTITIONS), "partitions with a leader")
             before = partitioner.partition
             full = self.choices.one_of(before, 0)
             self.announce(f"a batch of partition {full} is complete for {partitioner}; available: {available}")
             numbers = iter(range(self.choices.choose(6, "random number"), 99))
-            partitioner = partitioner.after_batch(full, available, 3, numbers.__next__)
-            allowed = set(available) - {before} or set(available) or {0, 1, 2}
+            partitioner = partitioner.after_batch(full, available, PARTITIONS, numbers.__next__)
+            # Another available partition if there is one, else the same one, else any.
+            allowed = set(available) - {before} or set(available) or set(range(PARTITIONS))
             if before is not None and before != full:
                 allowed = {before}
             STICKY.require(partitioner.partition in allowed, f"it takes partition {partitioner.partition}")
 
     def switch_by_bytes(self) -> None:
-        partitioner = StickyBytes(BATCH_BYTES, 0)
+        partitioner = StickyBytes(BATCH_BYTES, partition=0)
         produced = 0
         for _ in range(12):
             size = self.choices.between(1, 3, "bytes")

@@ -62,12 +62,14 @@ class ProducerDriver:
         self.duties = ProducerDuties(self.producer)
         self.now = 0
         self.tickets = 0
+        """How many records the application has sent. A record's ticket is its number."""
         self.journal = ProducerStates(self.producer)
-        self.leaders = [Leader(0, -1)] * PARTITIONS
-        self.under_way: list[Sending] = []
+        self.leaders = [Leader(broker=0, epoch=-1)] * PARTITIONS
+        self.all_sent: list[Sending] = []
         self.offsets: dict[int, int] = {}
         """The offset that a response has given each record."""
         self.last_sent = [-1] * PARTITIONS
+        """The highest ticket that was sent to each partition, or -1."""
         self.failures_once_in = choices.pick((2, 4, 10), "responses from one error to the next")
         self.steps: Sequence[Callable[[], None]] = (*(self.send, self.respond) * 4, self.wait, self.elect, self.cut)
         for partition in range(PARTITIONS):
@@ -99,14 +101,14 @@ class ProducerDriver:
             is_new = tickets[0] > self.last_sent[sent.partition]
             ORDER.require(tickets == sorted(tickets) and (is_new or self.was_sent(tickets)), f"it sends {tickets}")
             self.last_sent[sent.partition] = max(self.last_sent[sent.partition], tickets[-1])
-            self.under_way.append(sent)
+            self.all_sent.append(sent)
         in_flight = Counter(request.broker for request in self.producer.requests.values())
         busiest = max(in_flight.values(), default=0)
         IN_FLIGHT.require(busiest <= self.producer.settings.max_in_flight_requests, f"a broker has {busiest}")
 
     def was_sent(self, tickets: list[int]) -> bool:
         """Whether a batch with just these records was sent before."""
-        return any(tickets_of(sent) == tickets for sent in self.under_way)
+        return any(tickets_of(sent) == tickets for sent in self.all_sent)
 
     def send(self) -> None:
         """The application sends some records."""
@@ -117,7 +119,7 @@ class ProducerDriver:
             self.producer.send(partition, self.tickets, record)
             self.tickets += 1
         self.duties.wake_ms = None
-        self.wait(1)
+        self.wait(duration_ms=1)
 
     def wait(self, duration_ms: int | None = None) -> None:
         """Time passes."""
@@ -130,7 +132,7 @@ class ProducerDriver:
 
     def respond(self, error: Error | None = None) -> None:
         """One of the last requests gets a response, maybe one that the producer has given up."""
-        awaited = [sent for sent in self.under_way if sent.number in self.producer.requests] or self.under_way[-1:]
+        awaited = [sent for sent in self.all_sent if sent.number in self.producer.requests] or self.all_sent[-1:]
         if not awaited:
             return
         sent = awaited[0] if self.choices.flag("in order") else self.choices.pick(awaited, "request")
@@ -143,13 +145,15 @@ class ProducerDriver:
         leader = self.leaders[sent.partition]
         is_deposed = error is Error.NOT_LEADER_OR_FOLLOWER and sent.number in self.producer.requests
         if is_deposed and self.choices.flag("the response names the next leader"):
-            leader = self.leaders[sent.partition] = Leader((leader.broker + 1) % BROKERS, leader.epoch + 1)
+            leader = Leader((leader.broker + 1) % BROKERS, leader.epoch + 1)
+            self.leaders[sent.partition] = leader
         self.duties.respond(sent.number, Produced(error or Error.NONE, base_offset, leader), self.now)
         self.poll()
 
     def elect(self, partition: int | None = None) -> None:
         """The producer hears of a new leader, and then of the old one again."""
-        partition = self.choices.choose(PARTITIONS, "partition") if partition is None else partition
+        if partition is None:
+            partition = self.choices.choose(PARTITIONS, "partition")
         old = self.leaders[partition]
         self.leaders[partition] = Leader(self.choices.choose(BROKERS, "leader"), old.epoch + 1)
         self.announce(f"partition {partition} has {self.leaders[partition]}")
@@ -167,7 +171,7 @@ class ProducerDriver:
         """Once all requests succeed, each record gets one outcome, and an acknowledged one its offset."""
         for _ in range(self.tickets + 20):
             if sum(len(delivery.tickets) for delivery in self.producer.deliveries) < self.tickets:
-                self.wait(3)
+                self.wait(duration_ms=3)
                 self.respond(Error.NONE)
         finished = sorted(ticket for delivery in self.producer.deliveries for ticket in delivery.tickets)
         OUTCOMES.require_equal("the records with an outcome", finished, list(range(self.tickets)))

@@ -16,7 +16,9 @@ from logproof.model.protocol import Error, Produced
 TIMEOUTS = Property("CLI-2", "requests_end_at_their_timeouts", "a request or a batch is given up just at its timeout")
 RETRIES = Property("CLI-2", "batches_are_retried_as_configured", "a batch is sent again after its backoff, if it may")
 CONNECTIONS = Property("CLI-1", "broken_connections_stay_broken", "a new connection has no request of the old one")
-FINAL: Final = Error.NONE, Error.MESSAGE_TOO_LARGE, Error.INVALID_RECORD
+NOT_RETRIED: Final = Error.NONE, Error.MESSAGE_TOO_LARGE, Error.INVALID_RECORD
+JITTER_DRAW: Final = 0
+"""The random number behind the jitter of each backoff. It is fixed, so that a backoff can be checked exactly."""
 
 
 class ProducerDuties:
@@ -27,6 +29,7 @@ class ProducerDuties:
         self.settings = producer.settings
         self.sent_ms: dict[int, int] = {}
         self.connections = Counter[int]()
+        """The number of the current connection to each broker: how many have broken before it."""
         self.wake_ms: int | None = None
         """When it wants its next poll, unless something else has happened since."""
 
@@ -38,7 +41,7 @@ class ProducerDuties:
         late_requests = [number for number in before if now - self.sent_ms[number] >= self.settings.request_timeout_ms]
         silent_brokers = {before[number].broker for number in late_requests}
         self.connections.update(silent_brokers)
-        sent = producer.poll(now, 0)
+        sent = producer.poll(now, JITTER_DRAW)
         for number, (batch, broker, _) in before.items():
             is_over = broker in silent_brokers or now - batch.created_ms >= self.settings.delivery_timeout_ms
             if is_over or producer.epoch == epoch:  # a new epoch ends the requests that are in doubt
@@ -65,7 +68,7 @@ class ProducerDuties:
         request = producer.requests.get(number)
         failures = 0 if request is None else request.batch.failures
         producer.needs_metadata = False
-        producer.handle_response(number, response, now, 0)
+        producer.handle_response(number, response, now, JITTER_DRAW)
         if request is None:
             return
         self.wake_ms = None
@@ -74,15 +77,17 @@ class ProducerDuties:
         batch = request.batch
         is_queued = any(other is batch for other in producer.accumulator.queues.get(batch.partition, ()))
         RETRIES.require_equal(
-            "whether it retries", is_queued, response.error not in FINAL and failures < settings.retries
+            "whether it retries", is_queued, response.error not in NOT_RETRIED and failures < settings.retries
         )
         if is_queued:
-            expected_ms = backoff_ms(failures + 1, settings.retry_backoff_ms, settings.retry_backoff_max_ms, 0)
+            expected_ms = backoff_ms(
+                failures + 1, settings.retry_backoff_ms, settings.retry_backoff_max_ms, JITTER_DRAW
+            )
             RETRIES.require_equal("the backoff", batch.retry_ms - now, expected_ms)
 
     def disconnect(self, broker: int, now: int) -> None:
-        others = [number for number, request in self.producer.requests.items() if request.broker != broker]
-        self.producer.disconnect(broker, now, 0)
+        other_requests = [number for number, request in self.producer.requests.items() if request.broker != broker]
+        self.producer.disconnect(broker, now, JITTER_DRAW)
         self.connections[broker] += 1
         self.wake_ms = None
-        CONNECTIONS.require_equal("the requests that are left", list(self.producer.requests), others)
+        CONNECTIONS.require_equal("the requests that are left", list(self.producer.requests), other_requests)

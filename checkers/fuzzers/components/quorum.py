@@ -37,9 +37,15 @@ STATES = Property("QUO-5", "states_stand_for_their_entries", "equal states come 
 STEPS: Final = 400
 FIRST_BACKOFF_MS: Final = 50
 """The longest backoff after one lost election. It doubles with each further one."""
-STARTS: Final = events.Restart, events.LoseDisk
-OF_NOTICES: Final = events.LearnEpoch, events.LearnLeader, events.FindLeader, events.HearResignation, events.RefuseFetch
-OF_FETCHES: Final = events.SendFetch, events.HandleFetch, events.RefuseFetch, events.TakeResponse
+RESTART_EVENTS: Final = events.Restart, events.LoseDisk
+NOTICE_EVENTS: Final = (
+    events.LearnEpoch,
+    events.LearnLeader,
+    events.FindLeader,
+    events.HearResignation,
+    events.RefuseFetch,
+)
+FETCH_EVENTS: Final = events.SendFetch, events.HandleFetch, events.RefuseFetch, events.TakeResponse
 
 
 def news_of(node: Node, receiver: int) -> Event:
@@ -73,9 +79,10 @@ class Term:
         self.own_ends: dict[int, int] = {}
         """Where the leader's log ended at the last fetch of each follower."""
         self.heard = set[int]()
+        """The followers that have fetched since the leader's timer last started over."""
         self.caught_up = set[int]()
 
-    def count(self, leader: Node, follower: int, offset: int, now: int) -> None:
+    def note_fetch(self, leader: Node, follower: int, offset: int, now: int) -> None:
         if offset >= min(leader.log.end_offset, self.own_ends.get(follower, NEVER)):
             self.caught_up.add(follower)
         self.ends[follower] = offset
@@ -103,7 +110,7 @@ class Step:
 
     @property
     def has_new_role(self) -> bool:
-        return (self.old.role, self.old.epoch) != (self.node.role, self.node.epoch) or self.was(*STARTS)
+        return (self.old.role, self.old.epoch) != (self.node.role, self.node.epoch) or self.was(*RESTART_EVENTS)
 
     @property
     def is_timeout(self) -> bool:
@@ -122,11 +129,11 @@ class QuorumDriver:
         self.settings = self.network.settings
         self.quorum = Quorum(self.settings, Observer(), self.network.effects)
         self.nodes = self.quorum.nodes
-        self.terms = {number: Term(0) for number in self.nodes}
+        self.terms = {number: Term(start_offset=0) for number in self.nodes}
         self.lost_elections = Counter[int]()
         self.committed: dict[int, Entry] = {}
         self.values_of_states: dict[object, list[int]] = {}
-        self.hearing_leaders = set[int]()
+        self.in_contact_with_leader = set[int]()
         self.refused_followers = set[int]()
         self.network.schedule_effects()
 
@@ -140,7 +147,7 @@ class QuorumDriver:
             TIMERS.require(node.timer in allowed, f"the time of {node.number} ends at {node.timer}, not in {allowed}")
             self.check_notices(step)
             if node.leads and step.has_new_role:
-                self.terms[node.number] = Term(node.log.end_offset - 1)
+                self.terms[node.number] = Term(node.log.end_offset - 1)  # it has just appended its first entry
                 self.lost_elections[node.number] = 0
             self.note_contacts(step)
             self.check_high_watermark(step)
@@ -163,6 +170,7 @@ class QuorumDriver:
         sent = [effect.delivery for effect in self.network.schedule_effects() if isinstance(effect, Message)]
         if is_possible is not None:
             POSSIBLE.require_equal("the event is possible", has_happened, is_possible)
+        # A leader resigns as soon as its own removal from the voters is committed.
         if role is Role.LEADER and not node.is_voter and node.log.voters_offset < node.high_watermark:
             role = Role.RESIGNED
             epoch = old.epoch
@@ -209,9 +217,9 @@ class QuorumDriver:
         if node.leads:
             is_alone = node.log.voters == {node.number}
             return exactly(NEVER if is_alone else step.now + self.settings.fetch_timeout_ms * 3 // 2)
-        runs_on = old.role not in (Role.LEADER, Role.FOLLOWER) and old.timer > step.now
+        is_timer_running = old.role not in (Role.LEADER, Role.FOLLOWER) and old.timer > step.now
         has_voted = node.voted is not None and (node.voted, node.epoch) != (old.voted, old.epoch)
-        if node.role is Role.UNATTACHED and runs_on and not has_voted and not step.was(*STARTS):
+        if node.role is Role.UNATTACHED and is_timer_running and not has_voted and not step.was(*RESTART_EVENTS):
             return exactly(old.timer)
         return self.election_timer(step)
 
@@ -227,6 +235,7 @@ class QuorumDriver:
             self.lost_elections[old.number] += 1
             return range(min(old.timer, step.now + 1), min(old.timer, step.now + backoff_ms) + 1)
         if isinstance(event, events.HearResignation) and step.has_happened:
+            # The first successor starts at once. From the third on, each waits twice as long as the one before.
             shortest_ms = longest_ms >> (event.successors - 1)
             delay_ms = shortest_ms << (event.position - 1) if event.position else 0
             return exactly(step.now + delay_ms)
@@ -246,7 +255,7 @@ class QuorumDriver:
                 continue
             term.heard.add(follower)
             if isinstance(self.quorum.fetches[follower].response, FetchResponse | None):
-                term.count(leader, follower, request.offset, step.now)
+                term.note_fetch(leader, follower, request.offset, step.now)
             if is_majority({*term.heard, leader.number}, leader):
                 term.heard.clear()
                 is_renewed = True
@@ -268,23 +277,24 @@ class QuorumDriver:
         NOTICES.require_equal(f"the time of the next notice of {node.number}", node.notice_ms, notice_ms)
         if step.old.leads and step.has_new_role:
             due.update(self.last_notices(step))
-        sent = Counter(message for message in step.sent if isinstance(message, OF_NOTICES))
+        sent = Counter(message for message in step.sent if isinstance(message, NOTICE_EVENTS))
         NOTICES.require_equal(f"the notices of {node.number}", sent, due)
 
     def regular_notices(self, step: Step) -> Iterator[Event]:
         """A leader reminds silent voters, and a node without a leader asks for one."""
         number = step.node.number
+        fetched_ms = self.terms[number].fetched_ms
         silent_since_ms = step.now - self.settings.fetch_timeout_ms // 2
         for voter in sorted(step.node.log.voters - {number}):
             if not step.old.leads:
                 yield events.FindLeader(voter, number)
-            elif self.terms[number].fetched_ms.get(voter, -NEVER) <= silent_since_ms:
+            elif voter not in fetched_ms or fetched_ms[voter] <= silent_since_ms:
                 yield events.LearnLeader(voter, step.old.epoch)
 
     def last_notices(self, step: Step) -> Iterator[Event]:
         """A leader that ends refuses the fetches that it holds. If it resigns, it names its successors."""
         node = step.node
-        if node.role is Role.RESIGNED and not step.was(*STARTS):
+        if node.role is Role.RESIGNED and not step.was(*RESTART_EVENTS):
             ends = self.terms[node.number].ends
             successors = sorted(node.log.voters - {node.number}, key=lambda voter: (-ends.get(voter, 0), voter))
             for position, voter in enumerate(successors):
@@ -316,19 +326,20 @@ class QuorumDriver:
         request = ballot.request
         is_complete = (request.last_epoch, request.end_offset) >= (node.log.last_epoch, node.log.end_offset)
         is_free = (old.voted, old.leader) == (None, None) and old.role is not Role.RESIGNED
-        hears_a_leader = node.leads or (node.role is Role.FOLLOWER and node.number in self.hearing_leaders)
-        is_due = not hears_a_leader if request.pre_vote else is_free or request.epoch > old.epoch
+        hears_a_leader = node.leads or (node.role is Role.FOLLOWER and node.number in self.in_contact_with_leader)
+        has_vote_left = is_free or request.epoch > old.epoch
+        is_due = not hears_a_leader if request.pre_vote else has_vote_left
         if request.epoch == node.epoch and is_complete and is_due and not node.is_impostor:
             VOTES.require(ballot.votes[node.number], f"{node.number} refuses {candidate}: {request}")
 
     def note_contacts(self, step: Step) -> None:
         number = step.node.number
         if step.has_new_role or step.is_timeout:
-            self.hearing_leaders.discard(number)
+            self.in_contact_with_leader.discard(number)
         if step.has_new_role or isinstance(step.event, events.RefuseFetch):
             self.refused_followers.discard(number)
         if step.was(events.TakeResponse):
-            self.hearing_leaders.add(number)
+            self.in_contact_with_leader.add(number)
         self.refused_followers.update(sent.node for sent in step.sent if isinstance(sent, events.RefuseFetch))
 
     def check_under_way(self, node: Node) -> None:
@@ -345,7 +356,7 @@ class QuorumDriver:
             UNDER_WAY.require_equal(f"the leader, epoch and offset in the fetch of {number}", actual, expected)
             leader = fetch.receiver
             is_parked = events.CompleteParked(leader, number) in pending and number in self.quorum.parked[leader]
-            is_sent = any(kind(number) in pending for kind in OF_FETCHES)
+            is_sent = any(kind(number) in pending for kind in FETCH_EVENTS)
             UNDER_WAY.require(is_parked or is_sent or number in self.refused_followers, f"{number} does not fetch")
         elif node.role in NOMINEES:
             for voter in sorted(node.log.voters - node.granted - node.refused):
@@ -392,6 +403,7 @@ class QuorumDriver:
         earlier = {offset: self.committed.setdefault(offset, entry) for offset, entry in applied.items()}
         if applied:
             DURABLE.require_equal(f"the committed entries of {node.number}", applied, earlier)
+        # Negative values belong to the quorum's own entries, which state machines ignore.
         values = [entry.value for offset, entry in self.committed.items() if offset < node.applied and entry.value >= 0]
         expected = self.values_of_states.setdefault(node.state, values)
         STATES.require_equal(f"the values behind the state of {node.number}", values, expected)

@@ -105,8 +105,8 @@ class QuorumNetwork:
             events.TakeSnapshot(anyone),
             events.TakeSnapshot(leader),
             events.LearnEpoch(leader, nodes[anyone].epoch),
-            choices.one_of(events.Resign(leader), events.Restart(leader, 2)),
-            events.Restart(anyone, choices.one_of(0, 1)),
+            choices.one_of(events.Resign(leader), events.Restart(leader, lost=2)),
+            events.Restart(anyone, lost=choices.one_of(0, 1)),
             *self.delivered[-12::4],  # up to three recent messages
         ]
         return choices.pick(candidates, "intervention")

@@ -29,6 +29,7 @@ from logproof.model.events import CONTROLLER, Event
 from logproof.model.log.records.batch import Batch, Producer, encode, records
 from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
 from logproof.model.log.records.encoded_batch import EncodedBatch
+from logproof.model.log.records.header import NO_SEQUENCE
 from logproof.model.log.records.record import Record
 from logproof.model.protocol import Error, Topic
 
@@ -41,6 +42,7 @@ FENCING = Property("TXN-2", "replicas_know_producer_epochs", "a replica knows th
 READS = Property("TXN-3", "replicas_show_what_is_committed", "read_committed follows from the markers in the log")
 
 BROKERS: Final = range(3)
+PARTITION: Final = 0
 STEPS: Final = 120
 PRODUCERS: Final = range(4)
 IDEMPOTENT: Final = 0
@@ -66,7 +68,7 @@ def contents(batches: Iterable[EncodedBatch]) -> list[Content]:
     return [record for batch in batches if not batch.header.is_control for record in contents_of(batch.data)]
 
 
-def before(end_offset: int, batches: Iterable[EncodedBatch]) -> list[EncodedBatch]:
+def batches_before(end_offset: int, batches: Iterable[EncodedBatch]) -> list[EncodedBatch]:
     return [batch for batch in batches if batch.header.next_offset <= end_offset]
 
 
@@ -76,7 +78,7 @@ def last_values(contents: Iterable[Content]) -> dict[bytes | None, bytes]:
 
 
 def last_batches(log: Log) -> dict[int, tuple[int, int]]:
-    """The last epoch of each producer, and its last batch of records in that, as far as the log shows."""
+    """Each producer's last epoch in a log, and the offset of its last batch of records in that epoch, or else -1."""
     batches: dict[int, tuple[int, int]] = {}
     for header in log.headers():
         offset = -1 if header.is_control else header.base_offset
@@ -116,7 +118,7 @@ class ReplicasDriver:
         self.settings = draw_settings(self.choices, bugs_of(harness.bug))
         self.topic = self.settings.topics[0]
         self.cluster = Cluster(self.settings, storage=storage_of(self.settings.disk))
-        self.partition = self.cluster.partitions[0]
+        self.partition = self.cluster.partitions[PARTITION]
         self.now = 0
         self.history: list[EncodedBatch] = []
         """The leader's batches as they were appended."""
@@ -124,7 +126,7 @@ class ReplicasDriver:
         """The leader's batches that each replica has received, even if it has removed them since."""
         self.compacted_to = 0
         self.has_paused_follower = False
-        self.folded: dict[tuple[int, bytes], Producers] = {}
+        self.producers_cache: dict[tuple[int, bytes], Producers] = {}
         """The cache of `producers_of`: the state after a batch, by the id of the state before it and the batch."""
         self.announce(f"a partition {'on disks' if self.settings.disk else 'in memory'} is created: {self.topic}")
         self.perform(events.ElectFirstLeaders(CONTROLLER))
@@ -155,9 +157,9 @@ class ReplicasDriver:
         producers = NO_PRODUCERS
         for batch in batches:
             key = id(producers), batch.data
-            if key not in self.folded:
-                self.folded[key] = producers.after(batch)
-            producers = self.folded[key]
+            if key not in self.producers_cache:
+                self.producers_cache[key] = producers.after(batch)
+            producers = self.producers_cache[key]
         return producers
 
     def perform(self, *steps: Event) -> None:
@@ -165,7 +167,7 @@ class ReplicasDriver:
             self.cluster.perform(event, self.now)
             for number in BROKERS:
                 if self.partition.requests[number] is not None:
-                    self.cluster.alter_partition(0, number)
+                    self.cluster.alter_partition(PARTITION, number)
                     self.partition.take_refusal(number)
             for broker in self.cluster.brokers:
                 if broker.metadata_offset < len(self.cluster.log):
@@ -183,7 +185,7 @@ class ReplicasDriver:
             end = EndTransaction(one_of(ControlType.COMMIT, ControlType.ABORT), self.leader.state.leader_epoch)
             self.announce(f"{self.now} ms: the transaction of producer {number} ends with {end.type.name}")
             marker = Record(0, self.now, *encode_control(end))
-            producer = Producer(number, epoch + one_of(0, 1), -1)
+            producer = Producer(number, epoch + one_of(0, 1), NO_SEQUENCE)
             return Batch(0, [marker], producer=producer, is_transactional=True, is_control=True)
         sequence = self.settings.first_sequence if number == IDEMPOTENT else 0
         if latest and not latest[-1].is_control:
@@ -219,15 +221,15 @@ class ReplicasDriver:
         number = follower.number
         log = follower.log
         self.announce(f"broker {number} fetches at offset {log.end_offset}")
-        self.perform(events.Fetch(0, number), events.ServeFetch(0, number))
+        self.perform(events.Fetch(PARTITION, number), events.ServeFetch(PARTITION, number))
         response = self.partition.fetches[number]
         old_end = log.end_offset
         old_high_watermark = follower.high_watermark
-        self.perform(events.TakeResponse(0, number))
+        self.perform(events.TakeResponse(PARTITION, number))
         is_emptied = log.files is not None and log.start_offset == log.end_offset < old_end
         if is_emptied or isinstance(response, OutOfRangeResponse):
             self.received[number].clear()
-        self.received[number] = before(log.end_offset, self.received[number])
+        self.received[number] = batches_before(log.end_offset, self.received[number])
         if isinstance(response, FetchResponse):
             offsets = {batch.header.base_offset for batch in response.batches}
             self.received[number] += (batch for batch in self.history if batch.header.base_offset in offsets)
@@ -242,17 +244,17 @@ class ReplicasDriver:
         self.has_paused_follower = not self.has_paused_follower
         if self.has_paused_follower:
             self.announce(f"broker {self.followers[0].number} pauses, and leaves the ISR if it lags")
-            self.perform(events.ShrinkIsr(0, self.leader.number, self.followers[0].number))
+            self.perform(events.ShrinkIsr(PARTITION, self.leader.number, self.followers[0].number))
 
     def elect(self) -> None:
-        """The new leader has no batch that the last one lacks, since it has fetched from that."""
+        """Elect a follower. It fetches first, so that it has no batch that the old leader lacks."""
         successor = self.choices.pick(self.followers, "follower")
         self.fetch(successor)
         received = self.received[successor.number]
         if not received or received[-1] in self.history:
             self.announce(f"broker {successor.number} is elected, if it is in the ISR")
-            self.perform(events.Elect(0, successor.number))
-            self.history = before(self.leader.log.end_offset, self.history)
+            self.perform(events.Elect(PARTITION, successor.number))
+            self.history = batches_before(self.leader.log.end_offset, self.history)
 
     def restart(self) -> None:
         """A follower stops cleanly or not. It loses nothing that is committed."""
@@ -265,7 +267,7 @@ class ReplicasDriver:
             loss = KILLED if log.files else self.choices.choose(uncommitted + 1, "lost batches")
         self.announce(f"broker {number} restarts {'cleanly' if loss is None else 'after it was killed'}")
         self.perform(events.Fence(number), events.Restart(number, loss), events.Unfence(number))
-        self.received[number] = before(log.end_offset, self.received[number])
+        self.received[number] = batches_before(log.end_offset, self.received[number])
         self.compare(follower)
 
     def clean(self) -> None:
@@ -274,23 +276,25 @@ class ReplicasDriver:
                 continue
             needed = last_batches(replica.log)
             self.announce(f"{self.now} ms: broker {replica.number} applies retention and compaction")
-            self.perform(self.choices.one_of(events.CleanLog(replica.number, 0), events.CheckLogs(replica.number)))
+            self.perform(
+                self.choices.one_of(events.CleanLog(replica.number, PARTITION), events.CheckLogs(replica.number))
+            )
             if self.topic.is_compacted:
                 FENCING.require_equal(
                     "the last batches that a new replica would get", last_batches(replica.log), needed
                 )
             if replica.log.files is None or self.is_all_cleanable(replica):
                 self.check_removal(replica)
-            self.check_notes(replica)
+            self.check_bookkeeping(replica)
             self.compacted_to = max(self.compacted_to, replica.log.cleaned_offset)
             self.compare(replica)
 
     # -- checks
 
-    def check_notes(self, replica: Replica) -> None:
+    def check_bookkeeping(self, replica: Replica) -> None:
         """Other replicas rely on how far one has cleaned, and readers on its index of aborted transactions."""
         log = replica.log
-        committed = self.cluster.partitions[0].committed_offset
+        committed = self.cluster.partitions[PARTITION].committed_offset
         COMPACTED.require(log.cleaned_offset <= committed, f"it claims to have cleaned up to {log.cleaned_offset}")
         markers = [entry.last_offset for entry in log.producers.aborted_transactions(log.start_offset, log.end_offset)]
         COMPACTED.require_equal("the markers in the index", markers, sorted(set(markers)))
@@ -302,7 +306,7 @@ class ReplicasDriver:
         return is_old and replica.last_stable_offset == replica.log.end_offset
 
     def check_removal(self, replica: Replica) -> None:
-        committed = before(replica.high_watermark, replica.log.batches)
+        committed = batches_before(replica.high_watermark, replica.log.batches)
         if self.topic.retention_ms is not None:
             age_ms = max((self.now - batch.header.max_timestamp for batch in committed), default=0)
             RETAINED.require(age_ms <= self.topic.retention_ms, f"a batch of {age_ms} ms is left")
@@ -312,7 +316,7 @@ class ReplicasDriver:
                 takewhile(lambda batch: not lag_ms or self.now - batch.header.max_timestamp >= lag_ms, committed)
             )
             end = replica.log.last_stable_offset(old[-1].header.next_offset if old else 0)
-            keys = [record.key for record in contents(before(end, old))]
+            keys = [record.key for record in contents(batches_before(end, old))]
             COMPACTED.require_equal("the keys that are left", keys, list(dict.fromkeys(keys)))
 
     def compare(self, replica: Replica) -> None:
@@ -321,7 +325,7 @@ class ReplicasDriver:
             SOUND.require_equal("the error of the files", replica.log.failure, None)
         self.compare_epochs(replica.log, received)
         self.compare_producers(replica, self.producers_of(received))
-        self.compare_reads(replica, self.producers_of(before(replica.high_watermark, received)))
+        self.compare_reads(replica, self.producers_of(batches_before(replica.high_watermark, received)))
 
     def compare_epochs(self, log: Log, received: list[EncodedBatch]) -> None:
         starts = dict(log.all_epochs())
@@ -365,8 +369,8 @@ class ReplicasDriver:
         shown = contents(visible)
         one_by_one = contents(batch for single in stable for batch in log.committed_only([single]))
         READS.require_equal("what short reads show", one_by_one, shown)
-        outcomes = self.producers_of(before(replica.high_watermark, self.history))
-        due = contents(batch for batch in before(end, self.history) if not outcomes.is_aborted(batch.header))
+        outcomes = self.producers_of(batches_before(replica.high_watermark, self.history))
+        due = contents(batch for batch in batches_before(end, self.history) if not outcomes.is_aborted(batch.header))
         READS.require_equal("what is shown, and not committed", sorted(set(shown).difference(due)), [])
         if not self.topic.is_compacted:
             retained = [record for record in due if record.offset >= log.start_offset]

@@ -29,7 +29,7 @@ REACTS = Property("TXN-6", "producers_react_to_errors", "a producer repeats, abo
 SEQUENCES = Property("TXN-1", "aborts_leave_no_gap", "after an abort, a producer has a new epoch or the next sequence")
 PARTITIONS: Final = 0, 1
 GROUP: Final = "g"
-UNCLEAR: Final = None, Error.NOT_COORDINATOR, Error.COORDINATOR_NOT_AVAILABLE
+UNCLEAR_RESULTS: Final = None, Error.NOT_COORDINATOR, Error.COORDINATOR_NOT_AVAILABLE
 """After no response, and after these errors, a request may have taken effect."""
 REFUSALS: Final = Error.PRODUCER_FENCED, Error.INVALID_PRODUCER_ID_MAPPING, Error.CONCURRENT_TRANSACTIONS
 IDLE_STEPS_MAX: Final = 9
@@ -37,7 +37,12 @@ SLEEP_LIMIT_MS: Final = 20
 STEPS: Final = 200
 STALL_MS: Final = 400
 """Longer than the delivery timeout of a record."""
-RETRIED_BATCHES: Final = None, Error.NOT_LEADER_OR_FOLLOWER, Error.CONCURRENT_TRANSACTIONS, Error.NOT_ENOUGH_REPLICAS
+RETRIED_PRODUCE_RESULTS: Final = (
+    None,
+    Error.NOT_LEADER_OR_FOLLOWER,
+    Error.CONCURRENT_TRANSACTIONS,
+    Error.NOT_ENOUGH_REPLICAS,
+)
 
 
 class TransactionalProducerDriver:
@@ -50,14 +55,14 @@ class TransactionalProducerDriver:
         self.version = self.choices.between(1, 2, "version of transactions")
         switches = bugs_of(harness.bug).transactions
         self.settings = TransactionSettings(self.version, request_timeout_ms=100, retry_backoff_ms=2, switches=switches)
-        self.client = NetworkClient(CLIENT, 3, [], 100, 100)
+        self.client = NetworkClient(CLIENT, brokers=3, effects=[], timeout_ms=100, max_age_ms=100)
         self.client.metadata.leaders = {partition: Leader(partition, 0) for partition in PARTITIONS}
         self.producer = self.start_producer()
         self.id_and_epoch = 0, 0
         self.coordinators: dict[type[Request], int] = {}
         """The broker that each kind of FindCoordinator has named last. No broker is named twice."""
         self.next_sequences = Counter[tuple[int, int]]()
-        """By epoch and partition."""
+        """The next sequence number for each epoch and partition."""
         self.confirmed_batches = set[bytes]()
         self.transaction = Transaction((), None)
         self.confirmed = set[object]()
@@ -101,12 +106,17 @@ class TransactionalProducerDriver:
         awaited = [exchange.request for exchange in self.client.exchanges.values() if exchange.done is not None]
         if not awaited and self.producer.phase not in (Phase.READY, Phase.FENCED):
             GOES_ON.require(wake_ms < self.now + SLEEP_LIMIT_MS, "it has neither sent a request, nor set its timer")
-        of_coordinators = [request for request in awaited if type(request) is not protocol.TransactionalProduceRequest]
-        REACTS.require(len(of_coordinators) <= 1, "it waits for two responses of coordinators")
+        coordinator_requests = [
+            request for request in awaited if type(request) is not protocol.TransactionalProduceRequest
+        ]
+        REACTS.require(len(coordinator_requests) <= 1, "it waits for two responses of coordinators")
 
     def begin(self) -> None:
         one_of = self.choices.one_of
-        offsets = protocol.OffsetCommitRequest(0, None, 1, (protocol.PartitionOffset(0, self.now),), group_id=GROUP)
+        position = protocol.PartitionOffset(partition=0, offset=self.now)
+        offsets = protocol.OffsetCommitRequest(
+            member_id=0, instance_id=None, generation=1, offsets=(position,), group_id=GROUP
+        )
         values = tuple((one_of(*PARTITIONS), b"%d %d" % (self.now, number)) for number in range(one_of(1, 3)))
         self.transaction = Transaction(values, one_of(None, offsets, offsets))
         self.confirmed = set()
@@ -118,7 +128,7 @@ class TransactionalProducerDriver:
         errors = [error for commits, error in self.ends if commits]
         if Error.NONE in errors:
             return SendOutcome.ACKNOWLEDGED
-        return SendOutcome.UNKNOWN if any(error in UNCLEAR for error in errors) else SendOutcome.FAILED
+        return SendOutcome.UNKNOWN if any(error in UNCLEAR_RESULTS for error in errors) else SendOutcome.FAILED
 
     def respond_to_oldest(self) -> None:
         number = next(iter(self.client.exchanges))
@@ -134,14 +144,16 @@ class TransactionalProducerDriver:
             REACTS.require_equal("its phase after that", self.producer.phase, phase)
             return
         if isinstance(request, protocol.FindCoordinatorRequest | protocol.FindTransactionCoordinatorRequest):
-            self.coordinators[type(request)] = number
+            self.coordinators[type(request)] = number  # the correlation id serves as the id of a new broker
             exchange.done(number, protocol.FindCoordinatorResponse(Error.NONE, number), self.now)
             return
         self.check_epoch(request)
         self.check_order(request)
-        error = self.choices.one_of(*UNCLEAR, *REFUSALS) if self.choices.happens("an error", once_in=4) else Error.NONE
+        error: Error | None = Error.NONE
+        if self.choices.happens("an error", once_in=4):
+            error = self.choices.one_of(*UNCLEAR_RESULTS, *REFUSALS)
         if is_batch and self.choices.happens("an error that passes", once_in=6):
-            error = self.choices.pick(RETRIED_BATCHES, "error")
+            error = self.choices.pick(RETRIED_PRODUCE_RESULTS, "error")
         if not is_batch:
             self.check_coordinator(exchange.broker, request, error)
         if isinstance(request, protocol.EndTxnRequest):
@@ -157,14 +169,14 @@ class TransactionalProducerDriver:
         is_of_group = isinstance(request, protocol.TxnOffsetCommitRequest)
         kind = protocol.FindCoordinatorRequest if is_of_group else protocol.FindTransactionCoordinatorRequest
         GOES_ON.require_equal(f"the broker that gets {api_of(request)}", broker, self.coordinators.get(kind))
-        if error in UNCLEAR:
+        if error in UNCLEAR_RESULTS:
             del self.coordinators[kind]
 
     def check_reaction(self, before: Phase, error: Error | None) -> None:
         """A producer repeats its request after a backoff, aborts, gets another epoch, or ends."""
         producer = self.producer
         is_batch = before is Phase.WRITING
-        if error in (RETRIED_BATCHES if is_batch else (*UNCLEAR, Error.CONCURRENT_TRANSACTIONS)):
+        if error in (RETRIED_PRODUCE_RESULTS if is_batch else (*UNCLEAR_RESULTS, Error.CONCURRENT_TRANSACTIONS)):
             expected = before
         elif error is Error.INVALID_PRODUCER_ID_MAPPING or before is Phase.STARTING:
             expected = Phase.FENCED
@@ -225,7 +237,7 @@ class TransactionalProducerDriver:
 
     def response_to(self, request: Request, error: Error) -> Response:
         if isinstance(request, protocol.TransactionalProduceRequest):
-            return protocol.ProduceResponse(Error.NONE, (protocol.Produced(error, 0),))
+            return protocol.ProduceResponse(Error.NONE, (protocol.Produced(error, base_offset=0),))
         if isinstance(request, protocol.TxnOffsetCommitRequest):
             return protocol.OffsetCommitResponse(error)
         return protocol.TransactionResponse(error, *self.id_and_epoch)

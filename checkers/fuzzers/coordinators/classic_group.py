@@ -26,6 +26,7 @@ TIMERS = Property("GRP-5", "classic_timers_are_exact", "sessions and rebalances 
 COMMITS = Property("OFF-1", "classic_commits_are_fenced", "just the members of the present generation commit")
 EMPTY = Property("OFF-3", "classic_groups_know_when_emptied", "retention counts from when the last member has gone")
 STEPS: Final = 120
+REMEMBERED_REQUESTS: Final = 12
 
 
 class ClassicGroupDriver:
@@ -57,14 +58,17 @@ class ClassicGroupDriver:
             self.choices.pick_by_weight(weights, "step")()
             self.compare(MEMBERS)
 
-    def compare(self, of_members: Property) -> None:
+    def compare(self, membership_rule: Property) -> None:
+        """Compare the group with the expected one. Wrong members or a wrong state violate `membership_rule`."""
         group = self.group
         expected = self.expected
         outbox = group.outbox
         responses = sorted(outbox.responses, key=lambda pair: pair[0])
         RESPONSES.require_equal("the responses", responses, sorted(expected.responses.items()))
-        of_members.require_equal("the members", sorted(group.members), sorted(expected.members))
-        of_members.require_equal("the state", (group.state, group.generation), (expected.state, expected.generation))
+        membership_rule.require_equal("the members", sorted(group.members), sorted(expected.members))
+        membership_rule.require_equal(
+            "the state", (group.state, group.generation), (expected.state, expected.generation)
+        )
         TIMERS.require_equal("the time of the next timeout", group.next_deadline(), expected.next_deadline_ms())
         if expected.state is State.EMPTY:
             EMPTY.require_equal("since when the group is empty", group.empty_ms, expected.empty_since_ms)
@@ -124,25 +128,25 @@ class ClassicGroupDriver:
             return
         number = self.choices.pick(numbers, "member")
         member = expected.members.get(number)
-        identity = number, None if member is None else member.claim.instance, expected.generation
+        instance = None if member is None else member.claim.instance
+        identity = number, instance, expected.generation
         kind = "join" if member is None or expected.state is State.PREPARING_REBALANCE else "sync"
         if expected.state is State.STABLE or self.choices.happens("a request out of turn", once_in=4):
             kind = self.choices.pick(("heartbeat", "heartbeat", "commit", "sync", "sync", "join", "leave"), "request")
         if kind == "join":
             self.send(self.join_request(*identity))
         elif kind == "sync":
-            assignments = {other: self.choices.one_of(1, 2, 4) for other in expected.members}
+            assignments = {other: self.choices.one_of(0b001, 0b010, 0b100) for other in expected.members}
             self.send(protocol.SyncGroupRequest(*identity, self.choices.one_of(assignments, assignments, {}, None)))
         elif kind == "commit":
-            self.send(
-                protocol.OffsetCommitRequest(*self.choices.one_of(identity, (NO_MEMBER, None, NO_GENERATION)), ())
-            )
+            sender = self.choices.one_of(identity, (NO_MEMBER, None, NO_GENERATION))
+            self.send(protocol.OffsetCommitRequest(*sender, offsets=()))
         else:
             self.send(protocol.LeaveGroupRequest(number) if kind == "leave" else protocol.HeartbeatRequest(*identity))
 
     def repeat(self) -> None:
         if self.past:
-            self.send(self.choices.pick(self.past[-12:], "earlier request"))
+            self.send(self.choices.pick(self.past[-REMEMBERED_REQUESTS:], "earlier request"))
 
     def wait(self) -> None:
         """Time stops at the next timeout, where a timer that is off by one shows."""

@@ -1,6 +1,7 @@
 """A group of KIP-848 gets fresh and stale heartbeats, its topics change, time passes, and its coordinator changes.
 
 The driver knows each member from the requests and responses. It takes only the target assignment from the group.
+Sets of partitions are bit sets, so the sum of disjoint ones is their union.
 
 Source: KIP-848, KIP-1251.
 """
@@ -36,6 +37,7 @@ TARGET = Property("GRP-5", "targets_are_complete", "each partition that a member
 COMMITS = Property("OFF-1", "member_epochs_fence_offsets", "a member commits just what it has had since its epoch")
 EMPTY = Property("OFF-3", "consumer_groups_know_when_emptied", "retention counts from when the last member has gone")
 STEPS: Final = 100
+REMEMBERED_REQUESTS: Final = 12
 SESSION_MS: Final = 20
 REBALANCE_MS: Final = 12
 REQUEST_ID: Final = RequestId(0, 0)
@@ -222,7 +224,10 @@ class ConsumerGroupDriver:
 
     def start_member(self) -> None:
         instance = self.choices.pick((None, 0, 1), "instance id")
-        self.send(Heartbeat(next(self.numbers), instance, JOINS, 0, self.choose_topics(), self.choices.one_of(None, 5)))
+        number = next(self.numbers)
+        topics = self.choose_topics()
+        timeout_ms = self.choices.one_of(None, 5)
+        self.send(Heartbeat(number, instance, JOINS, owned=0, topics=topics, rebalance_timeout_ms=timeout_ms))
 
     def continue_member(self) -> None:
         if not self.members:
@@ -236,11 +241,12 @@ class ConsumerGroupDriver:
             epoch = one_of(member.previous_epoch, member.previous_epoch, leaves, leaves, JOINS, epoch + 1)
         owned = one_of(member.assigned, member.assigned, member.assigned | member.revoking, 0, 0b111)
         topics = self.choose_topics() if self.choices.happens("another subscription", once_in=12) else member.topics
-        self.send(Heartbeat(number, member.instance, epoch, owned, topics, one_of(None, None, None, 7)))
+        rebalance_timeout_ms = one_of(None, None, None, 7)
+        self.send(Heartbeat(number, member.instance, epoch, owned, topics, rebalance_timeout_ms))
 
     def repeat(self) -> None:
         if self.past:
-            self.send(self.choices.pick(self.past[-12:], "earlier request"))
+            self.send(self.choices.pick(self.past[-REMEMBERED_REQUESTS:], "earlier request"))
 
     def use_offsets(self) -> None:
         number = self.choices.pick([*self.members, NO_MEMBER], "member")
@@ -260,7 +266,7 @@ class ConsumerGroupDriver:
             may_commit = instance == member.instance and all(member.may_commit(own, epoch) for own in partitions)
             may_fetch = epoch == member.epoch
         COMMITS.require_equal("whether it may commit", self.group.commit_error(commit, self.now) is None, may_commit)
-        fetch = protocol.OffsetFetchRequest(number, epoch, 1)
+        fetch = protocol.OffsetFetchRequest(number, epoch, partitions=0b1)
         COMMITS.require_equal("whether it may fetch offsets", self.group.fetch_error(fetch) is None, may_fetch)
 
     def wait(self) -> None:

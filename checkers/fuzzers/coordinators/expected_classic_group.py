@@ -86,7 +86,7 @@ class ExpectedClassicGroup:
 
     def identity_error(self, number: int, instance: int | None) -> Error:
         holder = self.holder_of(instance)
-        if holder is not None and holder > number:
+        if holder is not None and holder > number:  # a later process has a higher member id
             return Error.FENCED_INSTANCE_ID
         return Error.NONE if number in self.members and holder in (None, number) else Error.UNKNOWN_MEMBER_ID
 
@@ -97,13 +97,14 @@ class ExpectedClassicGroup:
             self.refuse_join(request_id, request, error)
             return
         number = request.spare if request.member_id == NO_MEMBER else request.member_id
-        owned = request.generation, request.owned
-        claim = ClaimingMember(number, request.instance_id, *owned, request.user_data, request.topics)
+        claim = ClaimingMember(
+            number, request.instance_id, request.generation, request.owned, request.user_data, request.topics
+        )
         holder = self.holder_of(request.instance_id)
         is_replacement = holder not in (None, number)
         if number in self.members:
             known = self.members[number].claim
-            has_news = is_cooperative and (known.generation, known.owned) != owned
+            has_news = is_cooperative and (known.generation, known.owned) != (request.generation, request.owned)
             rebalances = has_news or (self.is_assigned and number == self.leader)
         elif holder is not None:
             self.replace_member(holder, claim)

@@ -23,7 +23,8 @@ class GroupLog:
         """`groups` and `staged` have the state after each batch, by the end offset of that batch."""
 
     def catch_up(self) -> None:
-        for batch in self.log.batches[len(self.groups) - 1 :]:
+        batches_read = len(self.groups) - 1  # the first state is that of the empty log
+        for batch in self.log.batches[batches_read:]:
             self.groups[batch.header.next_offset] = self.groups[self.position].after(batch)
             self.staged[batch.header.next_offset] = staged_after(self.staged[self.position], batch)
             self.position = batch.header.next_offset

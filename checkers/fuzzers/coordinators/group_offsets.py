@@ -1,6 +1,6 @@
 """A group coordinator commits, stages, deletes and expires offsets, while its log lags, refuses writes or is cut.
 
-Its groups have one member at most, and change their protocols. `classic_group` and `consumer_group` have the members.
+Its groups have one member at most, and change their protocols. `classic_group` and `consumer_group` test membership.
 """
 
 from __future__ import annotations
@@ -27,6 +27,7 @@ from logproof.model.group.coordinator.staged_offsets import StagingSwitches
 from logproof.model.group.settings import Protocol, Settings
 from logproof.model.log.records.batch import Batch, Producer, encode
 from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
+from logproof.model.log.records.header import NO_SEQUENCE
 from logproof.model.log.records.record import Record
 from logproof.model.protocol import NO_GENERATION, NO_MEMBER, Error, GroupRequest, RequestId
 
@@ -34,16 +35,17 @@ TIMELY = Property("GRP-4", "responses_leave_at_their_commits", "a response leave
 EXPIRED = Property("OFF-3", "just_old_offsets_expire", "offsets and unused groups go at the first check that they may")
 DELETED = Property("OFF-5", "deletions_are_checked_at_once", "the offsets of a deleted topic go without delay")
 SESSIONS = Property("GRP-3", "sessions_begin_anew", "a new coordinator gives each member a whole session")
-CONFIGURED: Final = "g"
-GROUPS: Final = CONFIGURED, "other", "other"
+CONFIGURED_GROUP: Final = "g"
+GROUPS: Final = CONFIGURED_GROUP, "other", "other"
 STEPS: Final = 100
 LEADER_EPOCH: Final = 7
+INSTANCE_ID: Final = 0
 CHECK_INTERVAL_MS: Final = 400
 RETENTION_MS: Final = 800
 
 
 class Awaited(NamedTuple):
-    """A request, the high watermark at which its response is due, and whether that is to accept it."""
+    """A request, the high watermark at which its response is due, and whether it must be accepted, if that is known."""
 
     request: GroupRequest
     due_offset: int
@@ -78,7 +80,7 @@ class GroupOffsetsDriver:
         self.now = 0
 
     def create_topic(self, name: str) -> None:
-        state = PartitionState(protocol.Topic(name), 0, (0,), frozenset({0}))
+        state = PartitionState(protocol.Topic(name), index=0, replicas=(0,), isr=frozenset({0}))
         self.metadata.replay([PartitionRecord(self.metadata.next_partition, state)])
 
     @property
@@ -116,14 +118,17 @@ class GroupOffsetsDriver:
         hosted = self.coordinator.groups.get(self.name)
         values = self.stored.values(self.name)
         if hosted is None:
-            GROUP_IN_LOG.require(not values and self.name != CONFIGURED, "the coordinator has forgotten the group")
+            GROUP_IN_LOG.require(
+                not values and self.name != CONFIGURED_GROUP, "the coordinator has forgotten the group"
+            )
             return
         OFFSETS_IN_LOG.require_equal("the offsets in memory", hosted.offsets.latest, self.stored.offsets(self.name))
         is_consumer_group = isinstance(hosted.group, ConsumerGroup)
-        protocols = {key.kind in OF_CONSUMER_GROUPS for key in values if key.kind is not Kind.OFFSET}
-        GROUP_IN_LOG.require(protocols <= {is_consumer_group}, "the log has records of the other protocol")
+        kinds = {key.kind for key in values} - {Kind.OFFSET}
+        has_one_protocol = all((kind in OF_CONSUMER_GROUPS) == is_consumer_group for kind in kinds)
+        GROUP_IN_LOG.require(has_one_protocol, "the log has records of the other protocol")
         GROUP_IN_LOG.require(is_in_log(hosted.group, values), "the group in memory is not that of the log")
-        if self.name == CONFIGURED:
+        if self.name == CONFIGURED_GROUP:
             GROUP_IN_LOG.require_equal("the settings of the group", hosted.settings, self.settings)
         EXPIRED.require(hosted.expiry_check_ms <= self.now + CHECK_INTERVAL_MS, "the next check for expiry is late")
         SESSIONS.require(self.coordinator.next_deadline() <= hosted.next_deadline(), "it sleeps through a timeout")
@@ -134,13 +139,14 @@ class GroupOffsetsDriver:
         request_id = RequestId(0, next(self.numbers))
         unchanged = no_effect(self.stored, self.name)
         effect = effect_of(request, self.group, self.stored, self.metadata, self.now)
-        is_accepted = effect.is_accepted if is_accepted is None else is_accepted
+        if is_accepted is None:
+            is_accepted = effect.is_accepted
         end_before = self.log.end_offset
         self.coordinator.handle(request_id, request, self.now)
         self.note_writes(end_before)
         errors = [response.error for _, response in self.coordinator.sent]
         if not self.log.is_writable and Error.COORDINATOR_NOT_AVAILABLE in errors:
-            self.awaited[request_id] = Awaited(request, 0, is_accepted=False)
+            self.awaited[request_id] = Awaited(request, due_offset=0, is_accepted=False)
             unchanged.compare(self.stored, self.name)
             return
         is_refused_at_once = isinstance(request, protocol.TxnOffsetCommitRequest) and not is_accepted
@@ -181,9 +187,13 @@ class GroupOffsetsDriver:
         texts = tuple(self.choices.one_of("", "text") for _ in offsets)
         if self.choices.happens("a transaction", once_in=3):
             producer = self.choices.one_of(0, 1), 0
-            self.send(protocol.TxnOffsetCommitRequest(number, 0, generation, offsets, "app", producer, metadata=texts))
+            self.send(
+                protocol.TxnOffsetCommitRequest(
+                    number, INSTANCE_ID, generation, offsets, "app", producer, metadata=texts
+                )
+            )
         else:
-            self.send(protocol.OffsetCommitRequest(number, 0, generation, offsets, metadata=texts))
+            self.send(protocol.OffsetCommitRequest(number, INSTANCE_ID, generation, offsets, metadata=texts))
 
     def fetch(self) -> None:
         partitions = sum(1 << partition for partition in self.choose_partitions())
@@ -203,7 +213,7 @@ class GroupOffsetsDriver:
         topics = self.choices.one_of(None, None, ("unread",))
         if group is None or group.is_empty:
             is_new_protocol = self.choices.flag("a member of KIP-848")
-            fits = self.name != CONFIGURED or is_new_protocol == isinstance(group, ConsumerGroup)
+            fits = self.name != CONFIGURED_GROUP or is_new_protocol == isinstance(group, ConsumerGroup)
         elif self.choices.happens("a member of the other protocol", once_in=6) or not group.members:
             is_new_protocol = not isinstance(group, ConsumerGroup)
             fits = False
@@ -211,17 +221,21 @@ class GroupOffsetsDriver:
             self.continue_member(group, min(group.members))
             return
         if is_new_protocol:
-            self.send(protocol.ConsumerGroupHeartbeatRequest(number, 0, protocol.JOINS, 0, topics), is_accepted=fits)
+            heartbeat = protocol.ConsumerGroupHeartbeatRequest(
+                number, INSTANCE_ID, protocol.JOINS, owned=0, topics=topics
+            )
+            self.send(heartbeat, is_accepted=fits)
         else:
-            join = protocol.JoinGroupRequest(NO_MEMBER, number, 0, NO_GENERATION, 0, topics=topics)
+            join = protocol.JoinGroupRequest(NO_MEMBER, number, INSTANCE_ID, NO_GENERATION, owned=0, topics=topics)
             self.send(join, is_accepted=None if fits else False)
             self.check_time()
 
     def continue_member(self, group: Group, number: int) -> None:
         if isinstance(group, ConsumerGroup):
-            self.send(protocol.ConsumerGroupHeartbeatRequest(number, 0, protocol.LEAVES, 0), is_accepted=True)
+            leave = protocol.ConsumerGroupHeartbeatRequest(number, INSTANCE_ID, protocol.LEAVES, owned=0)
+            self.send(leave, is_accepted=True)
         elif group.members[number].must_sync:
-            self.send(protocol.SyncGroupRequest(number, 0, group.generation, {number: 1}))
+            self.send(protocol.SyncGroupRequest(number, INSTANCE_ID, group.generation, {number: 0b1}))
         else:
             self.send(protocol.LeaveGroupRequest(number), is_accepted=True)
 
@@ -259,7 +273,7 @@ class GroupOffsetsDriver:
                 effect.delete(1 << partition)
 
     def is_unused(self, group: Group) -> bool:
-        is_kept = self.name == CONFIGURED and not self.settings.is_removed_when_empty
+        is_kept = self.name == CONFIGURED_GROUP and not self.settings.is_removed_when_empty
         has_staged = self.stored.staged_since(self.name, self.log.end_offset)
         return group.is_empty and self.now - group.empty_ms >= CHECK_INTERVAL_MS and not is_kept and not has_staged
 
@@ -274,10 +288,10 @@ class GroupOffsetsDriver:
     # -- the log
 
     def end_transaction(self) -> None:
-        producer = Producer(self.choices.one_of(0, 1), 0, -1)
+        producer = Producer(self.choices.one_of(0, 1), epoch=0, base_sequence=NO_SEQUENCE)
         outcome = self.choices.one_of(ControlType.COMMIT, ControlType.ABORT)
         self.announce(f"the log gets a marker for producer {producer.id}: {outcome.name}")
-        record = Record(0, self.now, *encode_control(EndTransaction(outcome, 0)))
+        record = Record(0, self.now, *encode_control(EndTransaction(outcome, coordinator_epoch=0)))
         marker = encode(Batch(0, [record], producer=producer, is_transactional=True, is_control=True))
         end_offset = self.log.append(marker, acks=1)
         self.coordinator.end_transaction(producer.id, end_offset, commits=outcome is ControlType.COMMIT)
@@ -316,7 +330,7 @@ class GroupOffsetsDriver:
         bugs = self.bugs.transactions
         self.coordinator.switches = StagingSwitches(bugs.unstable_offset_fetched, bugs.generation_not_checked)
         if self.log.batches:
-            self.coordinator.load(len(self.log.batches) - 1, self.now)
+            self.coordinator.load(len(self.log.batches) - 1, self.now)  # all batches but the last
             self.expect_loading()
         self.coordinator.load(1, self.now)
         while self.log.high_watermark < self.log.end_offset:
@@ -329,7 +343,7 @@ class GroupOffsetsDriver:
                 SESSIONS.require_equal("the end of the first session", hosted.group.next_deadline(), session_end_ms)
 
     def expect_loading(self) -> None:
-        request = protocol.OffsetFetchRequest(NO_MEMBER, NO_GENERATION, 1, group_id=self.name)
+        request = protocol.OffsetFetchRequest(NO_MEMBER, NO_GENERATION, partitions=0b1, group_id=self.name)
         self.coordinator.handle(RequestId(1, 0), request, self.now)
         errors = [response.error for _, response in self.coordinator.take_responses()]
         TIMELY.require_equal("the errors while it loads", errors, [Error.COORDINATOR_LOAD_IN_PROGRESS])

@@ -31,7 +31,7 @@ class LeaderLog:
 
     def append(self, data: bytes, acks: int = ACKS_ALL) -> int:
         MIN_ISR.require(self.is_writable or acks != ACKS_ALL, "it appends a batch while too few replicas are in sync")
-        self.batches.append(EncodedBatch.of(data).at(self.end_offset, 0))
+        self.batches.append(EncodedBatch.of(data).at(self.end_offset, leader_epoch=0))
         return self.end_offset
 
     def choose_replicated_end(self, choices: Choices) -> int:

@@ -56,7 +56,7 @@ def effect_of(request: GroupRequest, group: Group | None, stored: GroupLog, meta
     elif isinstance(request, protocol.DeleteGroupRequest):
         exists = bool(stored.values(name) or stored.staged_since(name, stored.position))
         effect.is_accepted = exists and (group is None or group.is_empty)
-        deleted = (1 << metadata.next_partition) - 1
+        deleted = (1 << metadata.next_partition) - 1  # the bit set of all partitions
     if effect.is_accepted:
         effect.delete(deleted)
     return effect
@@ -64,7 +64,7 @@ def effect_of(request: GroupRequest, group: Group | None, stored: GroupLog, meta
 
 def commit(effect: Effect, request: protocol.OffsetCommitRequest, group: Group | None, now: int) -> None:
     is_staged = isinstance(request, protocol.TxnOffsetCommitRequest)
-    names_no_member = max(request.member_id, request.generation) < 0
+    names_no_member = request.member_id < 0 and request.generation < 0
     is_allowed = (request.generation < 0) if group is None else may_commit(group, request)
     effect.is_accepted = is_allowed or (is_staged and names_no_member)
     if effect.is_accepted:

@@ -16,4 +16,4 @@ def read_while_compacted(records: Sequence[Record], choices: Choices) -> Sequenc
     last_places = {record.key: place for place, record in enumerate(records)}
     intact = choices.between(0, len(records), "records that are read before the compaction")
     survivors = [record for place, record in enumerate(records) if place < intact or last_places[record.key] == place]
-    return decode_batch(encode_batch("g", tuple(survivors), 0)).records
+    return decode_batch(encode_batch("g", tuple(survivors), now=0)).records

@@ -86,6 +86,7 @@ class TransactionCoordinatorDriver:
         self.write: Write | None = None
         self.unsent = set(partitions_of(record.partitions)) if record.is_ending else set()
         self.unconfirmed: list[int] = []
+        """The partitions whose markers are under way. Those in `unsent` have yet to get one, or to get it again."""
         if record.producer not in self.producers:
             self.producers.append(record.producer)
 
@@ -108,7 +109,8 @@ class TransactionCoordinatorDriver:
         difference = objection_to(change, self.settings.version, self.settings.max_epoch)
         DECIDED.require(not difference, difference)
         error, record = change.decision
-        written = [stored for batch in self.log.read(end_before, 2) for _, stored in decode_records(batch.data)]
+        new_batches = self.log.read(end_before, count=2)  # a second one would be one too many
+        written = [stored for batch in new_batches for _, stored in decode_records(batch.data)]
         MIN_ISR.require_equal("the new records", written, [record] if record and self.log.is_writable else [])
         if written:
             self.write = Write(written[0], error, request_id)
@@ -158,18 +160,22 @@ class TransactionCoordinatorDriver:
         one_of = self.choices.one_of
         producer = self.current.producer
         if self.choices.happens("another producer", once_in=3):
-            producer = one_of(self.producers[0], *self.producers[-3:], (self.current.producer_id, self.current.epoch))
+            no_producer = self.producers[0]
+            recent = self.producers[-3:]
+            producer = one_of(no_producer, *recent, (self.current.producer_id, self.current.epoch))
         producer_id, epoch = producer
         if epoch == self.settings.max_epoch:  # no producer is given this epoch; it is only for markers
             producer_id = NO_PRODUCER_ID
             producer = NO_PRODUCER_ID, NO_EPOCH
         version = one_of(2, 2, 1)
         if producer_id == NO_PRODUCER_ID or self.choices.happens("InitProducerId", once_in=6):
-            return protocol.InitTransactionsRequest(NAME, producer, one_of(None, 6), version=version)
+            timeout_ms = one_of(None, 6)
+            return protocol.InitTransactionsRequest(NAME, producer, timeout_ms, version=version)
         if self.choices.flag("EndTxn"):
             return protocol.EndTxnRequest(NAME, producer, self.choices.flag("commit"), version=version)
         only_verifies = self.choices.happens("only a verification", once_in=4)
-        return protocol.AddPartitionsToTxnRequest(NAME, producer, one_of(0, 1), only_verifies, version=version)
+        partition = one_of(0, 1)
+        return protocol.AddPartitionsToTxnRequest(NAME, producer, partition, only_verifies, version=version)
 
     def send(self) -> None:
         request = self.choose_request()

@@ -23,14 +23,14 @@ LIMITS = Property("LOG-8", "limits_are_exact", "a batch is refused just if it is
 LENGTHS: Final = 1, 63, 64, 8191, 8192, 32_768, 70_000
 """Where varints get longer, and where codecs begin another block."""
 RECORD: Final = Record(0, 0, None, None)
-UNFIT: Final = (
+INVALID_BATCHES: Final = (
     Batch(0, [RECORD, RECORD]),
     Batch(1, [RECORD], last_offset=1),
     Batch(0, [replace(RECORD, offset=1)], last_offset=0),
     Batch(0, [replace(RECORD, offset=1 << 31)]),
     Batch(0, [replace(RECORD, timestamp=1 << 63)], delete_horizon_ms=0, max_timestamp=0),
     Batch(0, [RECORD], leader_epoch=-2),
-    Batch(0, [RECORD], producer=Producer(0, 1 << 15, 0)),
+    Batch(0, [RECORD], producer=Producer(id=0, epoch=1 << 15, base_sequence=0)),
     Batch(0, [RECORD, Record(1, 1, None, None)], timestamp_type=TimestampType.LOG_APPEND_TIME),
 )
 
@@ -48,7 +48,7 @@ class BatchesDriver:
             value = self.choices.one_of(bytes(length), shake_128().digest(length))
             self.try_codec(codec, value)
             self.try_batch(random_batch(self.choices, codec), value)
-        for batch in UNFIT:
+        for batch in INVALID_BATCHES:
             self.announce(f"write {batch}")
             LIMITS.require_equal("the batch", result_or_refusal(InvalidBatch, encode, batch), REFUSED)
 
@@ -65,8 +65,10 @@ class BatchesDriver:
 
     def try_batch(self, batch: Batch, value: bytes) -> None:
         self.announce(f"write {batch}, with {len(value)} bytes in its first value")
-        first = (replace(record, value=value, headers=(("", None),)) for record in batch.records[:1])
-        batch = replace(batch, records=(*first, *batch.records[1:]))
+        records = list(batch.records)
+        if records:
+            records[0] = replace(records[0], value=value, headers=(("", None),))
+        batch = replace(batch, records=tuple(records))
         data = encode(batch)
         before = self.choices.some_bytes(9, "bytes before")
         within = before + data + b"after"

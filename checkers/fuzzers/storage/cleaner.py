@@ -22,7 +22,7 @@ from logproof.model.log.disk.file_names import LOG
 from logproof.model.log.partition_log import PartitionLog
 from logproof.model.log.records.batch import Batch, Producer, encode, records, set_append_time, set_offset_and_epoch
 from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
-from logproof.model.log.records.header import peek_header
+from logproof.model.log.records.header import NO_SEQUENCE, peek_header
 from logproof.model.log.records.record import Record
 
 EXACT = Property("LOG-6", "cleanings_remove_all_that_is_due", "a cleaning removes just what nobody needs any more")
@@ -50,7 +50,7 @@ class CleanerDriver:
             min_compaction_lag_ms=self.choices.pick((0, 0, 10), "compaction lag in ms"),
         )
         self.disk = SimulatedDisk()
-        self.log = PartitionLog.open(self.disk, DIRECTORY, self.config, 0)
+        self.log = PartitionLog.open(self.disk, DIRECTORY, self.config, now=0)
         self.appended: list[bytes] = []
         self.first_dirty = 0
         self.now = 0
@@ -78,26 +78,28 @@ class CleanerDriver:
         producer_id = self.choices.pick((None, 0, 0, 1), "producer")
         if producer_id is None:
             return Batch(0, new_records)
-        known = producers.get(producer_id, ExpectedProducer(producer_id, 0))
+        known = producers.get(producer_id, ExpectedProducer(producer_id, epoch=0))
         is_open = known.transaction_start is not None
         # An open transaction usually gets its marker. Out of turn it goes on, or a marker comes without one.
         if self.choices.happens("out of turn", once_in=4) != is_open:
-            end = EndTransaction(one_of(ControlType.COMMIT, ControlType.ABORT), 0)
-            sender = Producer(producer_id, known.epoch + one_of(0, 1), -1)
-            return Batch(
-                0, [Record(0, self.now, *encode_control(end))], 0, sender, is_transactional=True, is_control=True
-            )
+            end = EndTransaction(one_of(ControlType.COMMIT, ControlType.ABORT), coordinator_epoch=0)
+            sender = Producer(producer_id, known.epoch + one_of(0, 1), NO_SEQUENCE)
+            marker = Record(0, self.now, *encode_control(end))
+            return Batch(0, [marker], leader_epoch=0, producer=sender, is_transactional=True, is_control=True)
         sequence = 0
         if known.batches:
             last_sequence, _ = known.batches[-1]
             sequence = last_sequence + 1
         is_transactional = is_open or not self.choices.happens("no transaction", once_in=4)
-        return Batch(0, new_records, 0, Producer(producer_id, known.epoch, sequence), is_transactional=is_transactional)
+        sender = Producer(producer_id, known.epoch, sequence)
+        return Batch(0, new_records, leader_epoch=0, producer=sender, is_transactional=is_transactional)
 
     def append(self, batch: Batch) -> None:
         if self.choices.happens("the leader has set a horizon", once_in=4):
             batch = replace(batch, delete_horizon_ms=0)
-        data = set_offset_and_epoch(encode(batch), self.log.log_end_offset + self.choices.one_of(0, 0, 0, 2), 0)
+        data = encode(batch)
+        gap = self.choices.one_of(0, 0, 0, 2)
+        data = set_offset_and_epoch(data, self.log.log_end_offset + gap, leader_epoch=0)
         if self.choices.happens("the time of the append", once_in=6):
             data = set_append_time(data, self.now + 1)
         self.announce(f"append, from {batch.producer}: {records(data)}")
@@ -159,7 +161,7 @@ class CleanerDriver:
     def compare_with_rebuilt(self) -> None:
         self.announce("open a copy that has only the files with the batches")
         files = tuple((path, data) for path, data in self.disk.image if data is None or path.endswith(LOG))
-        copy = PartitionLog.open(SimulatedDisk.from_image(files), DIRECTORY, self.config, 0)
+        copy = PartitionLog.open(SimulatedDisk.from_image(files), DIRECTORY, self.config, now=0)
         rebuilt = comparable_part(contents(copy))
         cleaned = comparable_part(contents(self.log))
         REBUILT.require_equal("the producers", rebuilt.producers, cleaned.producers)

@@ -57,7 +57,7 @@ def read_plainly(key: bytes, value: bytes) -> Control:
     if kind != ControlType.LEADER_CHANGE:
         return EndTransaction(ControlType(kind), reader.integer(4))
     change = LeaderChange(reader.integer(4), read_voters(reader, version), read_voters(reader, version), version)
-    if version > 1 or reader.unsigned() or reader.data:
+    if version > 1 or reader.unsigned() or reader.data:  # an unknown version, tagged fields, or bytes left over
         raise Malformed
     return change
 

@@ -1,4 +1,4 @@
-"""A log with a long past is truncated, cleaned or opened, and power fails at each operation of the disk in that.
+"""A log with a long past is truncated, cleaned or opened, and power fails at each operation of the disk meanwhile.
 
 `crash_consistency.crash_points` has every outcome of a crash, but only for short programs. Here each point has one.
 """
@@ -23,22 +23,22 @@ from logproof.model.log.disk.file_names import LOG, SNAPSHOT, parse_file_name
 from logproof.model.log.partition_log import PartitionLog
 
 PREFIX = Property("LOG-4", "each_crash_point_leaves_a_prefix", "a log opens with all that it has flushed")
-NOTES = Property("LOG-4", "files_speak_of_what_is_there", "no file is left over, or names offsets that are gone")
+FILES = Property("LOG-4", "files_speak_of_what_is_there", "no file is left over, or names offsets that are gone")
 ROUNDS: Final = 5
 
 
 def check_files(disk: SimulatedDisk, log: PartitionLog) -> None:
     """After a recovery, a truncation or a flush, the recovery point is the end of the log."""
     end = log.log_end_offset
-    NOTES.require_equal("the recovery point", list(OffsetCheckpoint(disk, "", RECOVERY_POINT).read().values()), [end])
+    FILES.require_equal("the recovery point", list(OffsetCheckpoint(disk, "", RECOVERY_POINT).read().values()), [end])
     cleaned = max(OffsetCheckpoint(disk, "", CLEANER).read().values(), default=0)
-    NOTES.require(cleaned <= end, f"the log is cleaned up to {cleaned}, and ends at {end}")
+    FILES.require(cleaned <= end, f"the log is cleaned up to {cleaned}, and ends at {end}")
     files = list(filter(None, map(parse_file_name, disk.names(log.directory))))
     bases = {file.offset for file in files if file.kind == LOG}
     last_snapshot = max({file.offset for file in files if file.kind == SNAPSHOT} - bases, default=0)
     for file in files:
         is_last_snapshot = file.kind == SNAPSHOT and min(bases) <= file.offset == last_snapshot <= end
-        NOTES.require(not file.stage and (file.offset in bases or is_last_snapshot), f"{file.name} is left over")
+        FILES.require(not file.stage and (file.offset in bases or is_last_snapshot), f"{file.name} is left over")
 
 
 class CrashSweepDriver:

@@ -33,15 +33,15 @@ from logproof.model.log.partition_log import PartitionLog
 from logproof.model.log.records.batch import Batch, Producer, encode, peek_header, set_offset_and_epoch
 from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
 from logproof.model.log.records.corruption import CorruptBatch, DamagedLog
-from logproof.model.log.records.header import LEADER_EPOCH_AT, MAGIC_AT
+from logproof.model.log.records.header import LEADER_EPOCH_AT, MAGIC_AT, NO_SEQUENCE
 from logproof.model.log.records.record import Record
 
 SAME_READS = Property("LOG-5", "damaged_indexes_change_no_read", "a damaged index or snapshot changes no response")
 TAILS = Property("LOG-4", "only_torn_tails_are_cut", "the end of a log is cut just if a crash can have torn it")
 LOSSES = Property("LOG-4", "losses_are_noticed", "a log that lacks flushed batches, or has others, does not open")
 DIRECTORY: Final = "orders-0"
-ENTRY_FIELDS: Final = {OFFSET_INDEX: (4, 8), TIME_INDEX: (8, 12), TRANSACTION_INDEX: (2, 10, 26, 34), SNAPSHOT: (2,)}
-"""Where the fields of an entry end. The first offset of an aborted transaction is stored nowhere else, and stays."""
+FIELD_ENDS: Final = {OFFSET_INDEX: (4, 8), TIME_INDEX: (8, 12), TRANSACTION_INDEX: (2, 10, 26, 34), SNAPSHOT: (2,)}
+"""Where the fields of an entry end. An aborted transaction's first offset is spared: it is stored nowhere else."""
 BATCHES: Final = 14
 DAMAGES: Final = 12
 OFFSET_BYTES: Final = 8
@@ -70,7 +70,7 @@ def tails_at(offset: int, epoch: int, kept_bytes: int) -> Iterator[Tail]:
     batch = encode(Batch(offset, [Record(offset, 0, b"k", b"v" * 200)], leader_epoch=epoch))
     small = encode(Batch(offset, [Record(offset, 0, None, None)], leader_epoch=epoch))
     earlier = encode(Batch(0, [Record(0, 0, None, None)]))
-    damaged_message = old_message(offset, 0)[:-1] + b"?"
+    damaged_message = old_message(offset, magic=0)[:-1] + b"?"
     incomplete = {
         "zeros": bytes(kept_bytes),
         "a part of a batch": batch[:kept_bytes],
@@ -82,18 +82,19 @@ def tails_at(offset: int, epoch: int, kept_bytes: int) -> Iterator[Tail]:
         "a part of an earlier batch": earlier[:-1],
         "a damaged message of format 0, and zeros": damaged_message + bytes(60),
     }
-    no_marker = Batch(offset, [Record(offset, 0, None, None)], epoch, Producer(0, 0, -1), is_control=True)
+    no_marker = Batch(offset, [Record(offset, 0, None, None)], epoch, Producer(0, 0, NO_SEQUENCE), is_control=True)
     foreign = {
         "a marker without a key, whose CRC is right": encode(no_marker),
-        "a message of format 0": old_message(offset, 0),
-        "a damaged and a whole message of format 0": damaged_message + old_message(offset + 1, 0),
-        "a message of format 1": old_message(offset, 1),
+        "a message of format 0": old_message(offset, magic=0),
+        "a damaged and a whole message of format 0": damaged_message + old_message(offset + 1, magic=0),
+        "a message of format 1": old_message(offset, magic=1),
         "a batch of format 3": batch[:MAGIC_AT] + b"\3" + batch[MAGIC_AT + 1 :],
     }
     for name, data in (incomplete | doubtful | foreign).items():
         yield Tail(name, data, is_cut=name not in foreign, is_cut_without_checkpoint=name in incomplete)
-    for field, torn in ("offset", (offset + 1, epoch)), ("offset", (0, epoch)), ("epoch", (offset, epoch + 1)):
-        data = set_offset_and_epoch(small, *torn)
+    torn_headers = ("offset", offset + 1, epoch), ("offset", 0, epoch), ("epoch", offset, epoch + 1)
+    for field, torn_offset, torn_epoch in torn_headers:
+        data = set_offset_and_epoch(small, torn_offset, torn_epoch)
         yield Tail(f"a batch whose {field} is torn", data, is_cut=True, is_cut_without_checkpoint=None)
 
 
@@ -101,8 +102,9 @@ def responses_of(log: PartitionLog) -> dict[str, object]:
     """The results of all reads of a log."""
     end = log.log_end_offset
     aborted = log.aborted_transactions(0, end)
+    reads = (log.read(start, bytes_max=1) for start in range(end))
     return {
-        "the reads by offset": [[peek_header(data).base_offset for data in log.read(start, 1)] for start in range(end)],
+        "the reads by offset": [[peek_header(data).base_offset for data in batches] for batches in reads],
         "the reads by time": [log.offset_for_time(timestamp) for timestamp in range(BATCHES + 5)],
         "the aborted transactions": [(entry.producer_id, entry.first_offset, entry.last_offset) for entry in aborted],
         "the ends of the leader epochs": [log.end_offset_for_epoch(epoch) for epoch in range(BATCHES)],
@@ -119,7 +121,7 @@ class DamagedLogDriver:
         interval = self.choices.one_of(0, 100, 100, 4096)
         self.config = LogConfig(segment_bytes=self.choices.one_of(400, 600, 2000), index_interval_bytes=interval)
         self.disk = SimulatedDisk()
-        self.log = PartitionLog.open(self.disk, DIRECTORY, self.config, 0)
+        self.log = PartitionLog.open(self.disk, DIRECTORY, self.config, now=0)
         self.was_closed = self.choices.flag("a clean shutdown")
 
     def run(self) -> None:
@@ -127,7 +129,7 @@ class DamagedLogDriver:
         epoch = 0
         for number in range(BATCHES):
             epoch += self.choices.one_of(0, 0, 0, 1, 2)
-            self.log.append_as_leader(encode(self.next_batch(number)), epoch, 0)
+            self.log.append_as_leader(encode(self.next_batch(number)), epoch, now=0)
         self.log.flush()
         expected = responses_of(self.log)
         if self.was_closed:
@@ -143,26 +145,28 @@ class DamagedLogDriver:
         self.expect_refusal(self.lower_the_last_epoch)
         self.fetch_across_a_wide_gap(epoch)
 
-    def repair(self, disk: SimulatedDisk, right: dict[str, object]) -> None:
+    def repair(self, disk: SimulatedDisk, expected: dict[str, object]) -> None:
         """Open a damaged copy, and compare its reads. Now and then, power fails during the repair or after it."""
         crashes: list[SimulatedDisk] = []
         if self.choices.happens("power fails", once_in=3):
             disk.watch = lambda _point: crashes.append(disk.crash(self.choices))
-        log = PartitionLog.open(disk, DIRECTORY, self.config, 0, was_clean=self.was_closed)
+        log = PartitionLog.open(disk, DIRECTORY, self.config, now=0, was_clean=self.was_closed)
         if crashes:
             self.announce("power fails in the recovery, and the log is opened again")
-            log = PartitionLog.open(self.choices.pick(crashes, "point of the crash"), DIRECTORY, self.config, 0)
+            log = PartitionLog.open(self.choices.pick(crashes, "point of the crash"), DIRECTORY, self.config, now=0)
         for what, response in responses_of(log).items():
-            SAME_READS.require_equal(what, response, right[what])
+            SAME_READS.require_equal(what, response, expected[what])
 
     def fetch_across_a_wide_gap(self, epoch: int) -> None:
         """The indexes of a segment have room for 31 bits of an offset."""
-        log = PartitionLog.open(self.disk, DIRECTORY, self.config, 0, was_clean=self.was_closed)
+        log = PartitionLog.open(self.disk, DIRECTORY, self.config, now=0, was_clean=self.was_closed)
         offset = log.segments[-1].base_offset + RELATIVE_OFFSET_MAX + self.choices.one_of(0, 1)
         self.announce(f"append a batch at offset {offset}")
         data = encode(Batch(offset, [Record(offset, 99, None, None)], epoch))
-        log.append_as_follower(data, 0)
-        SAME_READS.require_equal(f"the read at offset {offset}", list(map(bytes, log.read(offset, 1))), [data])
+        log.append_as_follower(data, now=0)
+        SAME_READS.require_equal(
+            f"the read at offset {offset}", list(map(bytes, log.read(offset, bytes_max=1))), [data]
+        )
 
     def next_batch(self, number: int) -> Batch:
         timestamp = number + self.choices.between(0, 4, "timestamp")
@@ -175,15 +179,16 @@ class DamagedLogDriver:
             sequence = 0 if entry is None else entry.last_sequence + 1
             return Batch(0, records, producer=Producer(producer_id, 0, sequence), is_transactional=True)
         outcome = self.choices.one_of(ControlType.ABORT, ControlType.ABORT, ControlType.COMMIT)
-        marker = Record(0, timestamp, *encode_control(EndTransaction(outcome, 0)))
-        return Batch(0, [marker], producer=Producer(producer_id, 0, -1), is_transactional=True, is_control=True)
+        marker = Record(0, timestamp, *encode_control(EndTransaction(outcome, coordinator_epoch=0)))
+        producer = Producer(producer_id, epoch=0, base_sequence=NO_SEQUENCE)
+        return Batch(0, [marker], producer=producer, is_transactional=True, is_control=True)
 
     def damage_an_index(self) -> Files:
         """The files with one damage. A flipped low bit is the hardest to notice, since the entries stay in order."""
         files = dict(self.disk.image)
         if self.choices.happens("a file is left over", once_in=8):
             return files | self.leftovers()
-        derived = [(path, data) for path, data in files.items() if data and path.endswith(tuple(ENTRY_FIELDS))]
+        derived = [(path, data) for path, data in files.items() if data and path.endswith(tuple(FIELD_ENDS))]
         if not derived or self.choices.happens("the leader epochs are gone", once_in=12):
             self.announce(f"open a copy without {self.log.epochs.path}")
             del files[self.log.epochs.path]
@@ -194,10 +199,11 @@ class DamagedLogDriver:
             self.announce(f"open a copy without {path}")
             del files[path]
             return files
-        field_ends = ENTRY_FIELDS[kind]
+        field_ends = FIELD_ENDS[kind]
         entry_bytes = field_ends[-1]
         entry = self.choices.choose(len(data) // entry_bytes, "entry")
-        position = entry * entry_bytes + self.choices.pick(field_ends, "field") - self.choices.one_of(1, 1, 1, 2)
+        field_end = entry * entry_bytes + self.choices.pick(field_ends, "field")
+        position = field_end - self.choices.one_of(1, 1, 1, 2)  # one of its two lowest bytes
         bit = self.choices.one_of(0, 1, 2, 3, 7)
         self.announce(f"open a copy with bit {bit} of byte {position} flipped in {path}")
         files[path] = flip(data, 8 * position + bit)
@@ -223,7 +229,7 @@ class DamagedLogDriver:
         disk = SimulatedDisk.from_image(tuple(files.items()))
         was_clean = self.was_closed and RECOVERY_POINT in files and self.choices.flag("the clean shutdown is known")
         try:
-            cut: object = PartitionLog.open(disk, DIRECTORY, self.config, 0, was_clean=was_clean).repairs.cut_bytes
+            cut: object = PartitionLog.open(disk, DIRECTORY, self.config, now=0, was_clean=was_clean).repairs.cut_bytes
         except DamagedLog:
             cut = REFUSED
         TAILS.require_equal("the bytes that are cut", cut, len(tail.data) if is_cut else REFUSED)
@@ -238,7 +244,7 @@ class DamagedLogDriver:
         self.announce(f"open a copy in which {description}")
         disk = SimulatedDisk.from_image(tuple(files.items()))
         try:
-            PartitionLog.open(disk, DIRECTORY, self.config, 0, was_clean=self.was_closed)
+            PartitionLog.open(disk, DIRECTORY, self.config, now=0, was_clean=self.was_closed)
         except (CorruptBatch, CorruptCheckpoint):
             LOSSES.require(dict(disk.image) == files, "it is refused, but its files have changed")
         else:
@@ -282,8 +288,9 @@ class DamagedLogDriver:
             return None
         moved = self.choices.pick(entries[1:], "leader epoch")
         starts = {entry.epoch: entry.start_offset for entry in entries}
-        starts[moved.epoch] += 2
-        lines = ["0", str(len(starts)), *(f"{epoch} {start}" for epoch, start in starts.items())]
+        starts[moved.epoch] += 2  # a batch has at most two records
+        version = "0"
+        lines = [version, str(len(starts)), *(f"{epoch} {start}" for epoch, start in starts.items())]
         files[self.log.epochs.path] = "\n".join(lines).encode()
         return f"leader epoch {moved.epoch} begins at offset {starts[moved.epoch]}"
 

@@ -131,44 +131,44 @@ class DisksDriver:
         self.stage_changes()
         with TemporaryDirectory(prefix="logproof-") as folder:
             root = Path(folder) / "disk"
-            with closing(FileDisk(root, self.choices.one_of(2, 9), self.system)) as real:
+            with closing(FileDisk(root, open_files_max=self.choices.one_of(2, 9), system=self.system)) as real:
                 self.use_files(real, root)
                 self.fail(real)
 
-    def compare(self, call: Call, disk: Disk, plain: Disk) -> object:
+    def compare(self, call: Call, disk: Disk, simulated: Disk) -> object:
         self.announce(f"{type(disk).__name__}.{call}")
         result = call.result_on(disk)
-        ALIKE.require_equal(str(call), result, call.result_on(plain))
+        ALIKE.require_equal(str(call), result, call.result_on(simulated))
         if self.choices.happens("all is read", once_in=3):
             for read in reading_calls():
-                ALIKE.require_equal(str(read), read.result_on(disk), read.result_on(plain))
+                ALIKE.require_equal(str(read), read.result_on(disk), read.result_on(simulated))
         return result
 
     def stage_changes(self) -> None:
-        plain = SimulatedDisk()
+        simulated = SimulatedDisk()
         below = SimulatedDisk()
         for _ in range(2):
             staged = StagedDisk(below)
             before = below.image
-            self.compare(Call("make_directory", ("d/e",)), staged, plain)
+            self.compare(Call("make_directory", ("d/e",)), staged, simulated)
             for _ in range(STEPS // 2):
-                self.compare(call_on_a_file(self.choices, plain), staged, plain)
-            self.compare(Call("flush_directory", ("d",)), staged, plain)
+                self.compare(call_on_a_file(self.choices, simulated), staged, simulated)
+            self.compare(Call("flush_directory", ("d",)), staged, simulated)
             STAGED.require_equal("the disk below", below.image, before)
             self.announce("StagedDisk.commit()")
             staged.commit()
             for _ in range(3):
-                self.compare(call_on_a_file(self.choices, plain), staged, plain)
-            ALIKE.require_equal("the disk below", below.image, plain.image)
-            ALIKE.require_equal("the operations on the disk below", below.operations, plain.operations)
+                self.compare(call_on_a_file(self.choices, simulated), staged, simulated)
+            ALIKE.require_equal("the disk below", below.image, simulated.image)
+            ALIKE.require_equal("the operations on the disk below", below.operations, simulated.operations)
 
     def use_files(self, real: FileDisk, root: Path) -> None:
-        plain = SimulatedDisk()
-        self.compare(Call("make_directory", ("d/e",)), real, plain)
+        simulated = SimulatedDisk()
+        self.compare(Call("make_directory", ("d/e",)), real, simulated)
         for step in range(2 * STEPS):
-            call = call_on_a_file(self.choices, plain) if step < STEPS else any_call(self.choices)
+            call = call_on_a_file(self.choices, simulated) if step < STEPS else any_call(self.choices)
             self.system.synced_inodes.clear()
-            if self.compare(call, real, plain) is None and call.method.startswith("flush"):
+            if self.compare(call, real, simulated) is None and call.method.startswith("flush"):
                 inode = (root / str(call.arguments[0])).stat().st_ino
                 SYNCED.require(self.system.synced_inodes == [inode], f"{call} has not called fsync once for that")
         (root / "link").symlink_to(root)

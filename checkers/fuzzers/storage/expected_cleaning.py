@@ -33,7 +33,7 @@ def remains_of(data: bytes) -> Remains:
 
 @dataclass(frozen=True, slots=True)
 class ExpectedCleaning:
-    """A log before a cleaning, and the limits of that."""
+    """A log before a cleaning, and the limits of the cleaning."""
 
     batches: Sequence[bytes]
     aborted: Collection[int]
@@ -45,6 +45,7 @@ class ExpectedCleaning:
     now: int
     new_horizon_ms: int
     cleaned_elsewhere: int
+    """How far the other replicas have cleaned. Tombstones and markers stay from this offset on."""
 
     def read_keys(self) -> tuple[dict[bytes | None, int], int]:
         """The last offset of each key in as many dirty batches as fit, and the end of these."""

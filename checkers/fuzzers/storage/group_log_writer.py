@@ -70,7 +70,7 @@ class GroupLogWriter:
             timeout = {"rebalance_timeout_ms": timeout_ms, "classic_member_metadata": None}
             return {"instance_id": self.instance(value.instance), "subscribed_topic_names": topics} | CLIENT | timeout
         if kind is Kind.TARGET:
-            return {"topic_partitions": self.owned(value)}
+            return {"topic_partitions": self.by_topic_id(value)}
         if kind is Kind.CURRENT:
             return self.current_assignment(value, self._targets.get(item, 0))
         return {"epoch" if kind is Kind.GROUP_EPOCH else "assignment_epoch": value}
@@ -86,7 +86,7 @@ class GroupLogWriter:
         for member in value.members:
             subscription = {
                 "topics": sorted(member.topics or names.topic_ids.values()),
-                "owned_partitions": self.named(member.owned),
+                "owned_partitions": self.by_topic_name(member.owned),
                 "generation_id": member.generation,
             }
             session_ms, rebalance_ms = member.timeouts_ms or self.settings.timeouts_ms
@@ -96,7 +96,7 @@ class GroupLogWriter:
                 "rebalance_timeout": rebalance_ms,
                 "session_timeout": session_ms,
                 "subscription": SUBSCRIPTION.encode(subscription),
-                "assignment": ASSIGNMENT.encode({"assigned_partitions": self.named(member.assignment)}),
+                "assignment": ASSIGNMENT.encode({"assigned_partitions": self.by_topic_name(member.assignment)}),
             }
             members.append(described | CLIENT)
         return {
@@ -108,11 +108,11 @@ class GroupLogWriter:
             "members": members,
         }
 
-    def named(self, partitions: PartitionSet) -> list[Message]:
+    def by_topic_name(self, partitions: PartitionSet) -> list[Message]:
         """Partitions by the names of their topics."""
         return [{"topic": topic, "partitions": numbers} for topic, numbers in self.names.by_topic(partitions).items()]
 
-    def owned(self, partitions: PartitionSet, since: dict[int, int] | None = None) -> list[Message]:
+    def by_topic_id(self, partitions: PartitionSet, since: dict[int, int] | None = None) -> list[Message]:
         """Partitions by the ids of their topics, and since which epochs a member has them."""
         topics: dict[str, Message] = {}
         for partition in partitions_of(partitions):
@@ -132,8 +132,8 @@ class GroupLogWriter:
             "member_epoch": value.epoch,
             "previous_member_epoch": value.previous_epoch,
             "state": MemberState.UNREVOKED_PARTITIONS if value.pending_revocation else state,
-            "assigned_partitions": self.owned(value.assigned, since),
-            "partitions_pending_revocation": self.owned(value.pending_revocation, since),
+            "assigned_partitions": self.by_topic_id(value.assigned, since),
+            "partitions_pending_revocation": self.by_topic_id(value.pending_revocation, since),
         }
 
 

@@ -27,7 +27,7 @@ from logproof.model.group.settings import Settings
 from logproof.model.log.records.corruption import CorruptBatch
 
 ALIKE = Property("GRP-4", "group_records_are_read_alike", "two readers read the same, or both refuse")
-KEPT = Property("GRP-4", "group_records_round_trip", "a record of a coordinator is read as it was written")
+ROUND_TRIP = Property("GRP-4", "group_records_round_trip", "a record of a coordinator is read as it was written")
 DEFINITIONS: Final = *messages.VALUES.values(), messages.SUBSCRIPTION, messages.ASSIGNMENT
 UNKNOWN_KIND: Final = 10
 UNKNOWN_TAG: Final = 7
@@ -138,15 +138,17 @@ class GroupRecordsDriver:
             self.try_message(self.choices.pick(DEFINITIONS, "message"))
             self.translate(self.generate_record())
         unknown = StoredRecord(UNKNOWN_KIND, {"group_id": "g", "rest": b"key"}, b"value")
-        KEPT.require_equal("a record of an unknown type", decode_record(*encode_record(unknown)), unknown)
-        KEPT.require_equal("its translation", self.reader.translate(unknown), None)
+        ROUND_TRIP.require_equal("a record of an unknown type", decode_record(*encode_record(unknown)), unknown)
+        ROUND_TRIP.require_equal("its translation", self.reader.translate(unknown), None)
 
     def try_message(self, definition: Definition) -> None:
         version = self.choices.between(0, definition.version_max, "version")
         message = generate_struct(self.choices, definition.fields, definition.form(version))
         self.announce(f"write version {version} of {definition.name}: {message}")
         data = definition.encode(message, version)
-        KEPT.require_equal(data.hex(), result_or_refusal(Malformed, read_plainly, definition, data), (version, message))
+        ROUND_TRIP.require_equal(
+            data.hex(), result_or_refusal(Malformed, read_plainly, definition, data), (version, message)
+        )
         for variant in data, *(variant_of(self.choices, data) for _ in range(3)):
             self.announce(f"read {variant.hex()}")
             result = result_or_refusal(CorruptBatch, definition.decode, variant)
@@ -183,5 +185,5 @@ class GroupRecordsDriver:
         stored = self.writer.translate(record)
         assert stored is not None
         key, value = encode_record(stored)
-        KEPT.require_equal("the record", self.reader.translate(decode_record(key, value)), record)
+        ROUND_TRIP.require_equal("the record", self.reader.translate(decode_record(key, value)), record)
         ALIKE.require_equal("a longer key", result_or_refusal(CorruptBatch, decode_record, key + b"\0", value), REFUSED)

@@ -43,11 +43,13 @@ SNAPSHOT_ENTRY: Final = ">qhiqiqiq"
 """Producer id, epoch, last sequence, last offset, offset delta, timestamp, coordinator epoch, transaction start."""
 OFFSET_ENTRIES_MAX: Final = INDEX_BYTES // struct.calcsize(OFFSET_ENTRY)
 TIME_ENTRIES_MAX: Final = INDEX_BYTES // struct.calcsize(TIME_ENTRY)
+SNAPSHOT_VERSION: Final = 1
 ROUNDS: Final = 10
 Entry = tuple[int, ...]
 
 
 def rises(entries: list[Entry]) -> bool:
+    """Whether each field grows strictly from one entry to the next."""
     return all(low < high for before, after in pairwise(entries) for low, high in zip(before, after, strict=True))
 
 
@@ -57,7 +59,7 @@ def are_aborted_transactions(entries: list[Entry]) -> bool:
     for version, producer_id, first, marker, stable in entries:
         if version or min(producer_id, first) < 0 or marker <= max(first, last_marker):
             return False
-        if stable not in range(last_stable, marker + 2):
+        if not last_stable <= stable <= marker + 1:
             return False
         last_marker = marker
         last_stable = stable
@@ -83,7 +85,7 @@ class IndexFilesDriver:
             self.try_snapshot()
             self.try_leader_epochs()
 
-    def nearly(self, *entries: Entry) -> list[Entry]:
+    def draw_variant(self, *entries: Entry) -> list[Entry]:
         """The first entries, of which one number may be a little off."""
         changed = [list(entry) for entry in entries[: self.choices.between(0, len(entries), "entries")]]
         if changed:
@@ -106,23 +108,23 @@ class IndexFilesDriver:
         self.disk = SimulatedDisk.from_image(((PATH, b""),))
         return self.disk
 
-    def flush(self, index: OffsetIndex | TimeIndex | TransactionIndex, right: bytes) -> None:
+    def flush(self, index: OffsetIndex | TimeIndex | TransactionIndex, expected: bytes) -> None:
         self.announce("flush it, and let power fail")
         index.flush()
         durable = dict(self.disk.image_after_crash(keeps_names=True, keeps_data=False))
-        STORED.require_equal("the file", durable[PATH], right)
+        STORED.require_equal("the file", durable[PATH], expected)
 
     def try_offset_index(self) -> None:
-        entries = self.nearly((0, 1), (1, 3), (3, 4))
+        entries = self.draw_variant((0, 1), (1, 3), (3, 4))
         index = OffsetIndex(self.new_disk(), PATH, BASE_OFFSET, INDEX_BYTES)
-        if not self.load(index, pack(OFFSET_ENTRY, entries), is_valid=rises([(-1, 0), *entries])):
+        floor = -1, 0  # an offset must be at least 0, and a position above 0
+        if not self.load(index, pack(OFFSET_ENTRY, entries), is_valid=rises([floor, *entries])):
             return
         for first_new in 10, 20:
             position = self.choices.between(0, first_new - 4, "position")
             entries = [(offset, start) for offset, start in entries if start < position]
-            added = range(
-                first_new, first_new + self.choices.between(0, OFFSET_ENTRIES_MAX - len(entries), "new entries")
-            )
+            count = self.choices.between(0, OFFSET_ENTRIES_MAX - len(entries), "new entries")
+            added = range(first_new, first_new + count)
             self.announce(f"truncate it to position {position}, and append {len(added)} entries")
             index.truncate_to(position)
             for number in added:
@@ -132,9 +134,10 @@ class IndexFilesDriver:
             self.flush(index, pack(OFFSET_ENTRY, entries))
 
     def try_time_index(self) -> None:
-        entries = self.nearly((0, 0), (1, 2), (3, 3))
+        entries = self.draw_variant((0, 0), (1, 2), (3, 3))
         index = TimeIndex(self.new_disk(), PATH, BASE_OFFSET, INDEX_BYTES)
-        if not self.load(index, pack(TIME_ENTRY, entries), is_valid=rises([(-1, -1), *entries])):
+        floor = -1, -1  # both fields must be at least 0
+        if not self.load(index, pack(TIME_ENTRY, entries), is_valid=rises([floor, *entries])):
             return
         STORED.require_equal("whether it is full", index.is_full, len(entries) + 1 == TIME_ENTRIES_MAX)
         end = self.choices.between(0, 5, "offset")
@@ -150,7 +153,7 @@ class IndexFilesDriver:
         self.flush(index, pack(TIME_ENTRY, entries))
 
     def try_transaction_index(self) -> None:
-        entries = self.nearly((0, 0, 0, 2, 1), (0, 1, 1, 3, 2), (0, 0, 4, 5, 6))
+        entries = self.draw_variant((0, 0, 0, 2, 1), (0, 1, 1, 3, 2), (0, 0, 4, 5, 6))
         index = TransactionIndex(self.new_disk(), PATH, BASE_OFFSET)
         if self.load(index, pack(TRANSACTION_ENTRY, entries), is_valid=are_aborted_transactions(entries)):
             end = self.choices.between(0, 7, "offset")
@@ -163,7 +166,7 @@ class IndexFilesDriver:
         entries = producers[: self.choices.between(0, len(producers), "entries")]
         count = len(entries) + self.choices.pick((0, 0, 1, -1), "entries that are only announced")
         body = struct.pack(">i", count) + pack(SNAPSHOT_ENTRY, entries)
-        written = struct.pack(">hI", 1, google_crc32c.value(body)) + body
+        written = struct.pack(">hI", SNAPSHOT_VERSION, google_crc32c.value(body)) + body
         data = self.choices.one_of(written, variant_of(self.choices, written))
         self.announce(f"read the snapshot {data.hex()}")
         again = result_or_refusal(CorruptSnapshot, lambda: encode_snapshot(decode_snapshot(data, PATH)))
@@ -171,7 +174,7 @@ class IndexFilesDriver:
 
     def try_leader_epochs(self) -> None:
         """Apache Kafka before 2.1 has stored epochs without records, too."""
-        entries = self.nearly((0, 0), (1, 2), (3, 3))
+        entries = self.draw_variant((0, 0), (1, 2), (3, 3))
         text = f"0\n{len(entries)}\n" + "".join(f"{epoch} {start}\n" for epoch, start in entries)
         self.announce(f"read the leader epochs {text!r}")
         disk = SimulatedDisk.from_image(((LEADER_EPOCH_CHECKPOINT, text.encode()),))

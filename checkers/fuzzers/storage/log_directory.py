@@ -15,7 +15,7 @@ from logproof.model.log.log_directory import LogDirectory
 from logproof.model.log.records.batch import NO_TIMESTAMP, Batch, encode
 from logproof.model.log.records.record import Record
 
-KEPT = Property("LOG-4", "a_directory_keeps_its_logs", "each log is found again, with all that it has flushed")
+LOGS_KEPT = Property("LOG-4", "a_directory_keeps_its_logs", "each log is found again, with all that it has flushed")
 CLEAN = Property("LOG-4", "clean_means_closed", "a shutdown is clean if and only if all logs were closed")
 PARTITIONS: Final = TopicPartition("orders", 0), TopicPartition("orders", 10), TopicPartition("a-b", 1)
 BATCH: Final = encode(Batch(0, [Record(0, NO_TIMESTAMP, b"k", b"v")]))
@@ -31,10 +31,10 @@ class DirectoryDriver:
         self.announce = harness.announce
         self.root = self.choices.one_of("", "data")
         self.disk = SimulatedDisk()
-        self.directory = LogDirectory(self.disk, self.root, CONFIG, 0)
+        self.directory = LogDirectory(self.disk, self.root, CONFIG, now=0)
         self.disk.make_directory(join_path(self.root, "lost+found"))
         self.disk.create(join_path(self.root, "notes-1"))
-        self.directory.log(PARTITIONS[0], 0)
+        self.directory.log(PARTITIONS[0], now=0)
         self.written = {PARTITIONS[0]: 0}
         self.flushed = dict(self.written)
 
@@ -46,9 +46,9 @@ class DirectoryDriver:
 
     def append(self, partition: TopicPartition) -> None:
         self.announce(f"append to {partition.directory}")
-        log = self.directory.log(partition, 0)
-        KEPT.require(log is self.directory.log(partition, 0), f"{partition.directory} is open twice")
-        log.append_as_leader(BATCH, 0, 0)
+        log = self.directory.log(partition, now=0)
+        LOGS_KEPT.require(log is self.directory.log(partition, now=0), f"{partition.directory} is open twice")
+        log.append_as_leader(BATCH, leader_epoch=0, now=0)
         self.written[partition] = self.written.get(partition, 0) + 1
         self.flushed.setdefault(partition, 0)
 
@@ -58,31 +58,35 @@ class DirectoryDriver:
             "it is closed", "it is not closed", "power fails in close", "the disk fails in close"
         )
         self.announce(ending)
-        moment = self.disk.operations + self.choices.between(1, 30, "operations of the disk")
+        failing_operation = self.disk.operations + self.choices.between(1, 30, "operations of the disk")
         if ending == "it is not closed":
             return False
         if ending == "power fails in close":
-            self.disk.crash_at = moment
+            self.disk.crash_at = failing_operation
         elif ending == "the disk fails in close":
-            self.disk.error_at = moment
+            self.disk.error_at = failing_operation
         with suppress(Crashed, DiskError):
             self.directory.close()
-            CLEAN.require(self.disk.error_at is None or self.disk.operations < moment, "close has hidden an error")
+            CLEAN.require(
+                self.disk.error_at is None or self.disk.operations < failing_operation, "close has hidden an error"
+            )
             return True
         return None
 
     def open_again(self, *, is_clean: bool | None) -> None:
         self.announce("power fails, and the directory is opened")
         self.disk = self.disk.crash(self.choices)
-        self.directory = LogDirectory(self.disk, self.root, CONFIG, 0)
+        self.directory = LogDirectory(self.disk, self.root, CONFIG, now=0)
         if is_clean is not None:
             CLEAN.require_equal("whether the shutdown was clean", self.directory.was_clean, is_clean)
         ends = {partition: log.log_end_offset for partition, log in self.directory.logs.items()}
-        KEPT.require_equal("the partitions", sorted(ends), sorted(self.written))
+        LOGS_KEPT.require_equal("the partitions", sorted(ends), sorted(self.written))
         if self.directory.was_clean:
             CLEAN.require_equal("the ends of the logs", ends, self.written)
         for partition, end in ends.items():
             least = self.flushed[partition]
-            KEPT.require(least <= end <= self.written[partition], f"{partition} had flushed {least}, and ends at {end}")
+            LOGS_KEPT.require(
+                least <= end <= self.written[partition], f"{partition} had flushed {least}, and ends at {end}"
+            )
         self.written = ends
         self.flushed = dict(ends)

@@ -28,8 +28,8 @@ DURABLE = Property("LOG-4", "complete_segments_are_durable", "a segment is flush
 CONTINUED = Property("LOG-1", "fetched_batches_continue_the_log", "offsets and leader epochs never go back")
 DIRECTORY: Final = "orders-0"
 STEPS: Final = 40
-RECORDS: Final = 2
-RANGES: Final[dict[str, tuple[int, int | None]]] = {
+RECORDS_PER_BATCH: Final = 2
+SETTING_RANGES: Final[dict[str, tuple[int, int | None]]] = {
     **dict.fromkeys(NOT_NEGATIVE, (0, None)),
     "segment_bytes": (1, 2**31 - 1),
     "segment_index_bytes": (24, None),
@@ -37,12 +37,12 @@ RANGES: Final[dict[str, tuple[int, int | None]]] = {
     "snapshot_batches": (1, None),
     "producer_id_expiration_ms": (1, None),
 }
+"""The lowest and the highest value of each setting. None means that there is no highest."""
 
 
 def batch_at(offset: int, timestamp: int = 0, leader_epoch: int = 0) -> bytes:
-    return encode(
-        Batch(offset, [Record(offset + delta, timestamp, b"k", b"") for delta in range(RECORDS)], leader_epoch)
-    )
+    records = [Record(offset + delta, timestamp, b"k", b"") for delta in range(RECORDS_PER_BATCH)]
+    return encode(Batch(offset, records, leader_epoch))
 
 
 BATCH_BYTES: Final = len(batch_at(0))
@@ -58,7 +58,7 @@ class ExpectedSegment:
 
     @property
     def end_offset(self) -> int:
-        return self.base_offset + RECORDS * len(self.timestamps)
+        return self.base_offset + RECORDS_PER_BATCH * len(self.timestamps)
 
     def has_room(self, timestamp: int, config: LogConfig, now: int) -> bool:
         if not self.timestamps:
@@ -103,7 +103,7 @@ class LogLimitsDriver:
         timestamp = self.choices.pick((self.now, self.now - 3, NO_TIMESTAMP, 0), "timestamp")
         self.announce(f"{self.now} ms: append a batch with the timestamp {timestamp}")
         active = self.log.segments[-1]
-        self.log.append_as_leader(batch_at(0, timestamp), 0, self.now)
+        self.log.append_as_leader(batch_at(0, timestamp), leader_epoch=0, now=self.now)
         if not self.segments[-1].has_room(timestamp, self.config, self.now):
             self.segments.append(ExpectedSegment(self.segments[-1].end_offset, self.now))
             self.check_durable(active)
@@ -137,7 +137,7 @@ class LogLimitsDriver:
 
     def truncate(self) -> None:
         active = self.segments[-1]
-        if active.timestamps and active.end_offset - RECORDS > self.log.log_start_offset:
+        if active.timestamps and active.end_offset - RECORDS_PER_BATCH > self.log.log_start_offset:
             active.timestamps.pop()
             self.announce(f"{self.now} ms: truncate to {active.end_offset}")
             self.log.truncate_to(active.end_offset, self.now)
@@ -166,23 +166,26 @@ class LogLimitsDriver:
     # -- with other logs
 
     def try_settings(self) -> None:
-        for name, (low, high) in RANGES.items():
+        for name, (low, high) in SETTING_RANGES.items():
             value = self.choices.one_of(low, high or low) + self.choices.pick((0, -1, 1), "difference")
             self.announce(f"configure {name}={value}")
             settings: dict[str, Any] = {name: value}
             is_taken = result_or_refusal(ValueError, lambda given: LogConfig(**given), settings) != REFUSED
-            REFUSALS.require_equal(f"whether {name} may be {value}", is_taken, low <= value <= (high or value))
+            is_in_range = low <= value and (high is None or value <= high)
+            REFUSALS.require_equal(f"whether {name} may be {value}", is_taken, is_in_range)
 
     def try_size(self) -> None:
         """A follower must take what its leader has, whatever its own max.message.bytes."""
         segment_bytes = BATCH_BYTES - self.choices.one_of(0, 1)
         message_bytes = BATCH_BYTES - self.choices.one_of(0, 1)
         self.announce(f"append {BATCH_BYTES} bytes; segments may have {segment_bytes}, and batches {message_bytes}")
-        log = PartitionLog.open(SimulatedDisk(), DIRECTORY, self.config, 0)
+        log = PartitionLog.open(SimulatedDisk(), DIRECTORY, self.config, now=0)
         log.configure(replace(self.config, segment_bytes=segment_bytes, max_message_bytes=message_bytes))
-        is_fetched = result_or_refusal(InvalidRecord, log.append_as_follower, batch_at(0), 0) != REFUSED
+        batch = batch_at(0)
+        is_fetched = result_or_refusal(InvalidRecord, lambda: log.append_as_follower(batch, now=0)) != REFUSED
         REFUSALS.require_equal("whether a follower takes it", is_fetched, segment_bytes == BATCH_BYTES)
-        is_produced = result_or_refusal(InvalidRecord, log.append_as_leader, batch_at(0), 0, 0) != REFUSED
+        produced = result_or_refusal(InvalidRecord, lambda: log.append_as_leader(batch, leader_epoch=0, now=0))
+        is_produced = produced != REFUSED
         REFUSALS.require_equal("whether a leader takes it", is_produced, segment_bytes == message_bytes == BATCH_BYTES)
 
     def try_fetch(self) -> None:
@@ -191,9 +194,11 @@ class LogLimitsDriver:
         second = self.choices.between(5, 7, "second offset")
         epoch = self.choices.between(0, 2, "second leader epoch")
         self.announce(f"an empty log at {start} gets the batches at 4 of epoch 1, and at {second} of epoch {epoch}")
-        log = PartitionLog.open(SimulatedDisk(), DIRECTORY, self.config, 0)
-        log.truncate_fully_and_start_at(start, 0)
-        result_or_refusal(UnexpectedOffset, log.append_as_follower, batch_at(4, 0, 1) + batch_at(second, 0, epoch), 0)
-        end = second + RECORDS if start < 4 + RECORDS <= second and epoch >= 1 else start
+        log = PartitionLog.open(SimulatedDisk(), DIRECTORY, self.config, now=0)
+        log.truncate_fully_and_start_at(start, now=0)
+        fetched = batch_at(4, leader_epoch=1) + batch_at(second, leader_epoch=epoch)
+        result_or_refusal(UnexpectedOffset, lambda: log.append_as_follower(fetched, now=0))
+        is_accepted = start < 4 + RECORDS_PER_BATCH <= second and epoch >= 1
+        end = second + RECORDS_PER_BATCH if is_accepted else start
         offsets = log.log_start_offset, log.high_watermark, log.log_end_offset
         CONTINUED.require_equal("the start, the high watermark and the end", offsets, (start, start, end))

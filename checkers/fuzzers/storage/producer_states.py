@@ -18,9 +18,9 @@ from logproof.model.log.producers.state import BATCHES_KEPT, ProducerRefused
 from logproof.model.log.records.batch import Batch, Producer, encode
 from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
 from logproof.model.log.records.encoded_batch import EncodedBatch
-from logproof.model.log.records.header import BatchHeader
+from logproof.model.log.records.header import NO_SEQUENCE, BatchHeader
 from logproof.model.log.records.record import Record
-from logproof.model.protocol import Error
+from logproof.model.protocol import NO_EPOCH, Error
 
 SEQUENCES = Property("TXN-1", "just_the_next_batch_is_taken", "a batch is a retry, the next one, or refused")
 FENCES = Property("TXN-2", "just_current_markers_are_taken", "a marker of an old epoch or coordinator is refused")
@@ -43,9 +43,9 @@ class Transaction(NamedTuple):
 class ExpectedProducer:
     """What follows from all batches of a producer."""
 
-    epoch: int = -1
+    epoch: int = NO_EPOCH
     batches: list[BatchHeader] = field(default_factory=list)
-    coordinator_epoch: int = -1
+    coordinator_epoch: int = NO_EPOCH
     open_since: int | None = None
     has_epoch_of_a_marker: bool = False
     ended: list[Transaction] = field(default_factory=list)
@@ -139,10 +139,10 @@ class ProducerStatesDriver:
         return producer_id, max(epoch, 0), known
 
     def at_end(self, batch: Batch) -> EncodedBatch:
-        return EncodedBatch.of(encode(batch)).at(self.log.end_offset, 0)
+        return EncodedBatch.of(encode(batch)).at(self.log.end_offset, leader_epoch=0)
 
     def control_batch(self, producer_id: int, epoch: int, records: list[Record]) -> EncodedBatch:
-        producer = Producer(producer_id, epoch, -1)
+        producer = Producer(producer_id, epoch, NO_SEQUENCE)
         return self.at_end(Batch(0, records, producer=producer, is_transactional=True, is_control=True, last_offset=0))
 
     def append(self, batch: EncodedBatch, end: EndTransaction | None = None) -> None:
@@ -155,6 +155,7 @@ class ProducerStatesDriver:
         producer_id, epoch, known = self.choose_producer()
         sequence = known.next_sequence if epoch == known.epoch else 0
         if self.choices.happens("another sequence number", once_in=3):
+            # The batches that the replica remembers, and the last one that it has forgotten.
             earlier = [header.base_sequence for header in known.batches[-BATCHES_KEPT - 1 :]]
             sequence = self.choices.pick([known.next_sequence + 1, known.next_sequence, *earlier], "sequence number")
         records = [Record(offset, 0, None, None) for offset in range(self.choices.pick((1, 1, 2), "records"))]
@@ -184,8 +185,9 @@ class ProducerStatesDriver:
         error = self.log.producers.check_marker(marker.header, end, version)
         FENCES.require_equal("the error", error.name, known.marker_error(epoch, coordinator_epoch, version).name)
         if not self.has_snapshots:  # they don't say how an epoch has begun
-            guessed = known.marker_error(epoch, coordinator_epoch, 2 if known.has_epoch_of_a_marker else 1)
-            FENCES.require_equal("whether it is taken without a version", self.accepts(marker.header, end), not guessed)
+            guessed_version = 2 if known.has_epoch_of_a_marker else 1
+            is_taken = not known.marker_error(epoch, coordinator_epoch, guessed_version)
+            FENCES.require_equal("whether it is taken without a version", self.accepts(marker.header, end), is_taken)
         if not error:
             self.append(marker, end)
 

@@ -79,14 +79,14 @@ class TextFilesDriver:
     def number(self) -> str:
         return self.choices.pick(NUMBERS, "number")
 
-    def nearly(self, name: str) -> str:
+    def vary(self, name: str) -> str:
         changed = variant_of(self.choices, name.encode(), b"0-.x").decode(errors="replace")
         return self.choices.one_of(name, changed)
 
     def try_names(self) -> None:
         kind = self.choices.one_of(".log", ".index", ".timeindex", ".txnindex", ".snapshot")
-        file = self.nearly(self.number().zfill(20) + kind + self.choices.one_of("", ".cleaned", ".swap", ".deleted"))
-        directory = self.nearly(f"{self.choices.one_of('t', 'a-1')}-{self.number()}")
+        file = self.vary(self.number().zfill(20) + kind + self.choices.one_of("", ".cleaned", ".swap", ".deleted"))
+        directory = self.vary(f"{self.choices.one_of('t', 'a-1')}-{self.number()}")
         self.announce(f"read the names {file!r} and {directory!r}")
         NAMES.require_equal(file, result_or_refusal(BadFileName, parse_file_name, file), read_file_name(file))
         partition = result_or_refusal(BadFileName, parse_topic_partition, f"data/{directory}")
