@@ -40,7 +40,7 @@ MEDIA = (
 subset of the changes of names; the last one has large sectors and a journal."""
 JOURNALED = tuple(
     replace(medium, journal=Journal.ORDERED, name_order=NameOrder.KEPT, flush_commits_names=True)
-    for medium in MEDIA[:-1]
+    for medium in MEDIA[:-1]  # with a journal, the last one would equal the one before it
 )
 """The disks of `MEDIA`, with what journaling file systems such as ext4 and XFS do beyond POSIX."""
 OUTCOMES_MAX = 2_000
@@ -49,7 +49,7 @@ PROBES = 8
 """How many random outcomes show whether a crash has far too many, before they are counted."""
 MOMENTS_MAX = 250
 """At how many moments power fails in the simple and the random crashes."""
-SIMPLE = ((False, False), (True, False), (False, True), (True, True))
+SIMPLE_CRASHES = ((False, False), (True, False), (False, True), (True, True))
 """Whether a simple crash keeps all unflushed names or none, and all unflushed data or none."""
 
 
@@ -115,7 +115,7 @@ def record_program(folder: Path, program: Callable[[Callable[[object], None]], o
 
 def simple_crashes(program: RecordedProgram, medium: Medium) -> Iterator[Crash]:
     """Yield the crashes that keep all or nothing of the unflushed names, and of the unflushed data."""
-    for keeps_names, keeps_data in SIMPLE:
+    for keeps_names, keeps_data in SIMPLE_CRASHES:
         for change, disk in some_crash_points(program, medium):
             image = disk.image_after_crash(keeps_names=keeps_names, keeps_data=keeps_data)
             yield Crash(change, program.acknowledged_before(change), image)

@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from logproof.checkers.environment.choices import Choices, choices_from_seed
 from logproof.model.log.records.batch import NO_TIMESTAMP, Batch, CorruptBatch, Producer, TimestampType, decode, encode
 from logproof.model.log.records.compression import Compression
-from logproof.model.log.records.header import ATTRIBUTES_AT
+from logproof.model.log.records.header import ATTRIBUTES_AT, NO_PRODUCER_ID
 from logproof.model.log.records.record import Record
 
 SEED = 1
@@ -30,7 +30,7 @@ class BatchesResult:
     finding: str = ""
 
 
-def try_batches(count: int, flipped: int, *, encoded: Encode = encode, decoded: Decode = decode) -> BatchesResult:
+def try_batches(count: int, flipped: int, *, encoder: Encode = encode, decoder: Decode = decode) -> BatchesResult:
     """Encode and decode `count` batches with each codec.
 
     In the first `flipped` of them, flip every bit that the CRC covers.
@@ -41,15 +41,15 @@ def try_batches(count: int, flipped: int, *, encoded: Encode = encode, decoded: 
     for codec in Compression:
         for number in range(count):
             batch = random_batch(choices, codec)
-            data = encoded(batch)
+            data = encoder(batch)
             batches += 1
-            if (read := decoded(data)) != batch:
+            if (read := decoder(data)) != batch:
                 return BatchesResult(batches, flips, f"{batch} is read as {read}")
             if number >= flipped:
                 continue
             for bit in range(8 * CRC_AT, 8 * len(data)):
                 flips += 1
-                if not refuses(decoded, flip(data, bit)):
+                if not refuses(decoder, flip(data, bit)):
                     return BatchesResult(
                         batches, flips, f"bit {bit % 8} of byte {bit // 8} of {data.hex()} may be flipped"
                     )
@@ -82,8 +82,10 @@ def random_producer(choices: Choices) -> Producer | None:
     kind = choices.pick(("idempotent", "counting", "none"), "producer")
     if kind == "none":
         return None
-    id_ = choices.between(0, 1 << 50, "producer id") if kind == "idempotent" else -1
-    return Producer(id_, choices.between(-1, 3, "producer epoch"), choices.between(0, (1 << 31) - 1, "sequence"))
+    producer_id = choices.between(0, 1 << 50, "producer id") if kind == "idempotent" else NO_PRODUCER_ID
+    return Producer(
+        producer_id, choices.between(-1, 3, "producer epoch"), choices.between(0, (1 << 31) - 1, "sequence")
+    )
 
 
 def random_records(choices: Choices, base: int, *, by_leader: bool) -> tuple[Record, ...]:
@@ -118,10 +120,10 @@ def flip(data: bytes, bit: int) -> bytes:
     return bytes(flipped)
 
 
-def refuses(decoded: Decode, data: bytes) -> bool:
+def refuses(decoder: Decode, data: bytes) -> bool:
     """Whether the decoder reports a corrupt batch."""
     try:
-        decoded(data)
+        decoder(data)
     except CorruptBatch:
         return True
     return False

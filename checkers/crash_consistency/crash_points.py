@@ -74,12 +74,10 @@ class CrashBounds:
 
 @dataclass(frozen=True, slots=True)
 class Crash:
-    """The number of the disk operation in which power failed, from 1.
-
-    One more than all operations means after the last one.
-    """
+    """When power failed, and what was lost."""
 
     at: int
+    """The number of the disk operation, from 1. One more than all operations means after the last one."""
     within: str
     lost: Record
     """The choices that decided what was lost."""
@@ -189,7 +187,9 @@ class _Search:
     """Runs the programs and tries the crashes."""
 
     def __init__(self, medium: Medium, outcomes_max: int) -> None:
-        self.programs = self.points = self.outcomes = 0
+        self.programs = 0
+        self.points = 0
+        self.outcomes = 0
         self.recovery = Recovery(DIRECTORY, CONFIG, NOW)
         self._medium = medium
         self._outcomes_max = outcomes_max

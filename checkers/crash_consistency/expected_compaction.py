@@ -57,6 +57,7 @@ class Cleanings:
     def __init__(self, subject: FailingLog) -> None:
         self.subject = subject
         self.end = 0
+        """The highest offset up to which any cleaning may have gone."""
         self.first_seen_ms: dict[tuple[int, int], int] = {}
         """When a cleaning has first reached each record, by offset and timestamp."""
         self.is_thorough = True

@@ -141,7 +141,9 @@ def epochs_of(batches: Iterable[bytes], start: int, log_end: int = 0) -> tuple[E
         header = peek_header(data)
         starts.setdefault(header.leader_epoch, (end, header.base_offset))
         end = header.next_offset
-    ends = (*(latest for _, latest in starts.values()), max(end, log_end))[1:]
+    borders = [latest for _, latest in starts.values()]
+    borders.append(max(end, log_end))
+    ends = borders[1:]
     spans = zip(starts.items(), ends, strict=True)
     return tuple(
         EpochRange(epoch, max(earliest, start), max(latest, start))
@@ -166,8 +168,9 @@ def producers_of(batches: Iterable[bytes], batches_kept: int = BATCHES_KEPT) -> 
         if header.producer_id < 0:
             continue
         former = producers.get(header.producer_id)
-        producer = former if former and former.epoch == header.producer_epoch else None
-        if producer is None:
+        if former and former.epoch == header.producer_epoch:
+            producer = former
+        else:
             start = former.transaction_start if former else None
             producer = ExpectedProducer(header.producer_id, header.producer_epoch, (), start)
         if header.is_control:

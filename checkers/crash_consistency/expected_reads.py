@@ -32,7 +32,9 @@ def compare_offsets(subject: FailingLog) -> None:
 
     As in Apache Kafka, a log that is opened need not know which of its markers are not replicated yet.
     """
-    first = first_known = high_watermark = subject.writer.high_watermark
+    high_watermark = subject.writer.high_watermark
+    first = high_watermark
+    first_known = high_watermark
     require_equal("the high watermark", subject.log.high_watermark, high_watermark)
     for start, end in transactions(subject.expected.appended_batches):
         if end is None or end >= high_watermark:
@@ -60,7 +62,7 @@ def read_by_offset(subject: FailingLog) -> None:
     log = subject.log
     expected = subject.expected
     for offset in (expected.start - 1, expected.end + 1):
-        require_refusal(f"a read at offset {offset}", OffsetOutOfRange, partial(log.read, offset, 1))
+        require_refusal(f"a read at offset {offset}", OffsetOutOfRange, partial(log.read, offset, bytes_max=1))
     isolation, end = generate_isolation(subject)
     count = subject.choices.between(1, 4, "batches")
     spare = subject.choices.between(-1, 0, "spare bytes")
@@ -70,7 +72,7 @@ def read_by_offset(subject: FailingLog) -> None:
             data for data, header in zip(expected.batches, headers, strict=True) if offset <= header.last_offset < end
         ]
         bytes_max = max(1, sum(map(len, due[:count])) + spare)
-        fitting = len(due[:count]) + spare
+        fitting = len(due[:count]) + spare  # with one byte less, one batch less fits
         actual = log.read(offset, bytes_max, isolation)
         wanted = due[: max(fitting, 1)]  # the first batch is returned even if it is too large
         if actual != wanted:
@@ -109,9 +111,8 @@ def read_epochs(subject: FailingLog) -> None:
         expected = floor, min((start for known, start in starts.items() if known > epoch), default=end)
         actual = log.end_offset_for_epoch(epoch)
         is_known = 0 <= epoch <= max(starts, default=-1)
-        require_equal(
-            f"the end of epoch {epoch}", actual and (actual.epoch, actual.end_offset), expected if is_known else None
-        )
+        found = None if actual is None else (actual.epoch, actual.end_offset)
+        require_equal(f"the end of epoch {epoch}", found, expected if is_known else None)
     for offset in range(end + 1):
         latest = max((known for known, start in starts.items() if start <= offset), default=None)
         require_equal(f"the epoch of offset {offset}", log.epochs.epoch_of(offset), latest)

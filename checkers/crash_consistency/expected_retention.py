@@ -25,7 +25,8 @@ def start_after_retention(log: PartitionLog, now: int) -> int:
         end = rest[0].base_offset if rest else log.log_end_offset
         is_below_start = bool(rest) and end <= log.log_start_offset
         may_go = is_below_start or is_enough(rest, log.config.retention_bytes) or is_old(first, log, now)
-        if end > log.high_watermark or not may_go or not (rest or first.size_bytes):
+        is_empty_last = not rest and not first.size_bytes
+        if end > log.high_watermark or not may_go or is_empty_last:
             break
         start = max(start, end)
         segments = rest

@@ -65,7 +65,7 @@ class FailingLog:
         order = choices.pick(tuple(NameOrder), "order of names")
         self.choices = choices
         self.disk = SimulatedDisk(Medium(choices.pick((64, 512), "bytes of a sector"), journal, order), choices)
-        self.recovery = Recovery("orders-0", replace(generate_config(choices), switches=switches), 1_000)
+        self.recovery = Recovery("orders-0", replace(generate_config(choices), switches=switches), now=1_000)
         self.recoveries = 0
         self.compared: tuple[SimulatedDisk, int] | None = None
         """The disk that `compare_files` has last read, and how many operations it had by then."""
@@ -82,7 +82,7 @@ class FailingLog:
         return self.writer.expected
 
     def do(self, step: PendingOperation, *, is_readable: bool = True) -> object:
-        """What the log returns; None if power or the disk fails, and then the log is opened again.
+        """Perform an operation and return its result. If power or the disk fails, recover the log and return None.
 
         After an error, the log accepts no change. It can still be read, unless it was being opened or truncated.
         """
@@ -134,7 +134,7 @@ class FailingLog:
             return
         self.disk = disk
         self.writer.now = now
-        if survivor is None:  # All of it was about to go, and a part may have gone.
+        if survivor is None:  # The whole log was about to go, and a part may have gone.
             step = self.writer.truncate_fully_to(allowed[-1].log.end)
             self.do(replace(step, allowed_meanwhile=allowed), is_readable=False)
 
@@ -154,7 +154,9 @@ class FailingLog:
         """Power fails, and then it or the disk fails during the recovery."""
         disk = self.disk.crash(self.choices)
         operations = self.choices.between(1, 12, "operations of the disk")
-        disk.error_at, disk.crash_at = (operations, None) if self.choices.flag("an error") else (None, operations)
+        is_error = self.choices.flag("an error")
+        disk.error_at = operations if is_error else None
+        disk.crash_at = None if is_error else operations
         self.recover(disk, self.writer.allowed)
 
     def fill_disk(self) -> None:
@@ -167,7 +169,7 @@ class FailingLog:
         offset = self.some_offset()
         self.disk.fail_reads(path, self.choices.choose(6, "sector") * self.disk.medium.sector_bytes)
         with suppress(ReadFailed):
-            self.log.read(offset, 1 << 20)
+            self.log.read(offset, bytes_max=1 << 20)
         self.disk.mend_reads(path)
 
     def kill(self) -> None:

@@ -28,6 +28,7 @@ from logproof.model.log.segment import Segment
 BASE_OFFSET = 5
 DIRECTORY = "indexes-0"
 TIMESTAMP_MAX = 4
+NOW = 0
 
 MakeSegment = Callable[[Disk, str, int, LogConfig], Segment]
 
@@ -95,13 +96,14 @@ FEW_SHAPES = (
     BatchShape(0, (4, 1)),
     BatchShape(0, (4,), padding_bytes=40),
 )
-SMALL = Domain(3, FEW_SHAPES, (0, 100))
+SMALL = Domain(batches_max=3, shapes=FEW_SHAPES, intervals=(0, 100))
 
 
 def check_indexes(domain: Domain = SMALL, make: MakeSegment = Segment) -> IndexesResult:
     """Check all layouts of a domain. `make` creates the segments."""
     encoded = {shape: shape.batch() for shape in domain.shapes}
-    layouts = lookups = 0
+    layouts = 0
+    lookups = 0
     for layout in domain.layouts():
         layouts += 1
         for problem in _faults(layout, [(shape, encoded[shape]) for shape in layout.batches], make):
@@ -132,7 +134,7 @@ class _Segments:
         offset = BASE_OFFSET
         for shape, data in batches:
             offset += shape.gap
-            self.encoded.append(set_offset_and_epoch(data, offset, 0))
+            self.encoded.append(set_offset_and_epoch(data, offset, leader_epoch=0))
             records = tuple((timestamp, offset + delta) for delta, timestamp in enumerate(shape.timestamps))
             offset += len(records) + shape.dropped
             self.written.append(_WrittenBatch(position, offset, records))
@@ -147,7 +149,7 @@ class _Segments:
         disk = SimulatedDisk()
         disk.make_directory(DIRECTORY)
         segment = self.empty(disk)
-        segment.create(0)
+        segment.create(NOW)
         for data in self.encoded[:count]:
             segment.append(peek_header(data), data)
         return segment, disk
@@ -165,7 +167,7 @@ def _faults(layout: Layout, batches: Sequence[tuple[BatchShape, bytes]], make: M
     yield from _lookups(segment, segments.written)
     segment.flush_all()
     again = segments.empty(disk)
-    again.load_size(0)
+    again.load_size(NOW)
     again.load_indexes()
     yield from _difference("read from files, they are", indexes(again), complete)
     again.reopen()
@@ -177,7 +179,8 @@ def _faults(layout: Layout, batches: Sequence[tuple[BatchShape, bytes]], make: M
     for kept in range(count):
         cut, _ = segments.segment(count)
         cut.complete()
-        cut.truncate_to(segments.written[kept].position, segments.written[kept - 1].end_offset if kept else BASE_OFFSET)
+        end_offset = segments.written[kept - 1].end_offset if kept else BASE_OFFSET
+        cut.truncate_to(segments.written[kept].position, end_offset)
         shorter, _ = segments.segment(kept)
         expected = indexes(shorter)
         yield from _difference(f"cut after {kept} batches, they are", indexes(cut), expected)

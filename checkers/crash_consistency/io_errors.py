@@ -32,9 +32,9 @@ from logproof.model.log.partition_log import LogStopped
 from logproof.model.log.records.batch import peek_header
 
 OUTCOMES_MAX = 100_000
-GONE = (Operation.RESTART, Operation.REOPEN, Operation.TRUNCATE_FULLY)
+UNREADABLE_AFTER_FAILURE = (Operation.RESTART, Operation.REOPEN, Operation.TRUNCATE_FULLY)
 """Operations that open or empty the log. If they fail, there is no log to read from."""
-WHOLE = Medium(sector_bytes=512, tears_max=0)
+ATOMIC_SECTORS = Medium(sector_bytes=512, tears_max=0)
 """Each sector survives completely or not at all."""
 
 
@@ -99,7 +99,8 @@ class _Search:
     """Runs the programs and lets the disk fail."""
 
     def __init__(self, bounds: ErrorBounds) -> None:
-        self.errors = self.outcomes = 0
+        self.errors = 0
+        self.outcomes = 0
         self.findings = dict[str, None]()  # a set that keeps its order
         self._bounds = bounds
         self._recovery = Recovery(DIRECTORY, replace(CONFIG, switches=bounds.switches), NOW)
@@ -120,7 +121,7 @@ class _Search:
 
     def _before(self, program: Program) -> tuple[SimulatedDisk, Writer]:
         """The disk and the log before the last step."""
-        disk = SimulatedDisk(WHOLE)
+        disk = SimulatedDisk(ATOMIC_SECTORS)
         writer = Writer(disk, self._recovery)
         for operation in program[:-1]:
             run(writer, operation)
@@ -150,10 +151,10 @@ class _Search:
         disk.watch = None
         disk.error_at = None
         yield from self._problems_after_crash("after a crash", disk, writer.allowed)
-        if failed.operation not in GONE:
+        if failed.operation not in UNREADABLE_AFTER_FAILURE:
             is_cut = failed.operation is Operation.TRUNCATE
             read = tuple(replace(prefix, is_being_deleted=prefix.is_being_deleted or is_cut) for prefix in kept)
-            yield from timed_problems("in memory", contents_in_memory(writer, is_cut=is_cut), read)
+            yield from problems_in_situation("in memory", contents_in_memory(writer, is_cut=is_cut), read)
             with suppress(LogStopped, DiskError):
                 writer.log.flush()
                 yield from self._problems_after_crash("after more was flushed and a crash", disk, kept)
@@ -164,7 +165,7 @@ class _Search:
         disk.capacity = None
         with suppress(DiskError):
             self._recovery.open(full)
-        yield from timed_problems("opened again", self._recovery.recover(full.image), kept)
+        yield from problems_in_situation("opened again", self._recovery.recover(full.image), kept)
         self._recovery.open(disk).flush()
         yield from self._problems_after_crash("opened again, flushed, and after a crash", disk, kept)
 
@@ -174,7 +175,7 @@ class _Search:
         assert paths.complete
         self.outcomes += paths.runs
         for image in images:
-            yield from timed_problems(when, self._recovery.recover(image), allowed)
+            yield from problems_in_situation(when, self._recovery.recover(image), allowed)
 
 
 def fill_at(disk: SimulatedDisk, failing_operation: int) -> None:
@@ -209,7 +210,9 @@ def contents_in_memory(writer: Writer, *, is_cut: bool) -> RecoveredLog | Unusab
     return replace(in_memory, end=end, epochs=epochs)
 
 
-def timed_problems(when: str, recovered: RecoveredLog | UnusableLog, allowed: Allowed) -> Iterator[tuple[str, str]]:
+def problems_in_situation(
+    when: str, recovered: RecoveredLog | UnusableLog, allowed: Allowed
+) -> Iterator[tuple[str, str]]:
     """What is wrong in a situation, if anything is."""
     problem = problem_of(recovered, allowed)
     if problem is not None:

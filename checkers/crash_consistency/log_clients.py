@@ -25,6 +25,7 @@ from logproof.model.log.records.batch import (
     set_offset_and_epoch,
 )
 from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
+from logproof.model.log.records.header import NO_SEQUENCE
 from logproof.model.log.records.record import Record
 from logproof.model.log.validation import InvalidRecord, StaleLeaderEpoch, UnexpectedOffset
 
@@ -74,7 +75,8 @@ class LogClients:
         """A marker of either kind."""
         kind = self.choices.pick((ControlType.COMMIT, ControlType.ABORT), "outcome")
         record = Record(0, self.subject.writer.now, *encode_control(EndTransaction(kind, coordinator_epoch)))
-        return Batch(0, [record], producer=Producer(producer_id, epoch, -1), is_transactional=True, is_control=True)
+        producer = Producer(producer_id, epoch, NO_SEQUENCE)
+        return Batch(0, [record], producer=producer, is_transactional=True, is_control=True)
 
     def append(self, batch: Batch) -> None:
         """Append a batch as the leader. After an error, nothing is appended before the log is opened again."""
@@ -94,7 +96,7 @@ class LogClients:
             require_refusal("a batch after its disk has failed", LogStopped, again)
 
     def must_roll(self, data: bytes) -> bool | None:
-        """Whether a batch needs a new segment for its size or its time. None if that is empty, or an index decides."""
+        """Whether a batch's size or time needs a new segment. None if the active one is empty, or has a full index."""
         log = self.subject.log
         active = log.segments[-1]
         headers = [stored.header for stored in active.batches()]
@@ -119,7 +121,7 @@ class LogClients:
             self.append(self.next_batch(producer))
 
     def end_transaction(self) -> None:
-        """The marker of producer 3 has the next epoch, as in version 2, and those of the others the same."""
+        """Append a marker. Only the first transactional producer's has the next epoch, as in version 2."""
         producer = self.choices.pick(TRANSACTIONAL, "producer")
         if (seen := self.subject.writer.producer(producer)) is not None:
             epoch = seen.epoch + 1 if producer == TRANSACTIONAL[0] else seen.epoch
@@ -143,7 +145,7 @@ class LogClients:
             header = peek_header(fetched)
             require_equal("the result of an append", result, Appended(header.base_offset, header.last_offset))
 
-    # -- what is not
+    # -- what is not appended
 
     def repeat(self) -> None:
         """Send again each batch that the log must remember: the last five, or only the last one from a snapshot."""
@@ -166,16 +168,16 @@ class LogClients:
             batch = self.next_batch(seen.id)
             sequence = writer.next_sequence(seen.id) % SEQUENCES
 
-            def sent(epoch: int, sequence: int, batch: Batch = batch, producer: int = seen.id) -> bytes:
+            def batch_with(epoch: int, sequence: int, batch: Batch = batch, producer: int = seen.id) -> bytes:
                 return encode(replace(batch, producer=Producer(producer, epoch, sequence % SEQUENCES)))
 
-            self.refuse("a batch after a gap", state.OutOfOrderSequence, sent(seen.epoch, sequence + 1))
-            self.refuse("a new epoch that does not begin at 0", state.OutOfOrderSequence, sent(seen.epoch + 1, 1))
+            self.refuse("a batch after a gap", state.OutOfOrderSequence, batch_with(seen.epoch, sequence + 1))
+            self.refuse("a new epoch that does not begin at 0", state.OutOfOrderSequence, batch_with(seen.epoch + 1, 1))
             if seen.epoch:
-                for data in (sent(seen.epoch - 1, sequence), encode(self.marker(seen.id, seen.epoch - 1))):
+                for data in (batch_with(seen.epoch - 1, sequence), encode(self.marker(seen.id, seen.epoch - 1))):
                     self.refuse("a batch of a fenced producer", state.InvalidProducerEpoch, data)
             if seen.transaction_start is not None:
-                plain = sent(seen.epoch, sequence, replace(batch, is_transactional=False))
+                plain = batch_with(seen.epoch, sequence, replace(batch, is_transactional=False))
                 self.refuse("a batch outside of the open transaction", state.InvalidTransactionState, plain)
                 late = encode(self.marker(seen.id, seen.epoch))
                 self.refuse("a late marker of version 2", state.InvalidProducerEpoch, late, version=2)

@@ -38,7 +38,8 @@ class LogStartResult:
 
 def try_log_starts(seeds: range, operations: int, log_class: type[PartitionLog] = PartitionLog) -> LogStartResult:
     """Run this many random operations on a log for each seed."""
-    steps = moves = 0
+    steps = 0
+    moves = 0
     for runs, seed in enumerate(seeds, start=1):
         subject = _LogWithClock(choices_from_seed(seed), log_class)
         for _ in range(operations):
@@ -65,7 +66,7 @@ class _LogWithClock:
         self.replicated = 0
         """The highest high watermark so far. The log start offset must not pass it, even if all in-sync replicas are
         lost."""
-        self.expected = 0
+        self.expected_start = 0
         """The expected log start offset after the last operation."""
 
     def step(self) -> str:
@@ -80,10 +81,10 @@ class _LogWithClock:
             log.advance_high_watermark(offset)
         elif name == "delete records":
             offset = min(offset, log.high_watermark)
-            self.expected = max(self.expected, offset)
+            self.expected_start = max(self.expected_start, offset)
             log.delete_records_before(offset)
         elif name == "apply retention":
-            self.expected = start_after_retention(log, self.now)
+            self.expected_start = start_after_retention(log, self.now)
             log.apply_retention(self.now)
         elif name == "truncate":
             log.truncate_to(max(offset, log.high_watermark), self.now)
@@ -99,8 +100,8 @@ class _LogWithClock:
     def begin_anew(self) -> None:
         """Follow a leader whose log starts beyond the end of this one, at its first batch or within that."""
         first = self.log.log_end_offset + self.choices.between(1, 3, "offsets to the leader's first batch")
-        self.expected = first + self.choices.choose(3, "deleted records of this batch")
-        self.log.truncate_fully_and_start_at(self.expected, self.now)
+        self.expected_start = first + self.choices.choose(3, "deleted records of this batch")
+        self.log.truncate_fully_and_start_at(self.expected_start, self.now)
         records = [Record(first + number, self.now, b"k", b"v") for number in range(3)]
         self.log.append_as_follower(encode(Batch(first, records, leader_epoch=0)), self.now)
 
@@ -121,6 +122,6 @@ class _LogWithClock:
             return (
                 f"the log has {start} to {self.log.log_end_offset}, and its high watermark is {self.log.high_watermark}"
             )
-        if start != self.expected:
-            return f"the log start offset is {start}, where {self.expected} would be right"
+        if start != self.expected_start:
+            return f"the log start offset is {start}, where {self.expected_start} would be right"
         return ""

@@ -15,6 +15,7 @@ from logproof.checkers.crash_consistency.workload import PendingOperation, Write
 from logproof.model.log.config import CleanupPolicy, LogConfig
 from logproof.model.log.records.batch import Batch, Producer, encode, peek_header
 from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
+from logproof.model.log.records.header import NO_SEQUENCE
 from logproof.model.log.records.record import Record
 
 DIRECTORY = "orders-0"
@@ -102,8 +103,8 @@ def _abort(writer: Writer) -> PendingOperation | None:
     seen = writer.producer(TRANSACTIONAL)
     if seen is None or seen.transaction_start is None:
         return None
-    key, value = encode_control(EndTransaction(ControlType.ABORT, 0))
-    producer = Producer(TRANSACTIONAL, 0, -1)
+    key, value = encode_control(EndTransaction(ControlType.ABORT, coordinator_epoch=0))
+    producer = Producer(TRANSACTIONAL, epoch=0, base_sequence=NO_SEQUENCE)
     marker = Batch(0, [Record(0, NOW, key, value)], producer=producer, is_transactional=True, is_control=True)
     return writer.append_as_leader(encode(marker))
 

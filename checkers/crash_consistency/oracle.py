@@ -86,10 +86,8 @@ def _problem_against(recovered: RecoveredLog, prefix: AllowedOutcome) -> str | N
 def _derived_state_problem(recovered: RecoveredLog, expected: ExpectedLog) -> str | None:
     """What does not follow from the batches of a log as it should: epochs, producers or aborted transactions."""
     epochs = epochs_of(expected.appended_batches, recovered.start)
-    if not any(
-        epochs_match(recovered.epochs, candidate)
-        for candidate in (epochs, epochs_of(expected.appended_batches, recovered.start, recovered.end))
-    ):
+    epochs_to_log_end = epochs_of(expected.appended_batches, recovered.start, recovered.end)
+    if not epochs_match(recovered.epochs, epochs) and not epochs_match(recovered.epochs, epochs_to_log_end):
         batch_epochs = ", ".join(map(str, epochs)) or "none"
         return f"its leader epochs are {recovered.epochs}; those of its batches are {batch_epochs}"
     lost_below_start = not recovered.batches and expected.flushed_end < recovered.end == recovered.start

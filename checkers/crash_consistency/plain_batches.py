@@ -33,7 +33,10 @@ TRANSACTIONAL_BIT: Final = 1 << 4
 CONTROL_BIT: Final = 1 << 5
 DELETE_HORIZON_BIT: Final = 1 << 6
 LONGS: Final = range(-(1 << 63), 1 << 63)
-EDGES: Final = (
+LONG_MAX: Final = LONGS[-1]
+NO_PRODUCER_FIELDS: Final = [-1, -1, -1]
+"""The producer id, the epoch and the base sequence of a batch without a producer."""
+EDGE_BATCHES: Final = (
     Batch(0, [Record(0, 0, None, None)], last_offset=0, max_timestamp=0),
     Batch(
         5,
@@ -42,7 +45,12 @@ EDGES: Final = (
         last_offset=9000,
         max_timestamp=8291,
     ),
-    Batch(LONGS[-2], [Record(LONGS[-2], LONGS[-2], b"k" * 64, None)], last_offset=LONGS[-1], max_timestamp=LONGS[-1]),
+    Batch(
+        LONG_MAX - 1,
+        [Record(LONG_MAX - 1, LONG_MAX - 1, b"k" * 64, None)],
+        last_offset=LONG_MAX,
+        max_timestamp=LONG_MAX,
+    ),
 )
 """Batches whose numbers are where a varint gets longer, or a field ends."""
 
@@ -111,9 +119,9 @@ def read_plainly(data: bytes) -> Batch:
     """An uncompressed batch with the right CRC. Raises Malformed."""
     reader = Reader(data)
     header = reader.take(HEADER.size)
-    base, length, epoch, magic, _, flags, delta, first_ms, last_ms, *sender, count = HEADER.unpack(header)
-    is_valid = magic == 2 and min(base, delta, count) >= 0 and min(epoch, *sender) >= -1 and base + delta in LONGS
-    if not is_valid or flags & CODEC_MASK:
+    base, length, epoch, magic, _, flags, delta, first_ms, last_ms, *producer_fields, count = HEADER.unpack(header)
+    is_in_range = min(base, delta, count) >= 0 and min(epoch, *producer_fields) >= -1 and base + delta in LONGS
+    if magic != 2 or not is_in_range or flags & CODEC_MASK:
         raise Malformed
     reader = Reader(reader.take(LENGTH_END + length - HEADER.size))
     records = list[Record]()
@@ -131,7 +139,7 @@ def read_plainly(data: bytes) -> Batch:
         base,
         tuple(records),
         leader_epoch=epoch,
-        producer=None if sender == [-1] * 3 else Producer(*sender),
+        producer=None if producer_fields == NO_PRODUCER_FIELDS else Producer(*producer_fields),
         compression=Compression.NONE,
         timestamp_type=TimestampType(is_append_time),
         is_transactional=bool(flags & TRANSACTIONAL_BIT),
@@ -146,8 +154,8 @@ def variants_of(data: bytes) -> Iterator[bytes]:
     """A batch itself, with each byte changed, doubled or left out, and cut at each byte. The CRC is right."""
     changed = [data]
     for position, byte in enumerate(data):
-        others = {byte ^ 1, byte ^ 128, (byte + 2) % 256, (byte - 2) % 256, 0, 1, 127, 255} - {byte}
-        changed += (data[:position] + bytes([other]) + data[position + 1 :] for other in sorted(others))
+        replacements = {byte ^ 1, byte ^ 128, (byte + 2) % 256, (byte - 2) % 256, 0, 1, 127, 255} - {byte}
+        changed += (data[:position] + bytes([other]) + data[position + 1 :] for other in sorted(replacements))
         for resized in (
             data[:position],
             data[:position] + data[position + 1 :],
@@ -172,7 +180,7 @@ def compare_readers(count: int, read: Callable[[bytes], Batch] = decode) -> Batc
     """Let both readers read all variants of some batches."""
     choices = choices_from_seed(1)
     variants = 0
-    batches = (*EDGES, *(random_batch(choices, Compression.NONE) for _ in range(count)))
+    batches = (*EDGE_BATCHES, *(random_batch(choices, Compression.NONE) for _ in range(count)))
     for batch in batches:
         for data in variants_of(encode(batch)):
             is_compressed = len(data) > CODEC_AT and 0 < data[CODEC_AT] & CODEC_MASK <= max(Compression)

@@ -72,7 +72,8 @@ class DamageResult:
 
 def try_damage(seeds: range, damages: int) -> DamageResult:
     """Create a log for each seed, and damage it in `damages` ways."""
-    refused = opened = 0
+    refused = 0
+    opened = 0
     for seed in seeds:
         choices = choices_from_seed(seed)
         written = random_log(choices)
@@ -134,9 +135,8 @@ def random_damage(choices: Choices, image: Image) -> Damage:
 def flip_bit(choices: Choices, content: bytes, position: int) -> bytes:
     """Flip a random bit of a byte."""
     flip = 1 << choices.choose(8, "bit")
-    return (
-        content[:position] + bytes(byte ^ flip for byte in content[position : position + 1]) + content[position + 1 :]
-    )
+    flipped = bytes(byte ^ flip for byte in content[position : position + 1])  # a slice, since the file may be empty
+    return content[:position] + flipped + content[position + 1 :]
 
 
 def overwrite_range(choices: Choices, content: bytes, position: int) -> bytes:
@@ -147,12 +147,15 @@ def overwrite_range(choices: Choices, content: bytes, position: int) -> bytes:
     return content[:position] + other + content[position + length :]
 
 
-def extend(choices: Choices, content: bytes, _at: int) -> bytes:
+def extend(choices: Choices, content: bytes, _position: int) -> bytes:
     """Append zeros, random bytes, or the beginning of the file."""
     length = choices.between(1, 2 * STRETCH_BYTES_MAX, "length")
     kind = choices.pick(("zeros", "anything", "beginning"), "more")
-    anything = bytes(choices.choose(256, "byte") for _ in range(length)) if kind == "anything" else bytes(length)
-    return content + (content[:length] if kind == "beginning" else anything)
+    if kind == "anything":
+        return content + bytes(choices.choose(256, "byte") for _ in range(length))
+    if kind == "beginning":
+        return content + content[:length]
+    return content + bytes(length)
 
 
 DAMAGES: tuple[tuple[str, Callable[[Choices, bytes, int], bytes | None]], ...] = (

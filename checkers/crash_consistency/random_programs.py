@@ -60,7 +60,8 @@ class Program:
         chosen = [
             operation for operation in optional if not self.choices.happens("an operation is left out", once_in=3)
         ]
-        return (*(clients.produce,) * 5, *(clients.end_transaction, self.replicate) * 2, *by_focus[focus], *chosen)
+        common = [clients.produce] * 5 + [clients.end_transaction, self.replicate] * 2
+        return (*common, *by_focus[focus], *chosen)
 
     def compare(self) -> None:
         """What must hold after each operation."""
@@ -68,9 +69,9 @@ class Program:
         expected_reads.compare_offsets(self.subject)
         log = self.subject.log
         require_equal("the size of the log", log.size_bytes, sum(len(data) for data in self.stored()))
-        self.compare_notes()
+        self.check_snapshots_and_checkpoint()
 
-    def compare_notes(self) -> None:
+    def check_snapshots_and_checkpoint(self) -> None:
         """No snapshot and no checkpoint of the cleaner speaks of records that are gone. Later ones would inherit it."""
         disk = self.subject.disk
         log = self.subject.log

@@ -19,7 +19,7 @@ from logproof.model.log.config import LogConfig
 from logproof.model.log.partition_log import PartitionLog
 from logproof.model.log.records.batch import CorruptBatch, check_batch, peek_header
 
-REBUILT = (".index", ".timeindex", ".txnindex")
+INDEX_SUFFIXES = (".index", ".timeindex", ".txnindex")
 """The files that a log can rebuild from its batches."""
 RECOVERY_POINT = "recovery-point-offset-checkpoint"
 
@@ -87,9 +87,10 @@ class Recovery:
         self.config = config
         self.now = now
         self._found: dict[bytes, RecoveredLog | UnusableLog] = {}
-        self._stable: dict[tuple[bytes, RecoveredLog], UnusableLog | None] = {}
+        self._stability_problems: dict[tuple[bytes, RecoveredLog], UnusableLog | None] = {}
         """The result of the checks, by the disk after the recovery and the contents of the log."""
         self._distinct: dict[RecoveredLog, RecoveredLog] = {}
+        """One object for all equal logs, so that callers can cache their results by its id."""
 
     @property
     def images(self) -> int:
@@ -115,9 +116,9 @@ class Recovery:
             return UnusableLog(f"it can't be opened: {type(error).__name__}: {error}")
         after = disk.image
         key = digest(after), comparable_part(recovered)
-        if key not in self._stable:
-            self._stable[key] = self._check_stable(after, recovered)
-        return self._stable[key] or self._distinct.setdefault(recovered, recovered)
+        if key not in self._stability_problems:
+            self._stability_problems[key] = self._check_stable(after, recovered)
+        return self._stability_problems[key] or self._distinct.setdefault(recovered, recovered)
 
     def _check_stable(self, image: Image, recovered: RecoveredLog) -> UnusableLog | None:
         """Check that opening a recovered log again changes nothing, and that its indexes can be rebuilt."""
@@ -128,8 +129,10 @@ class Recovery:
                 return UnusableLog(
                     f"a second recovery changes {changed_paths(image, disk.image) or 'what is in memory'}"
                 )
-            without = SimulatedDisk.from_image(tuple((path, data) for path, data in image if not is_rebuildable(path)))
-            rebuilt = contents(self.open(without))
+            without_indexes = SimulatedDisk.from_image(
+                tuple((path, data) for path, data in image if not is_rebuildable(path))
+            )
+            rebuilt = contents(self.open(without_indexes))
         except (CorruptBatch, ValueError, OSError, AssertionError) as error:
             return UnusableLog(f"it can't be opened again: {type(error).__name__}: {error}")
         if comparable_part(rebuilt) == comparable_part(recovered):
@@ -174,14 +177,15 @@ def describe_derived_state(recovered: RecoveredLog) -> str:
 
 def is_rebuildable(path: str) -> bool:
     """Whether a file is an index, or the checkpoint that makes recovery trust the indexes."""
-    return path.endswith((*REBUILT, RECOVERY_POINT))
+    return path.endswith((*INDEX_SUFFIXES, RECOVERY_POINT))
 
 
 def changed_paths(before: Image, after: Image) -> str:
     """The paths of the files that differ between two disks."""
     one = dict(before)
     other = dict(after)
-    differ = [path for path in sorted({*one, *other}) if one.get(path, b"?") != other.get(path, b"?")]
+    missing = b"?"  # not None, which stands for a directory
+    differ = [path for path in sorted({*one, *other}) if one.get(path, missing) != other.get(path, missing)]
     return ", ".join(differ)
 
 

@@ -235,9 +235,9 @@ class Writer:
         # After everything is removed, the start of the log comes from an older checkpoint, if there is one.
         partly_deleted = (
             AllowedOutcome(before, low, low, high, is_being_deleted=True),
-            AllowedOutcome(EMPTY_LOG, 0, 0, high, is_being_deleted=True),
+            AllowedOutcome(EMPTY_LOG, least_end=0, start_min=0, start_max=high, is_being_deleted=True),
         )
-        return PendingOperation(act, (*partly_deleted, *outcome_when_idle(after)), lambda: after, 0)
+        return PendingOperation(act, (*partly_deleted, *outcome_when_idle(after)), lambda: after, keeps=0)
 
     # ------------------------------------------------------------------------------------------------ cutting the start
 
@@ -291,7 +291,8 @@ class Writer:
         for start, end in pairwise(segment.base_offset for segment in self.log.segments):
             if start in beyond:
                 batches = batches_below(self.expected.batches, end)
-                alternatives.append((batches[len(batches_below(batches, start)) :], ()))
+                in_segment = batches[len(batches_below(batches, start)) :]
+                alternatives.append((in_segment, ()))  # the segment is left over, or gone
         return (tuple(chain(*segments)) for segments in product(*alternatives))
 
     def _batches_after_compaction(self) -> tuple[tuple[bytes, ...], list[int]]:
@@ -303,6 +304,9 @@ class Writer:
         self._disk.watch = None
         disk, log = deepcopy((self._disk, self.log))
         self._disk.watch = watch
-        disk.crash_at = disk.error_at = disk.misdirect_at = disk.capacity = None
+        disk.crash_at = None
+        disk.error_at = None
+        disk.misdirect_at = None
+        disk.capacity = None
         LogCleaner(disk, log).clean(self.now)
         return contents(log).batches, [segment.base_offset for segment in log.segments[1:]]

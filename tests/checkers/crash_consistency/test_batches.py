@@ -31,14 +31,14 @@ def unchecked(data: bytes) -> Batch:
 
 
 def test_a_reader_that_checks_no_crc_is_found() -> None:
-    assert try_batches(1, 1, decoded=unchecked).finding.startswith("bit 0 of byte 17 of ")
+    assert try_batches(1, 1, decoder=unchecked).finding.startswith("bit 0 of byte 17 of ")
 
 
 def test_a_codec_that_loses_a_record_is_found() -> None:
     def encoded(batch: Batch) -> bytes:
         return encode(replace(batch, records=batch.records[1:]) if batch.compression is Compression.LZ4 else batch)
 
-    tried = try_batches(3, 0, encoded=encoded)
+    tried = try_batches(3, 0, encoder=encoded)
     assert 9 < tried.batches <= 12
     assert "is read as Batch(" in tried.finding
 
@@ -55,7 +55,7 @@ def test_a_codec_that_loses_a_record_is_found() -> None:
     ids=str,
 )
 def test_a_reader_that_loses_a_field_is_found(lost: dict[str, Any]) -> None:
-    tried = try_batches(4, 0, decoded=lambda data: replace(decode(data), **lost))
+    tried = try_batches(4, 0, decoder=lambda data: replace(decode(data), **lost))
     assert "is read as Batch(" in tried.finding
 
 
@@ -64,4 +64,4 @@ def test_a_reader_that_moves_empty_batches_is_found() -> None:
         batch = decode(data)
         return batch if batch.records else replace(batch, base_offset=0)
 
-    assert "records=()" in try_batches(20, 0, decoded=decoded).finding
+    assert "records=()" in try_batches(20, 0, decoder=decoded).finding
