@@ -192,15 +192,17 @@ class _RecordThenSource:
     def __init__(self, recorded: Sequence[Choice], then: Source) -> None:
         self._recorded = recorded
         self._then = then
-        self._at = 0
+        self._position = 0
 
     def __call__(self, what: str, count: int, weights: Sequence[int] | None) -> int:
-        if self._at == len(self._recorded):
+        if self._position == len(self._recorded):
             return self._then(what, count, weights)
-        choice = self._recorded[self._at]
-        self._at += 1
+        choice = self._recorded[self._position]
+        self._position += 1
         if (what, count) != (choice.what, choice.alternatives):
-            raise ChoicesDiffer(f"choice {self._at}: the program asks for one of {count} {what}, not for {choice}")
+            raise ChoicesDiffer(
+                f"choice {self._position}: the program asks for one of {count} {what}, not for {choice}"
+            )
         return choice.taken
 
 
@@ -273,7 +275,7 @@ class EveryPath(Generic[T]):
 
 def _next_prefix(record: Record) -> Record | None:
     """The choices of the next run: the last one that has another alternative is changed. None after the last run."""
-    for index in range(len(record) - 1, -1, -1):
+    for index in reversed(range(len(record))):
         last = record[index]
         if last.taken + 1 < last.alternatives:
             return (*record[:index], last._replace(taken=last.taken + 1))

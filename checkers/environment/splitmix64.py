@@ -18,7 +18,8 @@ WORD = 1 << WORD_BITS
 WORD_MAX = WORD - 1
 GOLDEN = 0x9E3779B97F4A7C15
 """2^64 divided by the golden ratio: the increment of the state."""
-AHEAD_MIN, AHEAD_MAX = 16, 1024
+AHEAD_MIN = 16
+AHEAD_MAX = 1024
 """How many random words are made at once, first and at most."""
 Words = np.ndarray[tuple[int], np.dtype[np.uint64]]
 
@@ -30,7 +31,7 @@ class SplitMix64:
         if seed < 0:
             raise UserError(f"seed {seed}: a seed is 0 or more")
         self._state = mix(seed % WORD)
-        while seed := seed // WORD:
+        while seed := seed // WORD:  # mix in the higher words of a seed of more than 64 bits
             self._state = mix((self._state + GOLDEN) % WORD ^ seed % WORD)
         self._words: list[int] = []
         """Random words that were made in advance, the next one last."""

@@ -97,25 +97,25 @@ class NameTree:
         """Commit the journal of names as far as the flush of an inode needs it."""
         last = (self._length_changes if only_data else self._inode_changes).get(node)
         if last is not None and last in self._unflushed:
-            self._make_durable(self._unflushed[self._unflushed.index(last) :: -1])
+            self._make_durable(self._unflushed[self._unflushed.index(last) :: -1])  # from `last` back to the first
 
     def flush(self, directory: Directory) -> None:
         """Make the changes in a directory durable, together with the earlier changes that they depend on."""
         wanted: list[NameChange] = []
         for change in reversed(self._unflushed):
-            if change.touches(directory) or (wanted and self._before(change, wanted)):
+            if change.touches(directory) or (wanted and self._must_precede(change, wanted)):
                 wanted.append(change)
         self._make_durable(wanted)
         self.commit_inode(directory)
 
     def _make_durable(self, wanted: Sequence[NameChange]) -> None:
-        """Make some changes durable. The last one comes first."""
+        """Make some changes durable. `wanted` lists them from the newest to the oldest."""
         for change in reversed(wanted):
             for entry in change.entries:
                 _apply_entry(entry.directory.flushed, entry)
         self._unflushed = [change for change in self._unflushed if change not in wanted]
 
-    def _before(self, change: NameChange, later: Sequence[NameChange]) -> bool:
+    def _must_precede(self, change: NameChange, later: Sequence[NameChange]) -> bool:
         """Whether a change must be durable before some later ones can be."""
         return self._medium.name_order is NameOrder.KEPT or any(other.follows(change) for other in later)
 

@@ -151,6 +151,7 @@ class SimulatedDisk:
         if not 0 <= position <= size:
             raise ValueError(f"{path}: writes at {position}, but the file has {size} bytes")
         fails = self._begin("write")
+        # There is room in the free space, and in the bytes that are overwritten.
         room = len(data) if self.capacity is None else max(self.capacity - self._used, 0) + size - position
         length = min(room, len(data))
         if fails or length < len(data):
@@ -172,7 +173,7 @@ class SimulatedDisk:
         file = self._file(path)
         if not 0 <= size <= len(file.content):
             raise ValueError(f"{path}: cut to {size} bytes, but the file has {len(file.content)}")
-        self._begin_whole("truncate", path)
+        self._begin_atomic("truncate", path)
         self._used -= len(file.content) - size
         self._names.log_inode(file, changes_length=len(file.content) != size)
         file.truncate(size)
@@ -217,7 +218,7 @@ class SimulatedDisk:
         file = self._file(path)
         if self.failed_flush_drops and self.operations + 1 == self.error_at:
             file.drop()
-        self._begin_whole("flush", path)
+        self._begin_atomic("flush", path)
         self._power_may_fail("flush of {}", path)
         file.flush()
         self._names.commit_inode(file, only_data=only_data)
@@ -226,7 +227,7 @@ class SimulatedDisk:
     def flush_directory(self, path: str) -> None:
         """Make the names in a directory durable."""
         directory = self._directory(split_path(path), path)
-        self._begin_whole("flush_directory", path)
+        self._begin_atomic("flush_directory", path)
         self._power_may_fail("flush_directory of {!r}", path)
         self._names.flush(directory)
         self.done = self.operations
@@ -303,7 +304,7 @@ class SimulatedDisk:
         self.counts[kind] += 1
         return self.operations == self.error_at
 
-    def _begin_whole(self, kind: str, path: str) -> None:
+    def _begin_atomic(self, kind: str, path: str) -> None:
         """Start an operation that either fails or has its full effect."""
         if self._begin(kind):
             raise DiskError(errno.EIO, f"{kind} failed", path)
@@ -325,7 +326,7 @@ class SimulatedDisk:
             raise Crashed(f"in operation {self.operations}, {described}")
 
     def _change(self, kind: str, operation: str, *entries: Entry, removed: object = None) -> None:
-        self._begin_whole(kind, operation)
+        self._begin_atomic(kind, operation)
         if isinstance(removed, CachedFile):
             self._used -= len(removed.content)
         self._names.change(NameChange(f"{kind} of {operation}", entries))

@@ -70,6 +70,7 @@ class CachedFile:
         assert 0 <= position <= before
         self.content[position:end] = data
         self._keep_versions(position, end)
+        # The file grows sector by sector, so a crash may leave it ending at any border on the way.
         for length in (*range(self.medium.start(before) + size, end, size), len(self.content)):
             self.lengths.setdefault(length, self._changes)
         if self._failing:
@@ -201,8 +202,9 @@ class _Crash:
         elif self._file.medium.journal is Journal.WRITEBACK:
             versions.append(None)
         else:
-            at_least = self._file.lengths[self._length]
-            versions = versions[: 1 + sum(version.change > at_least for version in newer)]
+            # The data is at least as new as the length: a later version, or the one at the change of the length.
+            length_change = self._file.lengths[self._length]
+            versions = versions[: 1 + sum(version.change > length_change for version in newer)]
         return list(dict.fromkeys(versions))
 
     def _width(self, start: int) -> int:

@@ -19,7 +19,7 @@ from logproof.checkers.environment.event_loop.world import World
 STALL_SECONDS = 15
 """How many real seconds code may run or block without yielding to the event loop."""
 LIBRDKAFKA: Final = "uses librdkafka, which has threads and sockets of its own"
-AUDITED: Final = {
+ESCAPING_EVENTS: Final = {
     **dict.fromkeys(("socket.connect", "socket.sendto"), "uses a real socket"),
     **dict.fromkeys(("socket.getaddrinfo", "socket.gethostbyname"), "looks up a host for a real socket"),
     **dict.fromkeys(("_thread.start_new_thread", "_thread.start_joinable_thread"), "starts a thread"),
@@ -60,8 +60,8 @@ def install_audit_hook() -> None:
     """Install the hook that notices escapes. Python can't remove a hook, so one serves all worlds."""
 
     def audit(event: str, arguments: tuple[Any, ...]) -> None:
-        if event in AUDITED and WATCHED.world is not None:
-            escape(WATCHED.world, AUDITED[event])
+        if event in ESCAPING_EVENTS and WATCHED.world is not None:
+            escape(WATCHED.world, ESCAPING_EVENTS[event])
         if event == "import" and arguments[0] == "confluent_kafka" and WATCHED.world is not None:
             escape(WATCHED.world, LIBRDKAFKA)
 
@@ -98,21 +98,22 @@ def limit_stalls(world: World) -> Iterator[None]:
     if threading.current_thread() is not threading.main_thread():
         yield
         return
-    turns = seconds = 0
+    last_turns = 0
+    stalled_seconds = 0
 
     def check(_number: int, frame: FrameType | None) -> None:
-        nonlocal turns, seconds
-        is_stalled = turns == world.turns and WATCHED.world is world and not is_in_debugger(frame)
-        seconds = seconds + 1 if is_stalled else 0
-        turns = world.turns
-        if seconds >= STALL_SECONDS:
+        nonlocal last_turns, stalled_seconds
+        is_stalled = last_turns == world.turns and WATCHED.world is world and not is_in_debugger(frame)
+        stalled_seconds = stalled_seconds + 1 if is_stalled else 0
+        last_turns = world.turns
+        if stalled_seconds >= STALL_SECONDS:
             line = calling_line(frame) or "a line of a library"
             world.give_up(f"it has not yielded to the event loop for {STALL_SECONDS} s, at {line}")
 
-    handler = signal.signal(signal.SIGALRM, check)
-    timer = signal.setitimer(signal.ITIMER_REAL, 1, 1)
+    former_handler = signal.signal(signal.SIGALRM, check)
+    former_timer = signal.setitimer(signal.ITIMER_REAL, 1, 1)  # once a second
     try:
         yield
     finally:
-        signal.setitimer(signal.ITIMER_REAL, *timer)
-        signal.signal(signal.SIGALRM, handler)
+        signal.setitimer(signal.ITIMER_REAL, *former_timer)
+        signal.signal(signal.SIGALRM, former_handler)

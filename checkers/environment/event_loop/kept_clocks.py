@@ -47,6 +47,7 @@ class KeptClocks:
 
     def replace(self) -> None:
         holders = gc.get_referrers(*self._clocks)
+        # Attributes and default values are in a dict or a tuple, so their owners are one reference further away.
         containers = [holder for holder in holders if type(holder) in (dict, tuple)]
         for holder in (*holders, *gc.get_referrers(*containers)):
             if type(holder) is CellType:

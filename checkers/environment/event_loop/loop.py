@@ -42,13 +42,17 @@ PAUSES: Final = (0.0,) * 7 + SHARES[1:]
 """Most of the time, a process is not held up."""
 WAKING_SECONDS: Final = 1e-6
 """The virtual time that waking takes. Without it, rounding could make a wait for the rest of a timeout endless."""
-BUSY_TURNS, BUSY_SECONDS = 100, 0.001
+BUSY_TURNS: Final = 100
+BUSY_SECONDS: Final = 0.001
 """A number of consecutive turns of the loop, and the virtual time that they take.
 
 Otherwise a task that polls with `sleep(0)` would stop time.
 """
 DEFAULT_WORKERS: Final = 32
 FIRST_FREE_PORT: Final = 49_152
+DEADLINE: Final = 0
+HANDLE: Final = 2
+"""Indexes into an entry of the heap of timers."""
 
 
 def seeded_hash(future: Any) -> int:
@@ -123,9 +127,9 @@ class VirtualLoop(asyncio.BaseEventLoop):
         if self._ready:
             return self.world.now
         timers = self._timers
-        while timers and timers[0][2].cancelled():
+        while timers and timers[0][HANDLE].cancelled():
             heappop(timers)
-        return timers[0][0] if timers else inf
+        return timers[0][DEADLINE] if timers else inf
 
     def _run_once(self) -> None:
         world = self.world
@@ -144,7 +148,7 @@ class VirtualLoop(asyncio.BaseEventLoop):
     def take_turn(self) -> None:
         """Run the callbacks that are ready, and the timers that are due."""
         ready = self._ready
-        while self._timers and self._timers[0][0] <= self.world.now:
+        while self._timers and self._timers[0][DEADLINE] <= self.world.now:
             self._release_first_timers()
         for _ in range(len(ready)):
             handle = ready.popleft()
@@ -152,9 +156,9 @@ class VirtualLoop(asyncio.BaseEventLoop):
                 self.run_handle(handle)
 
     def _release_first_timers(self) -> None:
-        when = self._timers[0][0]
+        when = self._timers[0][DEADLINE]
         due = []
-        while self._timers and self._timers[0][0] == when:
+        while self._timers and self._timers[0][DEADLINE] == when:
             _, _, timer = heappop(self._timers)
             if not timer.cancelled():
                 due.append(timer)
@@ -230,7 +234,7 @@ class VirtualLoop(asyncio.BaseEventLoop):
         transport = Transport(self, self.network, protocol, port)
         transport.open(self.network.ports[port](partial(self._receive, transport)))
         try:
-            await asyncio.sleep(0)
+            await asyncio.sleep(0)  # lets `connection_made` run
         except asyncio.CancelledError:
             transport.close()
             raise
@@ -253,7 +257,7 @@ class VirtualLoop(asyncio.BaseEventLoop):
         if port in network.ports and port not in network.closed:
             raise OSError(errno.EADDRINUSE, f"address {(host, port)} is already in use")
         network.ports[port] = partial(self.accept, protocol_factory, port)
-        network.closed.add(port)
+        network.closed.add(port)  # until it starts serving
         server = Server(self, network, port)
         if options.get("start_serving", True):
             await server.start_serving()

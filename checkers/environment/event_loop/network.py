@@ -81,7 +81,9 @@ class Transport(asyncio.Transport):
         self._network = network
         self._protocol = protocol
         self._unread = deque[bytes | None]()
-        self._is_closed = self._is_paused = self._has_sent_end = False
+        self._is_closed = False
+        self._is_paused = False
+        self._has_sent_end = False
 
     def open(self, send: Send) -> None:
         self._send = send
@@ -98,7 +100,7 @@ class Transport(asyncio.Transport):
     def _read(self) -> None:
         while self._unread and self.is_reading():
             data = self._unread.popleft()
-            if data is None:
+            if data is None:  # RESET
                 self._close(ConnectionResetError("Connection reset by peer"))
             elif data == END:
                 if not self._protocol.eof_received():

@@ -137,7 +137,7 @@ def replace_dates(stack: ExitStack) -> None:
 
 
 def kept_date_methods() -> Iterator[tuple[Callable[..., Any], Callable[..., Any]]]:
-    """Each `datetime.now` from before `replace_dates` is an object of its own. It comes with its replacement."""
+    """Each reference to `datetime.now` or `utcnow` that was taken before `replace_dates`, with its replacement."""
     for method in gc.get_referrers(datetime):
         if type(method) is BuiltinFunctionType and method.__name__ in ("now", "utcnow"):
             yield method, getattr(datetime, method.__name__)

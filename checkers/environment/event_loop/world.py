@@ -74,7 +74,7 @@ class World:
         return self.delay_max * shares[self.choose(len(shares), what)]
 
     def count_turn(self) -> None:
-        """Raise NoVerdict if the run must end, also if the program has caught that before."""
+        """Count a turn of the event loop. Raise NoVerdict if the run must end, even if the program has caught one."""
         self.turns += 1
         if self.doubt or self.turns > self.turns_max:
             self.give_up(f"it has not ended after {self.turns_max:,} turns of the event loop")

@@ -9,7 +9,7 @@ from typing import Any, Protocol
 
 from logproof.checkers.environment.recorded_files.folder import FileName, RecordedFolder
 
-FURTHER = ("buffering", "encoding", "errors", "newline", "closefd", "opener")
+OPEN_PARAMETERS = ("buffering", "encoding", "errors", "newline", "closefd", "opener")
 """The parameters of `open` after the file and the mode."""
 
 
@@ -42,7 +42,8 @@ class RecordedFile(io.FileIO):
 
     def truncate(self, size: int | None = None, /) -> int:
         """Change the length, by default to the position."""
-        size = self.tell() if size is None else size
+        if size is None:
+            size = self.tell()
         self._calls.truncate(self.fileno(), size)
         return size
 
@@ -54,7 +55,7 @@ def open_function(calls: Calls) -> Callable[..., Any]:
     def open_file(file: Any, mode: str = "r", *arguments: Any, **options: Any) -> Any:
         if not set(mode) & set("wax+") or calls.folder.path_of(file) is None:
             return original(file, mode, *arguments, **options)
-        return open_recorded(calls, file, mode, dict(zip(FURTHER, arguments, strict=False)) | options)
+        return open_recorded(calls, file, mode, dict(zip(OPEN_PARAMETERS, arguments, strict=False)) | options)
 
     return open_file
 
@@ -63,8 +64,8 @@ def open_recorded(calls: Calls, file: Any, mode: str, options: dict[str, Any]) -
     """Open a file for writing, with the buffers that `open` gives it."""
     is_text = "b" not in mode
     buffering = options.get("buffering", -1)
-    as_text = [options.get(name) for name in ("encoding", "errors", "newline")]
-    if not is_text and ("t" in mode or any(argument is not None for argument in as_text)):
+    text_options = [options.get(name) for name in ("encoding", "errors", "newline")]
+    if not is_text and ("t" in mode or any(argument is not None for argument in text_options)):
         raise ValueError("a binary file takes no encoding, errors or newline argument")
     if buffering == 0 and is_text:
         raise ValueError("can't have unbuffered text I/O")
@@ -75,7 +76,7 @@ def open_recorded(calls: Calls, file: Any, mode: str, options: dict[str, Any]) -
     buffer = io.BufferedRandom(raw, size) if "+" in mode else io.BufferedWriter(raw, size)
     if not is_text:
         return buffer
-    encoding, errors, newline = as_text
+    encoding, errors, newline = text_options
     text = io.TextIOWrapper(buffer, encoding, errors, newline, line_buffering=buffering == 1)
     text.mode = mode  # type: ignore[misc]
     return text

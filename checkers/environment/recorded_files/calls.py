@@ -24,9 +24,9 @@ from logproof.checkers.environment.recorded_files.folder import FileName, Record
 from logproof.checkers.environment.recorded_files.mapped_file import mapping_class
 from logproof.checkers.environment.recorded_files.replacing import replaced
 
-CHANGING = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC
+CHANGING_FLAGS = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC
 """`os.open` changes nothing without one of these flags."""
-UNNAMED = getattr(os, "O_TMPFILE", 0)
+O_TMPFILE = getattr(os, "O_TMPFILE", 0)
 DURABLE = getattr(os, "O_DSYNC", 0)
 """The flag of files whose writes are durable when they return."""
 DURABLE_WITH_INODE = getattr(os, "O_SYNC", 0)
@@ -56,8 +56,9 @@ class RecordedCalls:
     def open(self, path: FileName, flags: int, mode: int = 0o777, *, dir_fd: int | None = None) -> int:
         """Open a file. It may be created or emptied."""
         with self.lock:
-            is_unnamed = UNNAMED and flags & UNNAMED == UNNAMED
-            place = self.folder.path_of(path, dir_fd) if flags & CHANGING and not is_unnamed else None
+            is_unnamed = O_TMPFILE and flags & O_TMPFILE == O_TMPFILE
+            place = self.folder.path_of(path, dir_fd) if flags & CHANGING_FLAGS and not is_unnamed else None
+            # Emptying a file destroys all its bytes, so all are checked. Otherwise only its length is.
             self.folder.check(place, length=None if flags & os.O_TRUNC else 0)
             is_new = place is not None and not self.folder.exists(place)
             descriptor: int = ORIGINALS["open"](path, flags, mode, dir_fd=dir_fd)
@@ -122,7 +123,9 @@ class RecordedCalls:
         place = self.folder.path_of(fd)
         if place is None:
             return
-        self.folder.written(place, os.lseek(fd, 0, os.SEEK_CUR) - len(data) if offset is None else offset, data)
+        if offset is None:
+            offset = os.lseek(fd, 0, os.SEEK_CUR) - len(data)
+        self.folder.written(place, offset, data)
         flags = flags_of(fd)
         if flags & (DURABLE | DURABLE_WITH_INODE):
             self.folder.flushed(place, only_data=flags & DURABLE_WITH_INODE != DURABLE_WITH_INODE)
@@ -181,7 +184,8 @@ class RecordedCalls:
             if (place is None) != (to is None):
                 text = f"the simulated disk is the directory {self.folder.root}, and files can't be moved to or from it"
                 caller = getattr(inspect.currentframe(), "f_back", None)
-                if caller is None or caller.f_code is not shutil.move.__code__:  # its copy survives no crash better
+                # shutil.move falls back on a copy. That detour is allowed, since it survives no crash better.
+                if caller is None or caller.f_code is not shutil.move.__code__:
                     self.folder.refuse(f"the program renames {os.fsdecode(src)}, but {text}. {DETOUR}")
                 raise OSError(errno.EXDEV, text, src, None, dst)
             self.folder.check(to)
@@ -266,9 +270,9 @@ def recording(folder: RecordedFolder) -> Iterator[None]:
     """Within this context, all modules use the replacements."""
     calls = RecordedCalls(folder)
     table: dict[int, object] = {id(function): getattr(calls, name) for name, function in ORIGINALS.items()}
-    with replaced(
-        table | {id(builtins.open): open_function(calls), id(mmap.mmap): mapping_class(calls.check_of_mapping)}
-    ):
+    table[id(builtins.open)] = open_function(calls)
+    table[id(mmap.mmap)] = mapping_class(calls.check_of_mapping)
+    with replaced(table):
         yield
 
 

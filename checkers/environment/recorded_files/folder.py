@@ -94,10 +94,12 @@ class RecordedFolder:
             self._refuse_change(path)
         elif (self.root / path).is_file():
             size = self._disk.size(path)
-            length = size if length is None else length
+            if length is None:
+                length = size
             with suppress(PermissionError), (self.root / path).open("rb") as file:
-                actual = file.seek(0, os.SEEK_END), file.seek(position), file.read(length)
-                if actual != (size, position, self._disk.read(path, position, length)):
+                actual_size = file.seek(0, os.SEEK_END)
+                file.seek(position)
+                if (actual_size, file.read(length)) != (size, self._disk.read(path, position, length)):
                     self._refuse_change(path)
 
     def check_mapped(self) -> None:
@@ -131,6 +133,7 @@ class RecordedFolder:
             if parent is None:
                 return None
             name = self.root / parent / name
+        # A symbolic link in the last part of the name is not followed.
         whole = name.parent.resolve() / name.name if name.name not in {"", ".."} else name.resolve()
         if not whole.is_relative_to(self.root):
             return None
@@ -243,7 +246,7 @@ def read_folder(root: Path) -> Image:
 
 def write_folder(root: Path, image: Image) -> None:
     """Replace everything below a folder by the files of an image."""
-    for path in sorted(root.rglob("*"), key=lambda path: path.parts, reverse=True):
+    for path in sorted(root.rglob("*"), key=lambda path: path.parts, reverse=True):  # contents before their directory
         if path.is_dir() and not path.is_symlink():
             path.rmdir()
         else:

@@ -9,7 +9,7 @@ import mmap
 from collections.abc import Callable
 from typing import Any
 
-CHECKED = ("__setitem__", "write", "write_byte", "move", "resize", "flush", "close", "__exit__")
+CHECKED_METHODS = ("__setitem__", "write", "write_byte", "move", "resize", "flush", "close", "__exit__")
 
 
 def mapping_class(check_of: Callable[[int], Callable[[], None] | None]) -> type:
@@ -27,7 +27,7 @@ def mapping_class(check_of: Callable[[int], Callable[[], None] | None]) -> type:
 
         def __new__(cls, fileno: int, *arguments: Any, **options: Any) -> Any:
             mapping = super().__new__(cls, fileno, *arguments, **options)
-            mapping.check = None if fileno == -1 else check_of(fileno)
+            mapping.check = None if fileno == -1 else check_of(fileno)  # -1 maps anonymous memory
             return mapping
 
     def with_check(name: str) -> Callable[..., Any]:
@@ -39,6 +39,6 @@ def mapping_class(check_of: Callable[[int], Callable[[], None] | None]) -> type:
 
         return method
 
-    for name in CHECKED:
+    for name in CHECKED_METHODS:
         setattr(Map, name, with_check(name))
     return Map

@@ -28,9 +28,10 @@ class WatchedFolder:
 
     def patched(self) -> AbstractContextManager[None]:
         """A context within which `watching` sees Python's functions. Entering it is slow."""
-        inside = {id(function): self._watched(function, root_counts=False) for function in (os.stat, os.lstat)}
-        others = (builtins.open, os.open, os.access, os.listdir, os.scandir)
-        return replaced(inside | {id(function): self._watched(function, root_counts=True) for function in others})
+        # A stat of the folder itself does not look into it.
+        stats = {id(function): self._watched(function, root_counts=False) for function in (os.stat, os.lstat)}
+        readers = (builtins.open, os.open, os.access, os.listdir, os.scandir)
+        return replaced(stats | {id(function): self._watched(function, root_counts=True) for function in readers})
 
     @contextmanager
     def watching(self) -> Iterator[None]:
@@ -40,7 +41,7 @@ class WatchedFolder:
             return
         paths = [self.root, *self.root.rglob("*")]
         for path in paths:
-            os.utime(path, ns=(0, path.stat().st_mtime_ns))
+            os.utime(path, ns=(0, path.stat().st_mtime_ns))  # any other access time then shows a read
         self._is_watching = True
         try:
             yield
