@@ -44,6 +44,8 @@ BACKOFFS_MAX: Final = 6
 POLL_SECONDS: Final = 0.05
 METADATA_PAUSES: Final = (0.0, 0.15, 0.4)
 GROWTH_BYTES_MAX: Final = 1 << 30
+LARGE_FACTOR: Final = 3
+"""A large group gets this many times the patience."""
 
 
 class ConsumerProcess:
@@ -62,6 +64,7 @@ class ConsumerProcess:
         self._generation = 0
         self._dialect: Dialect | None = None
         self._sync_errors = [ErrorCode.rebalance_in_progress, ErrorCode.unknown_member_id]
+        """The errors that make the consumer join again. SyncGroup gets the first; they swap when it backs off."""
         self._start_seconds = 0.0
         self._backoffs_in_a_row = 0
         self._is_hasty = False
@@ -82,10 +85,10 @@ class ConsumerProcess:
         self._dialect = dialect
         with suppress(AssignorError):
             await self._probe_leader(dialect.first["topics"])
-        returns = "with" if keeps_claims else "without"
+        with_or_without = "with" if keeps_claims else "without"
         note = (
             f"The consumer's first assignor is {dialect.protocol!r}, with subscriptions of version "
-            f"{dialect.first['version']}. After it is removed from its group, it returns {returns} claims."
+            f"{dialect.first['version']}. After it is removed from its group, it returns {with_or_without} claims."
         )
         gap = "" if dialect.user_data else "its user data has an unknown format, so no member could claim anything"
         is_cooperative = True if "cooperative" in dialect.protocol else None
@@ -130,14 +133,16 @@ class ConsumerProcess:
         for pause in METADATA_PAUSES:
             assigned = {partition.topic for partition in assignment.owners()}
             missing = [topic for topic in group.subscribed_topics() if topic.name not in assigned]
+            # A cooperative leader withholds claimed partitions that move. One more try will do, unless it is hasty.
             may_be_withheld = all(claimed.issuperset(topic.each_partition()) for topic in missing)
-            if not missing or (pause and may_be_withheld and not self._is_hasty):
+            if not missing or (pause > 0 and may_be_withheld and not self._is_hasty):
                 break
             await asyncio.sleep(pause)
             assignment = await self._lead(group)
         return assignment
 
     async def _lead(self, group: Group) -> Assignment:
+        """Make the consumer the leader of a group once, and return its assignment with the original topic names."""
         assert self._dialect is not None
         leader, names = self._publish(group)
         members = []
@@ -147,7 +152,7 @@ class ConsumerProcess:
             metadata = self._dialect.write(renamed)
             members.append({"member_id": member.id, "group_instance_id": member.instance, "metadata": metadata})
         join = await self._next_join_soon()
-        seconds = 3 * self._patience if is_large(group) else self._patience
+        seconds = LARGE_FACTOR * self._patience if is_large(group) else self._patience
         sync = await self._elect(join, leader, members, seconds)
         sync.respond({"error_code": self._sync_errors[0]})
         originals = {name: original for original, name in names.items()}
@@ -176,7 +181,7 @@ class ConsumerProcess:
         mentioned = [
             name for member in group.members for name in (*member.topics, *(claim.topic for claim in member.owned))
         ]
-        topics = {name: Topic(name, 0) for name in mentioned} | {topic.name: topic for topic in group.topics}
+        topics = {name: Topic(name, partitions=0) for name in mentioned} | {topic.name: topic for topic in group.topics}
         names = {
             name: f"{name}--{topic.partitions}-{zlib.crc32(repr(topic.racks).encode())}"
             for name, topic in topics.items()
@@ -213,7 +218,7 @@ class ConsumerProcess:
     async def _probe_leader(self, subscription: Sequence[str]) -> None:
         """See what the consumer does about topics that it has never heard of."""
         for name in ("probe1", "probe2", "probe3"):
-            assignment = await self._lead(Group((Member("a", (name,)),), (Topic(name, 2),)))
+            assignment = await self._lead(Group((Member("a", (name,)),), (Topic(name, partitions=2),)))
             if any(partition.topic in subscription for partition in assignment.owners()):
                 self._own_topics = sorted(subscription)
                 return
@@ -246,7 +251,10 @@ class ConsumerProcess:
         return request
 
     async def _next_join_soon(self) -> Pending:
-        """A consumer may back off for longer than it takes to start. Then try the other error, and at last restarts."""
+        """The next JoinGroup. A consumer that backs off for longer than it takes to start is restarted.
+
+        It then gets the other error. After BACKOFFS_MAX backoffs in a row, it is always restarted at once.
+        """
         if self._process is not None and self._backoffs_in_a_row < BACKOFFS_MAX:
             with suppress(AssignorDied):
                 request = await self._next_request(self._start_seconds + BACKOFF_SECONDS)
@@ -328,6 +336,7 @@ def subscription_in(join: Pending) -> Fields:
 def resident_bytes(pid: int) -> int:
     """The memory of a process, or 0 where the system does not report."""
     try:
-        return int(Path(f"/proc/{pid}/statm").read_text(encoding="ascii").split()[1]) * mmap.PAGESIZE
+        resident_pages = Path(f"/proc/{pid}/statm").read_text(encoding="ascii").split()[1]
+        return int(resident_pages) * mmap.PAGESIZE
     except OSError:
         return 0

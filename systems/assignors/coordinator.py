@@ -74,7 +74,7 @@ class ScriptedCoordinator:
         """Create a real topic, unless it exists or its name is invalid."""
         if name not in self._control.cluster.model.metadata.topics:
             with suppress(UserError):
-                await self._control.create_topic(name, 1, -1, {})
+                await self._control.create_topic(name, partitions=1, config={})
 
     async def _intercept(self, call: Call, serve: Serve) -> Fields | None:
         if call.api == "Metadata":

@@ -51,12 +51,14 @@ class ClientAssignor:
         self._coordinator = import_module(COORDINATORS[package])
         abstract = import_module(f"{package}.coordinator.assignors.abstract")
         self._is_version_3 = hasattr(abstract, "ConsumerProtocolSubscription")
+        """Whether the client is kafka-python 3, whose assignors have another interface."""
         if self._is_version_3:
             self._subscription = abstract.ConsumerProtocolSubscription
             self._assignment = abstract.ConsumerProtocolAssignment
         else:
             protocol = self._coordinator.ConsumerProtocol
-            protocol = protocol[0] if isinstance(protocol, list) else protocol
+            if isinstance(protocol, list):
+                protocol = protocol[0]
             self._subscription = protocol.METADATA
             self._assignment = protocol.ASSIGNMENT
         self._reports_generation = "on_generation_assignment" in inspect.getsource(self._coordinator)
@@ -80,7 +82,7 @@ class ClientAssignor:
             )
         with suppress(Exception):  # the search reports an error, with its group
             before = self._metadata(assignor, Member("a", ("t0",)))
-            self._metadata(assignor, Member("b", ("t0",), (TopicPartition("t0", 0),), 1))
+            self._metadata(assignor, Member("b", ("t0",), (TopicPartition("t0", 0),), generation=1))
             if isinstance(assignor, type) and self._metadata(assignor, Member("a", ("t0",))) != before:
                 notes.append(
                     "The class itself keeps the last assignment, so consumers in one process claim each other's "
@@ -94,7 +96,8 @@ class ClientAssignor:
         metadata = {
             member: self._subscription.decode(self._metadata(assignors[member.id], member)) for member in group.members
         }
-        returned = assignors[min(assignors)].assign(self._cluster(group), self._members(metadata))
+        leader = assignors[min(assignors)]
+        returned = leader.assign(self._cluster(group), self._members(metadata))
         decoded = {member: self._assignment.decode(as_bytes(message)) for member, message in returned.items()}
         assignment = read_assignment(group, {member: message.partitions() for member, message in decoded.items()})
         for member, partitions in assignment.owned:

@@ -80,7 +80,8 @@ class PythonProcess:
             with suppress(ProcessLookupError, PermissionError):
                 kill(pid, signal.SIGKILL)
         connection.close()
-        return os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
+        _, status = os.waitpid(pid, 0)
+        return os.waitstatus_to_exitcode(status)
 
     def assign(self, group: Group) -> Assignment:
         """Let the child assign a group. Raises AssignorError or UnplayableGroup."""
@@ -138,7 +139,7 @@ class PythonProcess:
         try:
             os.setsid()
             nowhere = os.open(os.devnull, os.O_RDWR)
-            for standard in range(3):
+            for standard in range(3):  # stdin, stdout and stderr
                 os.dup2(nowhere, standard)
             sys.stdout = sys.stderr = os.fdopen(nowhere, "w")
             stack = os.open(self._stack_file, os.O_WRONLY | os.O_CREAT | os.O_TRUNC)

@@ -33,7 +33,9 @@ def effort_for(target: object, seed: int, max_seconds: float | None, *, deep: bo
     """How far to search. Unless the user sets a time limit, only a consumer has one. Raises UserError."""
     require_seconds("the time limit", max_seconds)
     usual = CONSUMER_SECONDS if isinstance(target, Consumer) else inf
-    return Effort(seed, deep, max_seconds or (usual * DEEP_FACTOR if deep else usual))
+    if deep:
+        usual *= DEEP_FACTOR
+    return Effort(seed, deep, max_seconds or usual)
 
 
 @contextmanager
@@ -55,7 +57,7 @@ def open_consumer(consumer: Consumer, folder: Path, patience: float) -> Iterator
     """Start a consumer as a subject. The brokers run only while the search waits for an assignment."""
     from logproof.systems.assignors.consumer import ConsumerProcess  # noqa: PLC0415 - it needs the extra `wire`
 
-    async def create() -> ConsumerProcess:
+    async def create() -> ConsumerProcess:  # it must be created on the running loop
         return ConsumerProcess(consumer, folder, patience)
 
     with asyncio.Runner(loop_factory=asyncio.new_event_loop) as runner:

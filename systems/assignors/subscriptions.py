@@ -23,6 +23,7 @@ from logproof.systems.wire.codec import ASSIGNMENT, Fields, decode_for_consumers
 from logproof.systems.wire.coders import entity_coder
 
 VERSION_MAX: Final = 3
+VERSION_BYTES: Final = 2
 UserData = Callable[[Member], bytes | None]
 
 
@@ -33,7 +34,7 @@ def schema_of(version: int) -> Any:
 
 def read_subscription(data: bytes) -> Fields:
     """The fields of a subscription, and its `version`. Some clients write fewer fields than their version has."""
-    stated_version = int.from_bytes(data[:2])
+    stated_version = int.from_bytes(data[:VERSION_BYTES])
     for version in reversed(range(min(stated_version, VERSION_MAX) + 1)):
         if fields := decode_for_consumers(schema_of(version), data):
             return fields | {"version": version}
@@ -66,7 +67,7 @@ def generation_data(member: Member) -> bytes:
     return generation_of(member).to_bytes(4, signed=True)
 
 
-FORMATS: Final[tuple[UserData, ...]] = (
+USER_DATA_FORMATS: Final[tuple[UserData, ...]] = (
     claims_data,
     generation_data,
     lambda member: claims_data(member) + generation_data(member),
@@ -94,7 +95,7 @@ class Dialect:
 
     @property
     def older_members(self) -> dict[str, int]:
-        """The ids of members that write an older version, each with it. Cooperative members need version 1."""
+        """The ids of members that write an older version, with that version. Cooperative members need version 1."""
         oldest = 1 if self.has_owned else 0
         return {f"of-version-{version}": version for version in range(oldest, self.first["version"])}
 
@@ -118,7 +119,7 @@ class Dialect:
             claims = numbers_by_topic(member.owned)
             fields["owned_partitions"] = [{"topic": topic, "partitions": numbers} for topic, numbers in claims]
         version = self.older_members.get(member.id, int(self.first["version"]))
-        return version.to_bytes(2) + entity_coder(schema_of(version)).bytes_of(fields)
+        return version.to_bytes(VERSION_BYTES) + entity_coder(schema_of(version)).bytes_of(fields)
 
 
 def format_of(first: bytes | None, second: bytes | None, owner: Member) -> UserData | None:
@@ -128,8 +129,8 @@ def format_of(first: bytes | None, second: bytes | None, owner: Member) -> UserD
         return lambda _: second
     by_position = sorted(owner.owned, key=lambda claim: data.find(len(claim.topic).to_bytes(2) + claim.topic.encode()))
     owner = replace(owner, owned=tuple(by_position))
-    for prefix in (b"", data[:2]):
-        for write in FORMATS:
+    for prefix in (b"", data[:VERSION_BYTES]):
+        for write in USER_DATA_FORMATS:
             if prefix + (write(owner) or b"") == data:
                 return with_prefix(prefix, write)
     return None

@@ -41,6 +41,7 @@ class Request(msgspec.Struct):
     rules: tuple[str, ...] = ()
     is_cooperative: bool = False
     factor: int = 1
+    """How many times the usual effort a proof may take."""
 
 
 class Response(msgspec.Struct, omit_defaults=True):
@@ -78,7 +79,8 @@ def load(target: object) -> tuple[Assignor, Traits]:
     if isinstance(target, str) and target in CATALOGUE:
         entry = CATALOGUE[target]
         note = f"`logproof prove assignor_{target.replace('-', '_')}` runs its proof."
-        return entry.assign, Traits(entry.protocol is Protocol.COOPERATIVE, entry.protocol is Protocol.EAGER, (note,))
+        is_cooperative = entry.protocol is Protocol.COOPERATIVE
+        return entry.assign, Traits(is_cooperative, keeps_claims=entry.protocol is Protocol.EAGER, notes=(note,))
     loaded = find(target) if isinstance(target, str) else target
     if package := client_of(loaded):
         assignor = ClientAssignor(loaded, package)
@@ -105,9 +107,10 @@ def limit_time(seconds: float) -> None:
 
 
 def limit_memory() -> None:
-    """Allow MEMORY_BYTES more than the process has. Where the system has no such limit, that of time remains."""
+    """Allow MEMORY_BYTES more than the process has. Where the system has no such limit, the time limit remains."""
     with suppress(OSError, ValueError):
-        used = int(Path("/proc/self/statm").read_text(encoding="ascii").split()[0]) * mmap.PAGESIZE
+        total_pages = Path("/proc/self/statm").read_text(encoding="ascii").split()[0]
+        used = int(total_pages) * mmap.PAGESIZE
         _, hard_limit = resource.getrlimit(resource.RLIMIT_AS)
         resource.setrlimit(resource.RLIMIT_AS, (used + MEMORY_BYTES, hard_limit))
 
