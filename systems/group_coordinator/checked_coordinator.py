@@ -36,7 +36,7 @@ from logproof.systems.group_coordinator.committers import Committers
 from logproof.systems.group_coordinator.consumers import GROUP, PARTITIONS, TOPIC
 from logproof.systems.group_coordinator.kafka_coordinator import KafkaCoordinator, RawRecord, Reply, topic_id
 
-FREE: Final = ""
+FREE_SLOT: Final = ""
 """Stands for a member id where a number is not in use."""
 RESPONSES: Final[Mapping[int, int]] = {
     Error.NONE: state.ASSIGNED,
@@ -49,7 +49,7 @@ RESPONSES: Final[Mapping[int, int]] = {
 }
 """What the spec calls the responses with these error codes. It has no others."""
 LATE_COMMIT: Final = "a member commits the offset of a partition that it does not have"
-OF_GROUPS: Final = {Kind.GROUP_EPOCH, Kind.MEMBER, Kind.TARGET_EPOCH, Kind.TARGET, Kind.CURRENT}
+CONSUMER_GROUP_KINDS: Final = {Kind.GROUP_EPOCH, Kind.MEMBER, Kind.TARGET_EPOCH, Kind.TARGET, Kind.CURRENT}
 """The types of records that groups of KIP-848 have."""
 
 
@@ -61,6 +61,7 @@ class Heartbeat(NamedTuple):
     epoch: int
     owned: PartitionSet
     response: tuple[int, int, int]
+    """The kind of the response, the member epoch, and the assigned partitions."""
     error: str
 
 
@@ -84,7 +85,7 @@ class CheckedCoordinator(KafkaCoordinator):
         self.spec = self.checker.trace_check
         topics = {topic_id(TOPIC): TOPIC}
         partitions = [(TOPIC, number) for number in range(PARTITIONS)]
-        self.names = GroupNames(GROUP, topics, partitions, [FREE] * MEMBERS, [])
+        self.names = GroupNames(GROUP, topics, partitions, [FREE_SLOT] * MEMBERS, [])
         self.committers = Committers(GroupNames(GROUP, topics, partitions, [], []))
         self.reader = GroupLogReader(self.names)
         self.group = ConsumerGroup(Settings(), Outbox(), GroupObserver())
@@ -124,7 +125,8 @@ class CheckedCoordinator(KafkaCoordinator):
         """
         member = data["memberId"]
         error = reply.get("errorMessage") or ""
-        if data["rebalanceTimeoutMs"] >= 0 and not reply["errorCode"]:
+        has_all_fields = data["rebalanceTimeoutMs"] >= 0
+        if has_all_fields and not reply["errorCode"]:
             self.reported.pop(member, None)
         if reply.get("assignment"):
             self.reported[member] = numbers_of(reply["assignment"]["topicPartitions"])
@@ -141,12 +143,12 @@ class CheckedCoordinator(KafkaCoordinator):
         """The number of a member id."""
         members = self.names.members
         if member not in members:
-            members[members.index(FREE)] = member
+            members[members.index(FREE_SLOT)] = member
         return members.index(member)
 
     def replay(self, record: StoredRecord) -> None:
         """Learn from a record what the coordinator knows of the group."""
-        if record.kind not in OF_GROUPS:
+        if record.kind not in CONSUMER_GROUP_KINDS:
             return
         if record.kind in {Kind.GROUP_EPOCH, Kind.TARGET_EPOCH} and record.value is None:
             self.group = ConsumerGroup(Settings(), Outbox(), GroupObserver())
@@ -199,7 +201,7 @@ class CheckedCoordinator(KafkaCoordinator):
                 self.handle(heartbeat, members, target_epoch)
             self.compare(heartbeat)
         names = self.names.members
-        names[:] = [name if number in self.group.members else FREE for number, name in enumerate(names)]
+        names[:] = [name if number in self.group.members else FREE_SLOT for number, name in enumerate(names)]
 
     def handle(self, heartbeat: Heartbeat, members: Collection[int], target_epoch: int) -> None:
         """Let the spec handle a heartbeat."""
@@ -210,7 +212,9 @@ class CheckedCoordinator(KafkaCoordinator):
         places = spec.oracle.places
         column = self.states.heartbeats[member]
         instance_column = places["consumers", member, "instance_id"]
-        expected[column : column + 3] = 1, heartbeat.epoch, heartbeat.owned
+        expected[column] = 1  # a heartbeat is under way
+        expected[column + 1] = heartbeat.epoch
+        expected[column + 2] = heartbeat.owned
         expected[instance_column] = heartbeat.instance_id
         joins = heartbeat.epoch == JOINS and member not in members
         if heartbeat.epoch == JOINS:  # a consumer that has unsubscribed keeps its member id; the spec gives it another
@@ -221,12 +225,12 @@ class CheckedCoordinator(KafkaCoordinator):
             for owner, partitions in group.target.items():
                 for partition in partitions_of(partitions):
                     spec.take("coordinator_assign", partition, owner)
-        assignment = [places["epoch",], places["unassigned",]]
-        latest = expected[assignment]
-        if group.target_epoch < group.epoch:  # the assignor is yet to run
-            expected[assignment] = group.target_epoch, 0
+        assignment_columns = [places["epoch",], places["unassigned",]]
+        latest = expected[assignment_columns]
+        if group.target_epoch < group.epoch:  # the assignor is yet to run, so the older target counts
+            expected[assignment_columns] = group.target_epoch, 0
         spec.take("coordinator_handle_heartbeat", member)
-        expected[assignment] = latest
+        expected[assignment_columns] = latest
         expected[instance_column] = 0
 
     def compare(self, heartbeat: Heartbeat | None) -> None:
@@ -236,8 +240,8 @@ class CheckedCoordinator(KafkaCoordinator):
         error = ""
         if heartbeat is not None and heartbeat.epoch >= JOINS:
             column = self.states.responses[heartbeat.member]
-            row[column : column + 3] = heartbeat.response
-            error = heartbeat.error and f" ({heartbeat.error})"
+            row[column : column + len(heartbeat.response)] = heartbeat.response
+            error = f" ({heartbeat.error})" if heartbeat.error else ""
         row = row[:compared]
         expected = self.spec.expected.columns[:compared]
         if (row != expected).any():

@@ -32,7 +32,7 @@ def compact(log: Log, compaction: Compaction) -> list[list[RawRecord]]:
     """What is left of a log."""
     compacted = [list(batch) for batch in log]
     later_keys = set[bytes]()
-    for number in range(compaction.end - 1, compaction.start - 1, -1):
+    for number in reversed(range(compaction.start, compaction.end)):
         kept = list[RawRecord]()
         for key, value in reversed(log[number]):
             if key not in later_keys and not (compaction.removes_tombstones and value is None):

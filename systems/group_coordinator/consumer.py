@@ -15,6 +15,7 @@ from logproof.model.group.coordinator.encoding.messages import ASSIGNMENT
 
 OLD_REQUESTS: Final = 4
 """How many requests of each consumer may arrive once more."""
+UNKNOWN_SERVER_ERROR: Final = -1
 UNKNOWN_MEMBER_ID: Final = 25
 """The error code for a member that the coordinator does not know any more."""
 MEMBER_ID_REQUIRED: Final = 79
@@ -28,6 +29,7 @@ class Consumer:
     number: int
     instance: str | None
     is_modern: bool
+    """Whether it uses the protocol of KIP-848, and not the classic one."""
     member: str = ""
     epoch: int = 0
     """The consumer's member epoch, or its generation."""
@@ -75,7 +77,7 @@ class Consumer:
 
     def receive(self, response: Mapping[str, Any]) -> None:
         """Take a response."""
-        error = response.get("errorCode", -1)
+        error = response.get("errorCode", UNKNOWN_SERVER_ERROR)
         if self.is_modern:
             if error:
                 self.abandon()
@@ -98,5 +100,6 @@ class Consumer:
             self.must_sync = True
             self.others = [member["memberId"] for member in response["members"]]
         elif response.get("assignment"):
-            topics = ASSIGNMENT.decode(b64decode(response["assignment"]))[1]["assigned_partitions"]
+            _, assignment = ASSIGNMENT.decode(b64decode(response["assignment"]))
+            topics = assignment["assigned_partitions"]
             self.assigned = self.owned = [number for topic in topics for number in topic["partitions"]]

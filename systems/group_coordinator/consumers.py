@@ -17,7 +17,7 @@ from typing import Any, Final
 
 from logproof.model.group.coordinator.encoding.messages import ASSIGNMENT, SUBSCRIPTION
 from logproof.model.group.coordinator.encoding.names import id_text
-from logproof.model.protocol import LEAVES, LEAVES_FOR_A_WHILE
+from logproof.model.protocol import JOINS, LEAVES, LEAVES_FOR_A_WHILE, NO_EPOCH, NO_GENERATION
 from logproof.systems.group_coordinator.consumer import Consumer
 from logproof.systems.group_coordinator.kafka_coordinator import (
     CoordinatorCrash,
@@ -40,13 +40,13 @@ ROUNDS_OF_REST: Final = 6
 """How long a consumer is down that has ended with an error."""
 
 Step = tuple[str, int]
-"""What happens, and to which consumer, or how much."""
-OF_CONSUMERS: Final = (
+"""What happens, and to which consumer, or how much. In "give up", a consumer gives up its revoked partitions."""
+CONSUMER_ACTIONS: Final = (
     *("heartbeat", "commit", "miss an answer", "repeat", "give up"),
     *("unsubscribe", "leave", "go away", "restart", "upgrade"),
 )
 STEPS: Final[Sequence[Step]] = (
-    *product(OF_CONSUMERS, range(MEMBERS)),
+    *product(CONSUMER_ACTIONS, range(MEMBERS)),
     ("wait", 5_000),
     ("wait", 50_000),
     ("wait", 200_000),
@@ -70,7 +70,9 @@ class Consumers:
         """The batches of the log."""
         self.steps: list[Step] = []
         """All that has happened so far."""
-        self.offset = self.requests = 0
+        self.offset = 0
+        """The offset in the last commit."""
+        self.requests = 0
         self.crashes: list[CoordinatorCrash] = []
         """The requests that ended with an error which Apache Kafka does not expect."""
 
@@ -79,11 +81,11 @@ class Consumers:
         self.steps.append(step)
         action, argument = step
         if action == "wait":
-            self.take(self.coordinator.wait(argument))
+            self.handle_reply(self.coordinator.wait(argument))
         elif action == "commit as nobody":
             self.commit(None)
         elif action == "delete the group":
-            self.send(None, "DeleteGroups", 2, {"group": GROUP})
+            self.send(None, "DeleteGroups", version=2, data={"group": GROUP})
         elif action == "fail over":
             self.coordinator.load([record for batch in self.log for record in batch], GROUP)
             for consumer in self.consumers:
@@ -105,7 +107,8 @@ class Consumers:
                 self.commit(consumer)
         elif action == "repeat":
             if consumer.sent:
-                self.send(consumer, *consumer.sent.popleft(), is_awaited=False)
+                api, version, data = consumer.sent.popleft()
+                self.send(consumer, api, version, data, is_awaited=False)
         elif consumer.is_modern:
             self.send_modern(consumer, action)
         elif consumer.awaited is None:
@@ -113,7 +116,7 @@ class Consumers:
 
     def miss_response(self, number: int) -> None:
         """Let a consumer send its next request, and wait in vain for the response."""
-        before = replace(self.consumers[number])
+        before = replace(self.consumers[number])  # a copy, which never sees the response
         self.act(self.consumers[number], "heartbeat")
         if self.consumers[number].incarnation == before.incarnation:
             self.consumers[number] = before
@@ -123,13 +126,14 @@ class Consumers:
         """Let all consumers run without disturbances. Returns the partitions that don't have exactly one owner then."""
         for consumer in self.consumers:
             consumer.give_up()  # the response to its last request may have gone to a connection that it has closed
-        down_until = dict.fromkeys(range(MEMBERS), 0)
+        down_until_round = dict.fromkeys(range(MEMBERS), 0)
         for number in range(ROUNDS):
             for consumer in self.consumers:
-                if down_until[consumer.number] <= number:
+                if down_until_round[consumer.number] <= number:
                     crashes_before = len(self.crashes)
                     self.perform(("give up" if consumer.is_modern else "heartbeat", consumer.number))
-                    down_until[consumer.number] = number + ROUNDS_OF_REST * (len(self.crashes) - crashes_before)
+                    if len(self.crashes) > crashes_before:
+                        down_until_round[consumer.number] = number + ROUNDS_OF_REST
             self.perform(("wait", HEARTBEAT_MS))
         owned = [partition for consumer in self.consumers for partition in consumer.assigned]
         return [partition for partition in range(PARTITIONS) if owned.count(partition) != 1]
@@ -143,9 +147,10 @@ class Consumers:
         client = "admin" if consumer is None else consumer.client
         if consumer is not None:
             consumer.sent.append((api, version, data))
-            consumer.awaited = sender if is_awaited else consumer.awaited
+            if is_awaited:
+                consumer.awaited = sender
         try:
-            self.take(self.coordinator.request(api, version, {"groupId": GROUP} | dict(data), client, sender))
+            self.handle_reply(self.coordinator.request(api, version, {"groupId": GROUP} | dict(data), client, sender))
         except CoordinatorCrash as crash:
             if crash.has_written:
                 raise
@@ -154,7 +159,7 @@ class Consumers:
             if consumer is not None and is_awaited:
                 consumer.restart()
 
-    def take(self, reply: Reply) -> None:
+    def handle_reply(self, reply: Reply) -> None:
         """Keep what was written, and let the responses arrive."""
         self.log += reply.written
         self.deliver(reply.responses)
@@ -174,13 +179,13 @@ class Consumers:
         partition = {
             "partitionIndex": owned[self.offset % len(owned)],
             "committedOffset": self.offset,
-            "committedLeaderEpoch": -1,
+            "committedLeaderEpoch": NO_EPOCH,
             "committedMetadata": "",
         }
         identity = {"memberId": "", "groupInstanceId": None} if consumer is None else self.identity(consumer)
-        data = {"generationIdOrMemberEpoch": -1 if consumer is None else consumer.epoch} | identity
+        data = {"generationIdOrMemberEpoch": NO_GENERATION if consumer is None else consumer.epoch} | identity
         topics = [{"name": TOPIC, "partitions": [partition]}]
-        self.send(consumer, "OffsetCommit", 9, data | {"topics": topics}, is_awaited=False)
+        self.send(consumer, "OffsetCommit", version=9, data=data | {"topics": topics}, is_awaited=False)
 
     # -- KIP-848
 
@@ -189,28 +194,29 @@ class Consumers:
         for_a_while = LEAVES_FOR_A_WHILE if consumer.instance else LEAVES
         leaves: dict[str, int] = {"leave": LEAVES, "go away": for_a_while, "unsubscribe": for_a_while}
         epoch = leaves.get(action, consumer.epoch)
-        if epoch < 0 and consumer.epoch <= 0:
+        is_leaving = epoch < JOINS
+        if is_leaving and consumer.epoch <= JOINS:  # it is no member
             return
-        sends_all_fields = epoch == 0 or (epoch > 0 and consumer.must_send_all_fields)
+        sends_all_fields = epoch == JOINS or (epoch > JOINS and consumer.must_send_all_fields)
         if action == "give up":
             consumer.owned = consumer.assigned
-        owned = consumer.owned if epoch > 0 else []
+        owned = consumer.owned if epoch > JOINS else []
         topics = [{"topicId": id_text(topic_id(TOPIC)), "partitions": owned}] if owned else []
         data = {
             "memberId": consumer.member,
             "memberEpoch": epoch,
             "instanceId": consumer.instance,
             "rackId": None,
-            "rebalanceTimeoutMs": REBALANCE_MS if sends_all_fields else -1,
+            "rebalanceTimeoutMs": REBALANCE_MS if sends_all_fields else -1,  # -1: unchanged
             "subscribedTopicNames": [TOPIC] if sends_all_fields else None,
             "subscribedTopicRegex": None,
             "serverAssignor": None,
-            "topicPartitions": topics if epoch >= 0 else None,
+            "topicPartitions": None if is_leaving else topics,
         }
-        self.send(consumer, "ConsumerGroupHeartbeat", 1, data)
+        self.send(consumer, "ConsumerGroupHeartbeat", version=1, data=data)
         if action == "unsubscribe":
             consumer.abandon()
-        elif epoch < 0:
+        elif is_leaving:
             consumer.restart()
 
     # -- the classic protocol
@@ -220,7 +226,7 @@ class Consumers:
         if action in {"leave", "unsubscribe"}:
             if consumer.member:
                 identity = {"memberId": consumer.member, "groupInstanceId": consumer.instance, "reason": None}
-                self.send(consumer, "LeaveGroup", 5, {"members": [identity]}, is_awaited=False)
+                self.send(consumer, "LeaveGroup", version=5, data={"members": [identity]}, is_awaited=False)
             consumer.restart()
         elif action == "go away":
             consumer.restart()
@@ -231,9 +237,10 @@ class Consumers:
                 {"memberId": member, "assignment": assignment_of(number, len(consumer.others))}
                 for number, member in enumerate(consumer.others)
             ]
-            self.send(consumer, "SyncGroup", 5, data | self.identity(consumer) | {"assignments": assignments})
+            request = data | self.identity(consumer) | {"assignments": assignments}
+            self.send(consumer, "SyncGroup", version=5, data=request)
         elif consumer.epoch > 0 and action == "heartbeat":
-            self.send(consumer, "Heartbeat", 4, {"generationId": consumer.epoch} | self.identity(consumer))
+            self.send(consumer, "Heartbeat", version=4, data={"generationId": consumer.epoch} | self.identity(consumer))
         else:
             self.join(consumer)
 
@@ -252,7 +259,7 @@ class Consumers:
             "protocols": [{"name": "range", "metadata": subscription}],
             "reason": None,
         }
-        self.send(consumer, "JoinGroup", 9, data | self.identity(consumer))
+        self.send(consumer, "JoinGroup", version=9, data=data | self.identity(consumer))
 
 
 def assignment_of(number: int, members: int) -> str:

@@ -45,7 +45,8 @@ class CoordinatorCrash(Exception):
         lines = trace.splitlines()
         super().__init__(lines[0])
         self.trace = trace
-        self.place = next((line.split("(")[0].split(".")[-1] for line in lines if "at org.apache.kafka" in line), "")
+        frame = next((line for line in lines if "at org.apache.kafka" in line), "")  # at PACKAGE.CLASS.METHOD(FILE)
+        self.place = frame.split("(")[0].split(".")[-1]
         """The method in which it was thrown."""
         self.responses = reply.responses
         """The responses that others got before."""
@@ -133,12 +134,14 @@ class KafkaCoordinator:
             "do": "replay",
             "records": [(key.hex(), None if value is None else value.hex()) for key, value in records],
         }
-        _, replayed, _, response = self.send_request({"do": "load"}, replay, {"do": "serve"}, self._state(group))
+        _, replayed, _, response = self.send_request(
+            {"do": "load"}, replay, {"do": "serve"}, self._state_command(group)
+        )
         return Loaded(response["state"], replayed.get("failed_at"), replayed.get("error", ""))
 
     def state(self, group: str) -> dict[str, Any]:
         """All that the coordinator knows of a group."""
-        state: dict[str, Any] = self.send_request(self._state(group))[0]["state"]
+        state: dict[str, Any] = self.send_request(self._state_command(group))[0]["state"]
         return state
 
     def request(self, api: str, version: int, data: Mapping[str, Any], client: str, sender: str) -> Reply:
@@ -150,7 +153,7 @@ class KafkaCoordinator:
         """Let time pass."""
         return reply(self.send_request({"do": "wait", "ms": ms})[0])
 
-    def _state(self, group: str) -> dict[str, Any]:
+    def _state_command(self, group: str) -> dict[str, Any]:
         partitions = [(topic, number) for topic, count in self.topics.items() for number in range(count)]
         return {"do": "state", "group": group, "offsets": partitions}
 

@@ -33,7 +33,7 @@ from logproof.systems.group_coordinator.kafka_coordinator import CoordinatorCras
 STEPS_OF_A_RUN = 60
 UNSETTLED = "not every partition has one owner"
 COMPACTIONS_OF_A_RUN = 20
-COMMON = {"heartbeat": 3, "commit": 3, "wait": 2}
+COMMON_STEPS = {"heartbeat": 3, "commit": 3, "wait": 2}
 """The steps that each run has, and how often. Half of the others are left out, so that runs differ (swarm testing)."""
 KNOWN = {
     "the partition is still owned at epoch": "unloadable-offsets",
@@ -47,7 +47,7 @@ KNOWN = {
 """What the errors of known findings and of known bugs say."""
 
 
-ACTS = {
+CONSUMER_STEP_TEXTS = {
     "heartbeat": "sends its next request",
     "miss an answer": "sends its next request, but does not get the response",
     "repeat": "has sent a request twice, and the first one arrives only now",
@@ -60,7 +60,7 @@ ACTS = {
     "upgrade": "is restarted with the other protocol",
 }
 """What a consumer does in each step."""
-OF_NOBODY = {
+OTHER_STEP_TEXTS = {
     "commit as nobody": "a client that is not a member commits an offset",
     "delete the group": "the group is deleted",
     "fail over": "another broker becomes the coordinator",
@@ -83,13 +83,13 @@ class Plan(NamedTuple):
         for action, argument in self.steps:
             if action == "wait":
                 yield f"{argument // 1000} s pass"
-            elif action in OF_NOBODY:
-                yield OF_NOBODY[action]
+            elif action in OTHER_STEP_TEXTS:
+                yield OTHER_STEP_TEXTS[action]
             else:
                 kind = "group.protocol=consumer" if modern[argument] else "group.protocol=classic"
                 if self.static[argument]:
                     kind += ", static"
-                yield f"consumer {argument} ({kind}) {ACTS[action]}"
+                yield f"consumer {argument} ({kind}) {CONSUMER_STEP_TEXTS[action]}"
                 if action == "upgrade":
                     modern[argument] = not modern[argument]
 
@@ -135,11 +135,13 @@ def draw_plan(choices: Choices) -> Plan:
     """A random run."""
     static = tuple(choices.flag(f"consumer {number} is static") for number in range(MEMBERS))
     modern = tuple(choices.flag(f"consumer {number} uses KIP-848") for number in range(MEMBERS))
-    left_out = {action for action in dict(STEPS) if action not in COMMON and choices.flag(f"there is no {action!r}")}
+    left_out = {
+        action for action in dict(STEPS) if action not in COMMON_STEPS and choices.flag(f"there is no {action!r}")
+    }
     steps = list[Step]()
     for action, argument in STEPS:
         if action not in left_out:
-            steps += [(action, argument)] * COMMON.get(action, 1)
+            steps += [(action, argument)] * COMMON_STEPS.get(action, 1)
     return Plan(static, modern, tuple(choices.pick(steps, "step") for _ in range(STEPS_OF_A_RUN)))
 
 

@@ -156,10 +156,10 @@ def refuse_false_length(path: Path, data: bytes, position: int, offset: int) -> 
     damaged = f"{path}: the batch at offset {offset} is damaged: byte {position + LENGTH_AT}: its length is {length:,}"
     if is_batch(data[position : position + LENGTH_AT] + rest.to_bytes(4, "big") + data[position + LENGTH_END :], 0):
         raise UserError(f"{damaged}, but its CRC is that of the {rest:,} bytes up to the end of the file")
-    magic = position + MAGIC_AT
-    while (magic := data.find(MAGIC, magic + 1)) >= 0:
-        if is_batch(data, magic - MAGIC_AT):
-            raise UserError(f"{damaged}, but another batch begins at byte {magic - MAGIC_AT}")
+    magic_position = position + MAGIC_AT
+    while (magic_position := data.find(MAGIC, magic_position + 1)) >= 0:
+        if is_batch(data, magic_position - MAGIC_AT):
+            raise UserError(f"{damaged}, but another batch begins at byte {magic_position - MAGIC_AT}")
 
 
 def is_batch(data: bytes, position: int) -> bool:
@@ -215,6 +215,6 @@ def load(coordinator: KafkaCoordinator, log: list[StoredRecord]) -> Unreadable |
         chunk = log[first : first + RECORDS_AT_ONCE]
         response = coordinator.send_request({"do": "replay", "records": [record.as_command() for record in chunk]})[0]
         if "failed_at" in response:
-            record = log[response["failed_at"]]
+            record = log[response["failed_at"]]  # the coordinator counts across chunks
             return Unreadable(record.offset, record.group, response["error"])
     return None
