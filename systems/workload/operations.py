@@ -11,7 +11,7 @@ Source: the client of Jepsen's tests of Kafka; `systems.kafka_client.errors` for
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import groupby
 from typing import Any
@@ -19,7 +19,7 @@ from typing import Any
 from logproof.checkers.history.formats.json_lines_writer import Completion
 from logproof.checkers.history.history import Json
 from logproof.systems.system import Client, OutcomeUnknown, Record, Refused, Sender, SendResult
-from logproof.systems.workload.schedule import Operation
+from logproof.systems.workload.schedule import Micro, Operation
 
 ABORTED = "aborted"
 """The error of a transaction that was planned to abort."""
@@ -92,7 +92,7 @@ def _run_change(client: Client, operation: Operation, start: Mapping[str, int]) 
             case "assign":
                 client.assign({key: start.get(key, 0) for key in operation.keys})
             case "subscribe":
-                client.subscribe(sorted({key.rpartition("-")[0] for key in operation.keys}))
+                client.subscribe(sorted({key.rpartition("-")[0] for key in operation.keys}))  # a key is TOPIC-PARTITION
             case _:
                 client.commit(client.positions())
     except Refused as problem:
@@ -109,6 +109,11 @@ def _poll_value(records: Sequence[Record]) -> Json:
     return ["poll", by_key]
 
 
+def _keys_and_values(micro_operations: Iterable[Micro]) -> list[tuple[str, int]]:
+    """The key and the value of each ("send", key, value) among some micro-operations."""
+    return [(micro[1], micro[2]) for micro in micro_operations if micro[0] == "send"]
+
+
 def _send_all(client: Sender, pairs: list[tuple[str, int]], values: list[Any], first: int) -> list[SendResult]:
     """Send records, and write their outcomes into `values`, from position `first` on."""
     results = list(client.send(pairs))
@@ -119,10 +124,10 @@ def _send_all(client: Sender, pairs: list[tuple[str, int]], values: list[Any], f
 
 def run_send(client: Sender, operation: Operation) -> Outcome:
     """Send all records of an operation together."""
-    pairs = [(micro[1], micro[2]) for micro in operation.micro_operations if micro[0] == "send"]
+    pairs = _keys_and_values(operation.micro_operations)
     values: list[Any] = list(invoke_value(operation, {}))  # type: ignore[arg-type]
     try:
-        results = _send_all(client, pairs, values, 0)
+        results = _send_all(client, pairs, values, first=0)
     except Refused as problem:
         return Outcome("fail", values, str(problem))
     except OutcomeUnknown as problem:
@@ -166,16 +171,18 @@ def _run_micro_operations(
 
     `first_polled` gets the offset of the first record that was polled from each key.
     """
-    for kind, group in groupby(enumerate(operation.micro_operations), lambda pair: pair[1][0]):
-        numbered = list(group)
-        first = numbered[0][0]
+    micro_operations = operation.micro_operations
+    kinds = [micro[0] for micro in micro_operations]
+    for kind, group in groupby(range(len(kinds)), lambda number: kinds[number]):
+        numbers = list(group)
+        first = numbers[0]
         if kind == "send":
-            pairs = [(micro[1], micro[2]) for _, micro in numbered if micro[0] == "send"]
+            pairs = _keys_and_values(micro_operations[number] for number in numbers)
             failed = [result for result in _send_all(client, pairs, values, first) if result.outcome != "ok"]
             if failed:
                 raise OutcomeUnknown(failed[0].error)
             continue
-        for number, _ in numbered:
+        for number in numbers:
             if kind == "commit":
                 positions = client.positions()
                 values[number] = ["commit", dict(positions)]

@@ -36,9 +36,9 @@ class Recipe:
     """The injected bug of transactions that it needs. Only the simulated cluster can be given one."""
 
 
-GONE: Final = frozenset({"lost_write", "inconsistent_offsets"})
-LOST: Final = "acknowledged messages are lost"
-KEPT: Final = "no acknowledged message is lost"
+LOSS_FINDINGS: Final = frozenset({"lost_write", "inconsistent_offsets"})
+MESSAGES_LOST: Final = "acknowledged messages are lost"
+NOTHING_LOST: Final = "no acknowledged message is lost"
 COMMON: Final[Mapping[str, object]] = {
     "clients": 4, "topics": 1, "partitions": 1, "replication": 3, "min_insync_replicas": 2, "acks": "all",
     "idempotent": True, "poll_share": 0.3, "position_share": 0.0, "crash_share": 0.0, "takeover_share": 0.0,
@@ -66,8 +66,8 @@ RECIPES: Final[Mapping[str, Recipe]] = {
         "the others elect a new leader. When the old one is back, it discards what only it has.",
         {**COMMON, "acks": "1", "idempotent": False},
         operations=2100,
-        outcome=LOST,
-        shows=GONE,
+        outcome=MESSAGES_LOST,
+        shows=LOSS_FINDINGS,
         control="acks-all",
     ),
     "acks-all": Recipe(
@@ -76,7 +76,7 @@ RECIPES: Final[Mapping[str, Recipe]] = {
         "producers wait, and send again to the new leader.",
         COMMON,
         operations=2100,
-        outcome=KEPT,
+        outcome=NOTHING_LOST,
         needs=("fault",),
         exception="returning-leader",
         control="acks-1",
@@ -87,8 +87,8 @@ RECIPES: Final[Mapping[str, Recipe]] = {
         "These are gone.",
         {**LAST_REPLICA_HANGS, "unclean_elections": True},
         operations=2100,
-        outcome=LOST,
-        shows=GONE,
+        outcome=MESSAGES_LOST,
+        shows=LOSS_FINDINGS,
         control="clean-election",
     ),
     "clean-election": Recipe(
@@ -97,7 +97,7 @@ RECIPES: Final[Mapping[str, Recipe]] = {
         "is lost.",
         {**LAST_REPLICA_HANGS, "unclean_elections": False},
         operations=2100,
-        outcome=KEPT,
+        outcome=NOTHING_LOST,
         needs=("fault",),
         control="unclean-election",
     ),

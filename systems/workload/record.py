@@ -104,7 +104,9 @@ def record(
 def topic_settings(workload: Workload) -> dict[str, str]:
     """The settings of the topics, by Kafka's names. Unclean elections are named only if they are wanted."""
     settings = {"min.insync.replicas": str(workload.min_insync_replicas)}
-    return settings | ({"unclean.leader.election.enable": "true"} if workload.unclean_elections else {})
+    if workload.unclean_elections:
+        settings["unclean.leader.election.enable"] = "true"
+    return settings
 
 
 @contextmanager

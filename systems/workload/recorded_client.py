@@ -17,7 +17,7 @@ from logproof.systems.workload.operations import Outcome, invoke_value, perform
 from logproof.systems.workload.schedule import Operation
 
 POLL_SECONDS = 0.2
-WITH_GROUP = ("commit", "fetch")
+GROUP_FUNCTIONS = ("commit", "fetch")
 
 
 class RecordedClient:
@@ -91,7 +91,7 @@ class RecordedClient:
         before_end: Callable[[], None] = lambda: None,
     ) -> Outcome:
         """Perform and record an operation."""
-        fields: dict[str, Json] = {"group": self._settings.group} if operation.function in WITH_GROUP else {}
+        fields: dict[str, Json] = {"group": self._settings.group} if operation.function in GROUP_FUNCTIONS else {}
         if operation.function == "txn":
             fields = {"transactional_id": self._settings.name}
         value = invoke_value(operation, self._client.positions())

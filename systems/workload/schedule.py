@@ -14,7 +14,7 @@ from typing import Literal
 
 import numpy as np
 
-from logproof.systems.workload.settings import Workload
+from logproof.systems.workload.settings import PLAN_STREAM, Workload
 
 Micro = tuple[Literal["send"], str, int] | tuple[Literal["poll"]] | tuple[Literal["commit"]]
 """A micro-operation. "commit" adds the offsets of the group to the transaction."""
@@ -65,7 +65,7 @@ class Plan:
 
 
 def draw_plan(workload: Workload) -> Plan:
-    rng = np.random.default_rng([1, workload.seed])
+    rng = np.random.default_rng([PLAN_STREAM, workload.seed])
     generator = _OperationGenerator(workload, rng)
     count = workload.clients
     transactional = _first_flags(round(count * workload.transactional_share), count)
@@ -76,12 +76,15 @@ def draw_plan(workload: Workload) -> Plan:
         share = workload.operations // count
         if number < workload.operations % count:
             share += 1
-        kinds = (bool(transactional[number]), bool(subscribes[number]))
-        clients.append(ClientPlan(f"client-{number}", *kinds, tuple(generator.operations(share, *kinds))))
+        is_transactional = bool(transactional[number])
+        is_subscriber = bool(subscribes[number])
+        operations = generator.operations(share, transactional=is_transactional, subscribes=is_subscriber)
+        clients.append(ClientPlan(f"client-{number}", is_transactional, is_subscriber, tuple(operations)))
     return Plan(workload, tuple(clients), tuple(_draw_faults(workload, rng)))
 
 
 def _first_flags(set_count: int, count: int) -> np.ndarray[tuple[int], np.dtype[np.bool_]]:
+    """`count` flags, of which the first `set_count` are set."""
     return np.arange(count) < set_count
 
 
@@ -115,15 +118,15 @@ class _OperationGenerator:
         self._values_sent[key] += 1
         return ("send", key, self._values_sent[key])
 
-    def operations(self, count: int, transactional: bool, subscribes: bool) -> Iterator[Operation]:  # noqa: FBT001 - a kind
+    def operations(self, count: int, *, transactional: bool, subscribes: bool) -> Iterator[Operation]:
         """Yield the operations of a client. The first one makes it consume some keys."""
         for number in range(count):
             if number == 0:
                 yield self._draw_consuming(subscribes=subscribes)
             else:
-                yield self._draw_operation(transactional, subscribes)
+                yield self._draw_operation(transactional=transactional, subscribes=subscribes)
 
-    def _draw_operation(self, transactional: bool, subscribes: bool) -> Operation:  # noqa: FBT001 - a kind of client
+    def _draw_operation(self, *, transactional: bool, subscribes: bool) -> Operation:
         workload = self._workload
         pause = int(self._rng.integers(workload.pause_milliseconds_max + 1))
         if self._draw_chance(workload.crash_share):

@@ -17,6 +17,9 @@ from logproof.systems.system import Acks, Isolation, format_key
 
 N = TypeVar("N", int, float)
 Draw = Callable[[np.random.Generator], object]
+SETTINGS_STREAM = 0
+PLAN_STREAM = 1
+"""One seed gives two independent streams of random numbers."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -153,7 +156,7 @@ def draw_workload(seed: int, operations: int, given: Mapping[str, object], kinds
     for name in normalized:
         if name not in DRAWS:
             raise UserError(f"--set {name}: unknown setting; choose from {', '.join(DRAWS)}")
-    rng = np.random.default_rng([0, _check_limits("seed", seed)])
+    rng = np.random.default_rng([SETTINGS_STREAM, _check_limits("seed", seed)])
     settings: dict[str, object] = {"seed": seed, "operations": _check_limits("operations", operations)}
     settings |= {name: draw(rng) for name, draw in DRAWS.items()}
     if str(normalized.get("acks", "all")) != "all":
@@ -196,7 +199,7 @@ def _parse_setting(name: str, value: object, kind: type) -> object:
 
 
 def _check_limits(name: str, number: N) -> N:
-    low, high = LIMITS.get(name, (0, 1))
+    low, high = LIMITS.get(name, (0, 1))  # all other numbers are shares
     if not low <= number <= high:
         raise UserError(f"{name} = {number}: must be from {low} to {high}")
     return number

@@ -74,7 +74,7 @@ def is_between(count: Callable[[Run], int], least: int, end: int, run: Run) -> b
 
 
 def faults_of(workload: Workload, share: float) -> list[PlannedFault]:
-    """The faults of a workload, of whose operations a share is counted."""
+    """The faults of a workload. They are timed by its sends or polls alone, which are a `share` of its operations."""
     return [
         PlannedFault(fault.kind, round(fault.after_operations * share), round(fault.seconds * 1000))
         for fault in draw_plan(workload).faults
@@ -122,7 +122,7 @@ def add_processors(scenario: Scenario, workload: Workload, bug: str | None) -> S
     shares: tuple[tuple[float, Action], ...] = (
         (workload.abort_share, AbortTransaction()),
         (workload.takeover_share, TakeOver()),
-        (workload.crash_share, Kill(AnyOf(Role.MEMBERS), 1)),
+        (workload.crash_share, Kill(AnyOf(Role.MEMBERS), duration_ms=1)),
     )
     faults = [replace(fault, when=Every(round(pause_ms / 2 / share))) for share, fault in shares if share]
     if bug is not None:
@@ -147,7 +147,7 @@ def record_group(
         When(partial(is_between, count, polls * number // (crashes + 1), polls)) for number in range(1, crashes + 1)
     )
     deaths = [Kill(AnyOf(Role.MEMBERS), range(100, 2001), when=moment) for moment in moments]
-    workload = (Write(Leader("t", None), 1, None, when=Every(interval_ms)),)
+    workload = (Write(Leader("t", None), acks=1, limit=None, when=Every(interval_ms)),)
     scenario = Scenario(system_of(settings, brokers), workload, (NETWORK, *planned, *deaths), (RecordedGroup,))
     return record(scenario, seed, lambda simulation: simulation.state.polls >= polls)
 

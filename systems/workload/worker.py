@@ -31,7 +31,7 @@ FINAL_IDLE_SECONDS = 15.0
 """If a final read makes no progress for this long, it ends."""
 FINAL_RECORDS_MAX = 1_000
 FINAL_POLL_SECONDS = 0.2
-CONSUMING = ("assign", "subscribe")
+CONSUMING_FUNCTIONS = ("assign", "subscribe")
 
 
 @dataclass
@@ -102,7 +102,8 @@ class Worker:
         while behind and now() - idle_since < FINAL_IDLE_SECONDS and not self._session.stop.is_set():
             before = behind
             self._run_operation(Operation("poll", (("poll",),)))
-            behind = {key: position for key, end in ends.items() if (position := self._positions.get(key, 0)) < end}
+            positions = {key: self._positions.get(key, 0) for key in ends}
+            behind = {key: position for key, position in positions.items() if position < ends[key]}
             if behind != before:
                 idle_since = now()
         self.close()
@@ -130,7 +131,7 @@ class Worker:
             self._leave_client_open(operation)
             return
         problem = self._open()
-        if operation.function in CONSUMING:
+        if operation.function in CONSUMING_FUNCTIONS:
             self._consuming = operation
         elif self._is_new and self._consuming is not None:
             self._perform(self._consuming)
@@ -204,7 +205,7 @@ class Worker:
 
         The client library doesn't tell the epoch, so the clients are counted. A later one fences all earlier ones.
         """
-        number = int(self._plan.name.rpartition("-")[2])
+        number = int(self._plan.name.rpartition("-")[2])  # the name is client-NUMBER
         return {"transactional_id": self._plan.name, "producer_id": number, "producer_epoch": self._clients_opened}
 
     def _invoke(self, operation: Operation) -> dict[str, Json]:
@@ -222,15 +223,10 @@ class Worker:
     def _record(self, operation: Operation, outcome: Outcome, fields: dict[str, Json]) -> None:
         log: list[Json] = [{"kind": change.kind, "keys": list(change.keys)} for change in self._rebalances]
         self._rebalances.clear()
+        if log:
+            fields = fields | {"rebalance_log": log}
         self._session.recorder.record(
-            Event(
-                outcome.type,
-                self.process,
-                operation.function,
-                outcome.value,
-                outcome.error,
-                fields | ({"rebalance_log": log} if log else {}),
-            )
+            Event(outcome.type, self.process, operation.function, outcome.value, outcome.error, fields)
         )
         self._count(operation.function, outcome)
 

@@ -29,7 +29,7 @@ class Zombie:
         """Let it run a transaction, as if nothing had happened, and close it."""
         invoked = invoke_value(self.transaction, {})
         recorder.record(Event("invoke", self.process, "txn", invoked, fields=self.fields))
-        outcome = perform(self.client, self.transaction, {}, 0.0)
+        outcome = perform(self.client, self.transaction, start={}, poll_seconds=0.0)
         recorder.record(Event(outcome.type, self.process, "txn", outcome.value, outcome.error, self.fields))
         self.client.close()
         return outcome
