@@ -192,7 +192,7 @@ def leader_take_update(s: State, version: int) -> bool:
         return False
     s.leader.isr = s.updates[version]
     s.leader.version = version
-    s.leader.pending_isr = 0
+    s.leader.pending_isr = 0  # the empty set
     s.leader.pending_version = NONE
     return True
 

@@ -89,6 +89,7 @@ def read_page(path: Path) -> BugReport:
     if page is None:
         raise ValueError(f"{path.name}: must begin with '# TITLE', an empty line, and a block of TOML")
     _, *parts = re.split(r"^## (.+)$", page["body"], flags=re.MULTILINE)
+    # The parts alternate: a heading, its text, the next heading.
     sections = {heading: text.strip("\n") for heading, text in zip(parts[::2], parts[1::2], strict=True)}
     try:
         header = tomllib.loads(page["header"])

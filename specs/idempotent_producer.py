@@ -101,7 +101,7 @@ class Replica(Record):
 
 
 class Producer(Record):
-    """In each epoch it has sent the records from `first` on, in order, up to `sent`, exclusive.
+    """In each epoch the producer has sent the records from `first` on, in order, up to `sent`, exclusive.
 
     So the sequence number of a record is its distance from `first`. All records below `acknowledged` are acknowledged.
     """
@@ -263,7 +263,7 @@ def restart(s: State, replica: int) -> bool:
     if (replica == s.leader and REPLICAS > 1) or end == 0:
         return False
     if LAST_BATCH_ONLY or OLD_BATCH_CONFIRMED_AT_ONCE or OLD_BATCH_CONFIRMED_ONCE_REPLICATED:
-        s.replicas[replica].remembered = insert(0, end - 1)
+        s.replicas[replica].remembered = insert(0, end - 1)  # only the last batch; 0 is the empty set
     return True
 
 

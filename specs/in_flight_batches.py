@@ -66,6 +66,7 @@ class State(Record):
     """Batches in flight that were first sent to an earlier leader, and must be sent again."""
     last_acknowledged = Int(-1, RECORDS - 1)
     last_given_up = Int(-1, RECORDS - 1)
+    """Like `last_acknowledged`, this is -1 while there is no such batch."""
     written_again = SetOf(RECORD)
     """The batches that were in flight when the producer raised its epoch."""
 

@@ -116,7 +116,7 @@ def write(s: State) -> bool:
 @action(follower=REPLICA)
 def fetch(s: State, follower: int) -> bool:
     """A follower truncates what the leader does not have, and copies the next record."""
-    same = 0
+    same = 0  # the length of the prefix that both logs share
     for offset in range(LOG_SIZE):
         if has_same_record(s, follower, offset):
             same = offset + 1

@@ -16,6 +16,7 @@ PROPERTIES: Final[Mapping[str, str]] = {
     "log_matching": "replicas_agree_below_high_watermark",
     "one_leader_an_epoch": "one_leader_per_epoch",
 }
+"""The current name of each property, by its earlier name."""
 
 
 def current_property(name: str, known: Collection[str]) -> str:

@@ -56,7 +56,7 @@ DELETION_CONFIRMED_BY_LEADER = ablation(
 
 
 class Replica(Record):
-    """`stored_start` is the log start offset that the replica has after a crash."""
+    """The offsets of a replica. `stored_start` is the log start offset that it has after a crash."""
 
     log_start_offset = OFFSET
     high_watermark = OFFSET
@@ -65,7 +65,7 @@ class Replica(Record):
 
 
 class State(Record):
-    """A client was told that the records below `confirmed` are deleted."""
+    """The partition. A client was told that the records below `confirmed` are deleted."""
 
     replicas = Array(Replica, REPLICA)
     leader = REPLICA
@@ -116,6 +116,7 @@ def fetch(s: State, follower: int) -> bool:
         return False
     log = s.replicas[follower]
     leader = s.replicas[s.leader]
+    # The follower gets one more record if there is one, or begins anew at the leader's start if it is behind that.
     log.log_end_offset = max(leader.log_start_offset, min(log.log_end_offset + 1, leader.log_end_offset))
     log.high_watermark = min(leader.high_watermark, log.log_end_offset)
     if not HIGH_WATERMARK_BELOW_START:

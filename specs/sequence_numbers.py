@@ -88,7 +88,7 @@ class Batch(Record):
 
 
 class Partition(Record):
-    """What the producer has for a partition, up to `next_sequence`, and then what the leader has."""
+    """A partition. The first three fields belong to the producer, and the others to the leader."""
 
     in_flight = Seq(Batch, IN_FLIGHT)
     epoch = EPOCH
@@ -155,9 +155,11 @@ def handle_produce(s: State, partition: int, index: int) -> bool:
     p = s.partitions[partition]
     if index >= len(p.in_flight) or is_full(p.log):
         return False
+    # Without an ablation, a batch is appended only if it is no retry and is next in sequence.
     if not (RETRY_APPENDED if is_retry(p, index) else is_next(p, index) or SEQUENCE_NOT_CHECKED):
         return False
     append(p.log, p.in_flight[index].record)
+    # The leader forgets its oldest batch to make room, or all of them in a new epoch.
     for _ in range(IN_FLIGHT):
         if is_full(p.remembered) or (p.known_epoch != p.epoch and len(p.remembered) > 0):
             take(p.remembered, 0)

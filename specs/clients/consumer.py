@@ -37,7 +37,7 @@ class Position(Record):
     buffered = OFFSET
     """How many records wait for the application."""
     fetched_offset = Maybe(OFFSET)
-    """Where the batches end that these records are from."""
+    """The end offset of the batches that the buffered records are from."""
     fetched_epoch = EPOCH
     may_reset = Bool()
     """Whether auto.offset.reset is other than none."""
@@ -69,7 +69,7 @@ def move(p: Position, offset: int, epoch: int) -> None:
 
 
 def lose(p: Position) -> None:
-    """There is no such offset."""
+    """Handle a position without a valid offset: wait for a reset, or stop if auto.offset.reset is none."""
     p.stage = AWAIT_RESET if p.may_reset else STOPPED
 
 

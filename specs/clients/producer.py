@@ -48,7 +48,9 @@ class Partition(Record):
     unresolved = Maybe(SEQUENCE)
     """The sequence number after a batch that was given up, and may have been written."""
     has_gap = Bool()
+    """Whether the broker may lack a sequence number. Nothing more is sent until `resolve` begins a new epoch."""
     count = Int(0, IN_FLIGHT)
+    """How many entries of `in_flight` are in use."""
     in_flight = Array(Batch, IN_FLIGHT)
 
 
@@ -67,7 +69,7 @@ def initial(s: State) -> None:
 
 
 def start_again(p: Partition, epoch: int) -> None:
-    """The batches of a partition begin at 0 in an epoch."""
+    """Move a partition to an epoch, and renumber its batches in flight from 0."""
     p.epoch = epoch
     p.next_sequence = 0
     p.last_acknowledged = NONE
@@ -80,7 +82,7 @@ def start_again(p: Partition, epoch: int) -> None:
 
 
 def finish(p: Partition, index: int) -> None:
-    """A batch has an outcome."""
+    """Remove a batch that has an outcome from `in_flight`, and clear the entry that becomes free."""
     p.count = p.count - 1
     for later in range(index, p.count):
         p.in_flight[later] = p.in_flight[later + 1]
@@ -169,6 +171,7 @@ def acknowledge(s: State, partition: int, index: int) -> bool:
     if index >= p.count or not p.in_flight[index].is_sent:
         return False
     last = (p.in_flight[index].sequence + p.in_flight[index].size - 1) % SEQUENCES
+    # Sequence numbers wrap around, so a number is later if it is less than half of their range ahead.
     if p.last_acknowledged == NONE or (last - p.last_acknowledged + SEQUENCES) % SEQUENCES < SEQUENCES // 2:
         p.last_acknowledged = last
     finish(p, index)
@@ -198,6 +201,7 @@ def give_up(s: State, partition: int, index: int, error: int, has_failed: bool) 
     if index >= p.count:
         return False
     batch = p.in_flight[index]
+    # The right side says that the batch may be in the log. `has_failed` must be its opposite.
     if has_failed == (batch.is_doubtful or (batch.is_sent and error == UNCLEAR)):
         return False
     if has_failed:
@@ -211,7 +215,7 @@ def give_up(s: State, partition: int, index: int, error: int, has_failed: bool) 
 def drop_doubtful(p: Partition) -> None:
     """Give up the batches that may be in the log, or may still get there together with a missing one."""
     for place in range(IN_FLIGHT):
-        index = IN_FLIGHT - 1 - place
+        index = IN_FLIGHT - 1 - place  # backwards, because `finish` moves the later batches
         if index < p.count and (p.in_flight[index].is_doubtful or p.in_flight[index].is_sent):
             finish(p, index)
 

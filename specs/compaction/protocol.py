@@ -224,6 +224,7 @@ def clean(s: State, replica: int, end_offset: int) -> bool:
 @action()
 def tick(s: State) -> bool:
     """Time passes for all replicas and the reader. A scan that takes as long as the retention ends without a result."""
+    # Time passes only if that changes something: the age of a scan, or a delete horizon.
     passes = s.reader.replica != NONE
     if passes and s.reader.age == state.RETENTION - 1:
         end_scan(s)

@@ -86,6 +86,7 @@ def last_sequence_retained(s: State) -> bool:
         for r in range(REPLICAS)
         if s.replicas[r].in_sync
         for o in range(LOG_SIZE)
+        # The last argument is the set of all offsets.
         if state.is_data(s, o) and state.is_last_of_producer(s, o, (1 << LOG_SIZE) - 1)
     )
 

@@ -76,6 +76,7 @@ CONJUNCTS = (
 )
 """The inductive invariant, including the properties of the spec."""
 UNBOUNDED = ("max_generation",)
+"""The bounds for which the proof allows any value."""
 
 SPEC = replace(cooperative_rebalance.SPEC, invariants=CONJUNCTS)
 """The spec with every conjunct as an invariant."""

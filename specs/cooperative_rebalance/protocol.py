@@ -178,7 +178,7 @@ def leader_assign(s: State, partition: int, member: int) -> bool:
     """All members have joined, and the leader assigns a partition. After the last one, the new generation begins."""
     if not s.rebalancing or s.joined != s.members or not contains(s.members, member):
         return False
-    if s.undecided == 0:
+    if s.undecided == 0:  # the leader begins to assign
         for p in range(PARTITIONS):
             s.undecided = insert(s.undecided, p)
         for m in range(MEMBERS):
@@ -188,7 +188,7 @@ def leader_assign(s: State, partition: int, member: int) -> bool:
     s.undecided = remove(s.undecided, partition)
     if ASSIGNED_AT_ONCE or not is_claimed_by_another(s, partition, member):
         s.assignment[member] = insert(s.assignment[member], partition)
-    if s.undecided == 0:
+    if s.undecided == 0:  # that was the last partition
         s.rebalancing = False
         s.joined = 0
         s.generation = s.generation + 1

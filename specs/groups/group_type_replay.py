@@ -202,14 +202,14 @@ def replay_next(s: State) -> bool:
 
 
 def create_consumer_group(reader: Reader) -> None:
-    """A record of a consumer group. A group of another type is in the way only if the reader has missed its end."""
+    """Replay a record of a consumer group. A classic group is still there only if the reader has missed its end."""
     if (reader.group == SIMPLE and SIMPLE_GROUP_STAYS) or (reader.group == CLASSIC and CLASSIC_GROUP_STAYS):
         reader.has_failed = True
     reader.group = CONSUMER
 
 
 def remove_consumer_group(reader: Reader) -> None:
-    """A tombstone of a consumer group, which changes nothing if there is none."""
+    """Replay a tombstone of a consumer group, which changes nothing if there is no such group."""
     if (reader.group == CLASSIC and CLASSIC_GROUP_STAYS) or (reader.group == NO_GROUP and TOMBSTONES_NEED_A_GROUP):
         reader.has_failed = True
     if reader.group == CONSUMER:

@@ -256,6 +256,7 @@ def heartbeat(s: State, member: int) -> bool:
         is_free = not any(contains(s.members[m].assigned, p) for m in range(MEMBERS) if m != member)
         if s.target[p] == member and is_free:
             assigned = insert(assigned, p)
+    # A partition counts as the member's own until it has given it up.
     has = c.owned | assigned
     if s.members[member].assigned == has and c.assigned == assigned:
         return False
@@ -277,6 +278,7 @@ def assign(s: State, partition: int, member: int) -> bool:
         return False
     is_classic = s.state == COMPLETING_REBALANCE
     is_claimed = any(contains(s.members[m].claims, partition) for m in range(MEMBERS) if m != member)
+    # Only a classic leader gives a partition to nobody, and only one that a member has to give up first.
     if (member == NONE) and (not is_classic or not is_claimed or s.disturbances >= MAX_DISTURBANCES):
         return False
     if member == NONE:
@@ -291,7 +293,7 @@ def assign(s: State, partition: int, member: int) -> bool:
 
 
 def complete_rebalance(s: State) -> None:
-    """The leader has assigned all partitions."""
+    """End a classic rebalance: each member is assigned the partitions that the leader has chosen for it."""
     s.state = STABLE
     for m in range(MEMBERS):
         s.members[m].assigned = 0

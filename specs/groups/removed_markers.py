@@ -119,6 +119,7 @@ def clean(s: State, replica: int, offset: int) -> bool:
     """A replica removes a record that a later transaction has replaced, or a marker that has no record any more."""
     if s.replicas[replica].is_down or not contains(s.replicas[replica].kept, offset):
         return False
+    # A record stays until the next transaction has ended, whose marker is three offsets later.
     if offset % 2 == 0 and offset + 3 >= s.end:
         return False
     if offset % 2 == 1 and not may_remove_marker(s, replica, offset):

@@ -6,9 +6,8 @@ later time, for instance because it has paused. Until then, the old leader takes
 
 So what a coordinator remembers proves nothing. Before it responds to a request for the committed offset, enough
 followers must fetch from it again. Followers that know of another leader don't. With 3 replicas and `min_isr` 2, one
-follower is
-enough: two replicas have every newer commit, so the old leader and its follower can't both be without it. Apache Kafka
-4.4 responds from memory (the finding `paused-coordinator`).
+follower is enough: two replicas have every newer commit, so the old leader and its follower can't both be without it.
+Apache Kafka 4.4 responds from memory (the finding `paused-coordinator`).
 
 The shortest way to go wrong: another leader is elected, and two brokers learn of it. A commit is acknowledged there.
 Then a consumer asks the old coordinator.

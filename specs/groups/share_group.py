@@ -119,7 +119,7 @@ class State(Record):
     is_confirmed = Bool()
     """A member was told that its acknowledgement counts."""
     delivered_again = Bool()
-    """Although that was so, a leader that knows of the last election gave out the record."""
+    """A leader that knows of the last election gave out the record after its acknowledgement was confirmed."""
     skipped = Bool()
     """A leader began behind the record, which nobody had acknowledged."""
 
@@ -156,7 +156,7 @@ def elect_leader(s: State, broker: int) -> bool:
 
 
 def presumes_to_lead(s: State, broker: int) -> bool:
-    """As far as the broker has heard it is the leader."""
+    """Whether a broker believes that it is the leader."""
     return s.leaders[s.brokers[broker].known_epoch] == broker
 
 

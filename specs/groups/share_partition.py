@@ -31,6 +31,7 @@ UNNAMED: Final = 0
 ACCEPTED: Final = 1
 RELEASED: Final = 2
 NAME = Int(UNNAMED, RELEASED, names=("UNNAMED", "ACCEPTED", "RELEASED"))
+"""What the next request or log record says about an offset: nothing, that it is accepted, or that it is released."""
 
 
 class InFlight(Record):
@@ -56,8 +57,9 @@ class State(Record):
     leaders = Array(Leader, REPLICA)
     version = NUMBER
     leader_epoch = Maybe(NUMBER)
-    """The newest one that has read the group's state."""
+    """The newest leader epoch that has read the group's state."""
     first_offset = Maybe(OFFSET)
+    """The start offset with which the group began."""
     start_offset = Maybe(OFFSET)
     done_in = Array(NUMBER, OFFSETS)
     """The version since which the group is done with each record, or 0."""
@@ -75,6 +77,7 @@ HISTORY: Final = (
     "version", "leader_epoch", "first_offset", "start_offset", "done_in", "begun_in", "proposed", "is_accepted",
     "named", "end",
 )  # fmt: skip
+"""The fields of `State` that only the spec has."""
 
 
 def initial(s: State) -> None:
@@ -82,7 +85,7 @@ def initial(s: State) -> None:
 
 
 def unlock(record: InFlight) -> None:
-    """Nobody has a record."""
+    """Make a record available again."""
     record.lock = AVAILABLE
     record.member = 0
     record.lock_end = 0
@@ -101,7 +104,7 @@ def start_at(leader: Leader, offset: int) -> None:
 
 
 def forget_names(s: State) -> None:
-    """A request or a record has been dealt with."""
+    """Clear the offsets that a request or a log record has named, once it has been handled."""
     for offset in range(s.end):
         s.named[offset] = UNNAMED
 
@@ -211,7 +214,7 @@ def leader_hold(s: State, replica: int, member: int, is_refused: bool) -> bool: 
         s.named[offset] == UNNAMED or (records[offset].lock == ACQUIRED and records[offset].member == member)
         for offset in range(s.end)
     )
-    if is_refused == is_holder:
+    if is_refused == is_holder:  # the request must be refused exactly if the member does not hold the records
         return False
     for offset in range(s.end):
         if is_holder and s.named[offset] == RELEASED:

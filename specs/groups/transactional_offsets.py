@@ -146,7 +146,7 @@ def expire_offset(s: State) -> bool:
     if is_full(s.log) or s.committed == 0 or (s.staged != 0 and not STAGED_OFFSET_IGNORED_BY_EXPIRY):
         return False
     s.committed = 0
-    write(s, COMMIT, 0)
+    write(s, COMMIT, 0)  # a tombstone
     return True
 
 
@@ -166,6 +166,7 @@ def compact(s: State) -> bool:
         return False
     has_removed = False
     for i, entry in enumerate(s.log):
+        # The kinds up to STAGED are offsets. The others are markers.
         is_replaced = any(s.log[j].kind <= STAGED and is_effective(s, j) for j in range(i + 1, len(s.log)))
         if entry.kind <= STAGED and not entry.is_removed and (is_replaced or not is_effective(s, i)):
             entry.is_removed = True
@@ -174,7 +175,7 @@ def compact(s: State) -> bool:
 
 
 def is_effective(s: State, index: int) -> bool:
-    """Whether a record is not of a transaction that was aborted."""
+    """Whether a record counts: it is not staged, or its transaction has committed."""
     if s.log[index].kind != STAGED:
         return True
     for i in range(index, len(s.log)):
@@ -190,6 +191,7 @@ def replayed_offset(s: State) -> int:
     for entry in s.log:
         if not entry.is_removed and entry.kind == COMMIT:
             committed = entry.offset
+            # A plain commit overtakes the staged offset, but a tombstone does not.
             staged = 0 if committed != 0 and not STAGED_OFFSET_REPLACES_NEWER else staged
         if not entry.is_removed and entry.kind == STAGED:
             staged = entry.offset

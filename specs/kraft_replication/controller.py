@@ -152,6 +152,7 @@ def register(s: State, replica: int) -> None:
 @action(replica=REPLICA)
 def broker_restart(s: State, replica: int) -> bool:
     """A clean restart: the broker flushed its log before, so the replica has lost nothing."""
+    # Each restart raises a broker epoch by one, so their sum counts all restarts, clean or lossy.
     sessions = 0
     for r in range(REPLICAS):
         sessions += s.replicas[r].broker_epoch
@@ -174,7 +175,7 @@ def broker_restart_uncleanly(s: State, replica: int, kept: int) -> bool:
         return False
     isr = isr_without(s, replica)
     if isr != state.current(s).isr or contains(s.controller.elr, replica):
-        if not can_change_partition(s, 0):
+        if not can_change_partition(s, 0):  # no new leader epoch is needed, and 0 is always within its bound
             return False
         change_partition(s, state.current(s).leader, state.current(s).leader_epoch, isr)
         s.controller.elr = remove(s.controller.elr, replica)

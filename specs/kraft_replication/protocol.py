@@ -117,7 +117,7 @@ def leader_request_isr_shrink(s: State, leader: int, follower: int) -> bool:
         return False
     if s.replicas[leader].followers[follower].log_end_offset == s.replicas[leader].log_end_offset:
         return False
-    state.request_isr(s, leader, remove(state.view(s, leader).isr, follower), 0)
+    state.request_isr(s, leader, remove(state.view(s, leader).isr, follower), 0)  # no new member, so no broker epoch
     return True
 
 
@@ -243,7 +243,7 @@ def fetch_is_lost(s: State, follower: int) -> bool:
 
 
 def is_answer_now(s: State, follower: int) -> bool:
-    """Whether the pending response responds to the fetch that the follower would send now."""
+    """Whether the pending response belongs to the fetch that the follower would send now."""
     fetch = s.fetches[follower]
     return (
         fetch.leader_epoch == state.view(s, follower).leader_epoch

@@ -114,7 +114,9 @@ SPEC = replace(
     reachable=(follower_read_is_stale,),
     refines=(),
     variants=tuple(redeclare(flag, {}) for flag in protocol.SPEC.ablations),
-    vacuous_if_zero=tuple(pair for pair in protocol.SPEC.vacuous_if_zero if pair[0] in protocol.SPEC.actions),
+    vacuous_if_zero=tuple(
+        (what, bound) for what, bound in protocol.SPEC.vacuous_if_zero if what in protocol.SPEC.actions
+    ),
     defaults={
         "max_lossy_restarts": 0,
         "max_clean_restarts": 0,

@@ -41,6 +41,7 @@ BROKER_EPOCH = Int(0, MAX_LOSSY_RESTARTS + MAX_CLEAN_RESTARTS)
 OFFSET = Int(0, LOG_SIZE)
 RECORD = Int(0, MAX_RECORDS - 1)
 
+# The stages of a fetch and of an AlterPartition request. Both begin with NOTHING and REQUEST.
 NOTHING: Final = 0
 REQUEST: Final = 1
 """A fetch or an AlterPartition request that its receiver has not handled yet."""

@@ -63,7 +63,7 @@ def controller_elect_uncleanly(s: State, leader: int) -> bool:
     if not controller.can_change_partition(s, leader_epoch):
         return False
     elr = s.controller.elr
-    controller.change_partition(s, leader, leader_epoch, insert(state.current(s).isr, leader))  # it was empty
+    controller.change_partition(s, leader, leader_epoch, insert(state.current(s).isr, leader))  # the ISR was empty
     if ELR_KEPT_BY_UNCLEAN_ELECTION:
         s.controller.elr = elr
     for offset in range(LOG_SIZE):

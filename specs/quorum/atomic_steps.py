@@ -186,7 +186,7 @@ def elect_leader(s: State, candidate: int, granted: int, epoch: int) -> bool:
         return False
     enter_epoch(s, granted, epoch)
     s.elections[epoch].leader = candidate
-    append(log, epoch, 0)
+    append(log, epoch, 0)  # 0 is the empty set: the record does not change the voters
     return True
 
 
@@ -203,7 +203,7 @@ def leader_append(s: State, leader: int) -> bool:
     """A leader appends a record."""
     if not leads(s, leader) or s.logs[leader].end_offset >= LOG_SIZE:
         return False
-    append(s.logs[leader], s.epochs[leader], 0)
+    append(s.logs[leader], s.epochs[leader], 0)  # 0 is the empty set: the record does not change the voters
     return True
 
 
@@ -319,7 +319,7 @@ def majorities_share_a_voter(s: State) -> bool:
 
 
 def share_a_voter(a: int, b: int) -> bool:
-    """Whether the smallest majorities of two sets are too large to be apart."""
+    """Whether any majorities of two sets overlap: together, even the smallest ones outnumber the union."""
     return count(a) // 2 + 1 + count(b) // 2 + 1 > count(a | b)
 
 

@@ -114,7 +114,7 @@ def change_role(s: State, voter: int, role: int, epoch: int, leader: int) -> Non
 def lower_epochs(s: State) -> None:
     """Count epochs from the lowest one, and let two successive ones differ by 2 at the most."""
     for epoch in range(2 * VOTERS):
-        for _ in range(2 * VOTERS):
+        for _ in range(2 * VOTERS):  # each round narrows a gap at this epoch by one
             is_free = all(s.voters[v].epoch != epoch for v in range(VOTERS))
             if is_free and (epoch == 0 or all(s.voters[v].epoch != epoch + 1 for v in range(VOTERS))):
                 for v in range(VOTERS):
@@ -286,7 +286,7 @@ def is_working(s: State, leader: int) -> bool:
 
 def is_connected(s: State) -> bool:
     """Whether some voter reaches a majority, all of whose members reach each other."""
-    return any(is_clique(s, members) and is_majority(members) for members in range(1 << VOTERS))
+    return any(is_clique(s, members) and is_majority(members) for members in range(1 << VOTERS))  # all sets of voters
 
 
 def is_clique(s: State, members: int) -> bool:

@@ -28,7 +28,7 @@ def voter_start_election(s: State, voter: int) -> bool:
         return False
     if not contains(v.voter_set, voter) or state.is_impostor(s, voter):
         return False
-    if state.is_majority(insert(0, voter), v.voter_set):
+    if state.is_majority(insert(0, voter), v.voter_set):  # it is the only voter
         if v.log_end_offset >= LOG_SIZE:
             return False
         become_candidate(s, voter)
@@ -91,7 +91,7 @@ def voter_handle_vote_request(s: State, voter: int, candidate: int) -> bool:
     if is_new:
         state.change_role(s, voter, state.UNATTACHED, request.epoch, NONE)
     if contains(request.granted, voter) or state.is_impostor(s, voter) or not can_grant_vote(s, voter, candidate):
-        return is_new
+        return is_new  # without a vote, this is a step only if the voter has entered the epoch
     if request.stage == state.VOTE:
         v.voted = candidate
     request.granted = insert(request.granted, voter)
@@ -139,7 +139,7 @@ def become_leader(s: State, voter: int) -> None:
     v.voted = NONE
     v.epoch_start_offset = v.log_end_offset
     s.leaders[v.epoch] = voter
-    replication.append_record(s, voter, 0)
+    replication.append_record(s, voter, 0)  # 0 is the empty set: the record does not change the voters
 
 
 # -------------------------------------------------------------------------------------- who hears of epochs and leaders

@@ -142,6 +142,7 @@ CONJUNCTS = (
 )
 """The inductive invariant, together with the declared ranges of the fields."""
 UNBOUNDED = ("max_epoch",)
+"""The bounds for which the proof allows any value."""
 
 SPEC = replace(
     atomic_steps.SPEC,

@@ -76,6 +76,7 @@ def can_be_elected(s: State, voter: int, end_offset: int) -> bool:
     granted = 0
     for other in range(VOTERS):
         flushed = s.voters[other].flushed_offset
+        # The other voter grants its vote if its flushed log is not more complete than the candidate's.
         is_behind = (last_epoch, end_offset) >= (logs.epoch_before(s.voters[other], flushed), flushed)
         if is_behind and not state.is_impostor(s, other):
             granted = insert(granted, other)
@@ -91,7 +92,7 @@ def is_complete(s: State, voter: int, end_offset: int) -> bool:
 
 def committed_records_are_durable(s: State) -> bool:
     """QUO-2: whoever can be elected, even after a power failure at all voters, has every committed record."""
-    dangerous = 0
+    dangerous = 0  # the set of voters that can be elected although they lack a committed record
     for v in range(VOTERS):
         log = s.voters[v]
         if not is_complete(s, v, log.log_end_offset) and can_be_elected(s, v, log.log_end_offset):

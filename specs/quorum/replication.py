@@ -50,7 +50,7 @@ def leader_append(s: State, leader: int) -> bool:
     """The active controller appends a record."""
     if s.voters[leader].role != state.LEADER or s.voters[leader].log_end_offset >= LOG_SIZE:
         return False
-    append_record(s, leader, 0)
+    append_record(s, leader, 0)  # 0 is the empty set: the record does not change the voters
     return True
 
 
@@ -118,6 +118,7 @@ def leader_handle_fetch(s: State, leader: int, follower: int, size: int) -> bool
 
     The follower has flushed all records before its offset, so this counts for the high watermark.
     """
+    # `size` is the number of records in the response, or NONE (-1) if the leader parks the fetch.
     v = s.voters[leader]
     fetch = s.fetches[follower]
     if v.role != state.LEADER or fetch.stage != state.REQUEST or fetch.epoch != v.epoch:
@@ -134,7 +135,7 @@ def leader_handle_fetch(s: State, leader: int, follower: int, size: int) -> bool
         v.end_offsets[follower] = fetch.offset
         advance_high_watermark(s, leader)
     if size < 0:
-        return not is_known
+        return not is_known  # to park a fetch is a step only if the leader has learned a new offset
     fetch.stage = state.RESPONSE
     fetch.last_epoch = 0
     fetch.high_watermark = v.high_watermark if v.high_watermark > v.epoch_start_offset else 0
@@ -196,6 +197,6 @@ def follower_handle_fetch_response(s: State, follower: int) -> bool:
         if not is_lazy:
             v.flushed_offset = v.log_end_offset
         v.high_watermark = max(v.high_watermark, min(fetch.high_watermark, v.log_end_offset))
-    v.has_fetched = state.PRE_VOTES == 1
+    v.has_fetched = state.PRE_VOTES == 1  # only pre-votes need this flag
     state.drop_fetch(fetch)
     return True

@@ -44,6 +44,7 @@ VOTER = Id("voter", VOTERS)
 EPOCH = Int(0, MAX_EPOCH)
 OFFSET = Int(0, LOG_SIZE)
 SNAPSHOT_OFFSET = Int(0, LOG_SIZE * SNAPSHOTS)
+"""Without snapshots, the only value is 0."""
 
 UNATTACHED: Final = 0
 """The voter knows no leader that it could fetch from."""
@@ -55,10 +56,12 @@ LEADER: Final = 4
 RESIGNED: Final = 5
 """The voter has led its epoch, and will not lead it again."""
 
+# The stages of a vote request.
 NOTHING: Final = 0
 PRE_VOTE: Final = 1
 VOTE: Final = 2
 
+# The stages of a fetch, which also begin with NOTHING.
 REQUEST: Final = 1
 """A fetch that its receiver has not responded to yet."""
 RESPONSE: Final = 2

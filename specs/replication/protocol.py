@@ -190,7 +190,7 @@ UNFENCED = (
     ablations.ISR_JOIN_AT_LAGGING_HIGH_WATERMARK,
     ablations.UNFENCED_TRUNCATION_LOOKUP,
 )
-"""Without these ablations: KIP-320. No version before it had these guards."""
+"""The ablations that all versions before KIP-320 share, because none of them had these guards."""
 
 VERSIONS = (
     Variant(

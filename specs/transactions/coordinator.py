@@ -50,6 +50,7 @@ from logproof.specs.transactions.coordinator_rules import (
 MAX_CALLS = bound("max_calls", 3, low=1, high=5, doc="how often the client starts, recovers or ends a transaction")
 MAX_FAULTS = bound("max_faults", 2, low=0, high=4, doc="lost responses, failed writes, fail-overs and deletions")
 
+# The phases of the client.
 STOPPED = 0
 STARTING = 1
 READY = 2
@@ -118,6 +119,7 @@ class State(Record):
     completion = Maybe(OneOf(rules.TransactionState))
     """What a second thread is about to write."""
     stranger_was_heard = Bool()
+    """Whether the coordinator has written anything for a request with another id or epoch than the present ones."""
     calls = Int(0, MAX_CALLS)
     faults = Int(0, MAX_FAULTS)
 
@@ -180,7 +182,7 @@ def change_version(s: State) -> bool:
     c = s.coordinator
     if s.client.phase != READY or c.is_pending or c.current.state != rules.EMPTY:
         return False
-    c.version = 3 - c.version
+    c.version = 3 - c.version  # 1 becomes 2, and 2 becomes 1
     return True
 
 
@@ -245,11 +247,11 @@ def stranger_asks(s: State, request: int, producer_id: int, epoch: int) -> bool:
         return False
     if producer_id == c.current.producer_id and epoch == c.current.epoch:
         return False
-    if request == 0:
+    if request == 0:  # INIT
         answer = rules.init_producer_id(c, producer_id, epoch)
-    elif request == 1:
+    elif request == 1:  # ADD, always of partition 0
         answer = rules.add_partition(c, producer_id, epoch, 0)
-    else:
+    else:  # COMMIT
         answer = rules.end_transaction(c, producer_id, epoch, PREPARE_COMMIT)
     s.stranger_was_heard = s.stranger_was_heard or is_busy(c) or answer == WRITTEN
     return True
@@ -305,6 +307,7 @@ def write_marker(s: State, partition: int) -> bool:
 def complete(s: State) -> bool:
     """All partitions have confirmed, and the coordinator writes that once."""
     c = s.coordinator
+    # Only with COMPLETED_TWICE: the second thread writes its completion after the next transaction has begun.
     if s.completion != NONE and not c.is_pending and c.current.state == ONGOING:
         c.is_pending = True
         c.pending.state = s.completion

@@ -154,7 +154,7 @@ def is_previous(m: Metadata, producer_id: int, epoch: int) -> bool:
     """Whether a request is of the producer as it was before its epoch was last raised on its behalf."""
     if m.last_epoch == NONE or epoch != m.last_epoch:
         return False
-    return producer_id == (m.previous_id if m.epoch == 0 else m.producer_id)
+    return producer_id == (m.previous_id if m.epoch == 0 else m.producer_id)  # a new producer id begins at epoch 0
 
 
 def refusal(m: Metadata, producer_id: int) -> int:
@@ -244,6 +244,7 @@ def end_transaction(c: Coordinator, producer_id: int, epoch: int, state: int) ->
     ):
         is_retry = c.version == 2 and m.state >= COMPLETE_COMMIT and is_previous(m, producer_id, epoch)
         if is_retry:
+            # A retry that asks for the other outcome is fenced: a timeout may have aborted its transaction.
             return OK if is_done else INVALID if LATE_COMMIT_IS_INVALID else FENCED
         return refusal(m, producer_id)
     if m.state == ONGOING or (c.version == 2 and state == PREPARE_ABORT):
@@ -298,6 +299,6 @@ def apply(c: Coordinator) -> None:
 
 
 def discard(c: Coordinator) -> None:
-    """The pending record is not in the log."""
+    """Drop the pending change, whose record has not reached the log."""
     c.pending = c.current
     c.is_pending = False

@@ -49,11 +49,13 @@ MEMBER = Id("member", MEMBERS)
 OFFSET = Int(0, INPUTS)
 GENERATION = Int(0, MAX_GENERATION)
 
+# The states of a transaction.
 IDLE = 0
 ONGOING = 1
 COMMITTED = 2
 ABORTED = 3
 
+# The phases of a member.
 PROCESSING = 0
 STAGED = 1
 COMMITTING = 2
@@ -106,15 +108,17 @@ class Transaction(Record):
     is_fenced = Bool()
     """Whether the coordinator has aborted it, and the member has not recovered yet."""
     has_unapplied_commit = Bool()
+    """Only with MARKER_CONFIRMED_EARLY: the group's coordinator has confirmed a commit marker, but not applied it."""
 
 
 class Member(Record):
-    """`generation` is that in which it got the partition, or 0."""
+    """A member of the group. `generation` is the one in which it got the partition, or 0."""
 
     generation = GENERATION
     position = Maybe(OFFSET)
     phase = Int(PROCESSING, COMMITTING, names=("PROCESSING", "STAGED", "COMMITTING"))
     has_committed = Bool()
+    """Only with LATE_COMMIT: a copy of its last request to commit may still arrive."""
 
 
 class State(Record):
@@ -318,7 +322,7 @@ def decided(s: State, upper: processed_once.State) -> None:
             1 if s.transactions[m].state == COMMITTED and contains(s.transactions[m].outputs, offset) else 0
             for m in range(MEMBERS)
         )
-        upper.outputs[offset] = min(2, s.outputs[offset] + coming)
+        upper.outputs[offset] = min(2, s.outputs[offset] + coming)  # 2 stands for more than once
 
 
 def all_is_processed(s: State) -> bool:

@@ -61,7 +61,7 @@ def initial(s: State) -> None:
 
 
 def raise_producer_epoch(s: State) -> None:
-    """Whatever is under way with the present epoch will be refused."""
+    """Raise the epoch, so that whatever is under way with the present one will be refused."""
     s.coordinator.producer_epoch = s.coordinator.producer_epoch + 1
 
 
@@ -251,7 +251,7 @@ def verify(s: State, transaction: int, partition: int, by_former: bool) -> bool:
         return False
     if t.producer_epoch < state.last_producer_epoch(p) or t.producer_epoch != c.producer_epoch or state.is_ending(c):
         return False
-    if by_former and s.coordinator.epoch == 0:
+    if by_former and s.coordinator.epoch == 0:  # there is no former coordinator yet
         return False
     is_added = c.state == ONGOING and contains(c.partitions, partition)
     if not is_added and (by_former or state.is_version_1() or not add_partition(s, transaction, partition)):
@@ -318,7 +318,7 @@ def replicate(s: State, partition: int) -> bool:
     transaction = p.log[p.high_watermark].transaction
     p.high_watermark = p.high_watermark + 1
     if kind == DATA:
-        if s.transactions[transaction].asked == DATA:
+        if s.transactions[transaction].asked == DATA:  # the producer has not asked to end the transaction yet
             s.transactions[transaction].acknowledged = insert(s.transactions[transaction].acknowledged, partition)
     elif state.is_ending(s.coordinator) and s.coordinator.transaction == transaction:
         s.coordinator.partitions = remove(s.coordinator.partitions, partition)

@@ -98,6 +98,7 @@ def first_offset(s: State, producer: int, end: int) -> int:
     first = NONE
     for offset in range(end):
         if s.log[offset].producer == producer:
+            # A marker ends the open transaction. A record begins one if none is open.
             first = NONE if s.log[offset].kind != DATA else offset if first == NONE else first
     return first
 

@@ -28,6 +28,7 @@ PRODUCER = Id("producer", PRODUCERS)
 PRODUCER_EPOCH = Int(0, MAX_PRODUCER_EPOCH)
 COORDINATOR_EPOCH = Int(0, MAX_COORDINATOR_EPOCH)
 
+# The states of a transactional id at its coordinator.
 EMPTY = 0
 ONGOING = 1
 PREPARE_COMMIT = 2
@@ -35,6 +36,7 @@ PREPARE_ABORT = 3
 COMPLETE_COMMIT = 4
 COMPLETE_ABORT = 5
 
+# The phases of a producer.
 STOPPED = 0
 READY = 1
 WRITING = 2
@@ -42,7 +44,7 @@ ENDING = 3
 """The producer has asked to end its transaction and waits for the response."""
 
 DATA = 0
-"""A record; of a transaction, that nothing is asked, confirmed or decided yet."""
+"""In a log: a record, not a marker. In `asked`, `told` and `outcome` of a transaction: no outcome yet."""
 COMMIT = 1
 ABORT = 2
 KIND = Int(DATA, ABORT, names=("DATA", "COMMIT", "ABORT"))

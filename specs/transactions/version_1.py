@@ -75,6 +75,7 @@ def handle_marker(s: State, transaction: int, partition: int, sender: int) -> bo
 
 
 TIMELY = {timely.__name__: timely for timely in (handle_end_transaction, verify, handle_produce, handle_marker)}
+"""The actions of this module, by the names of those in `protocol` that they replace."""
 EXPECTATIONS = {
     "timeout_keeps_epoch": (Expect("readers_see_the_outcome", 14, {"max_transactions": 1, "partitions": 2}),),
 }

@@ -120,7 +120,7 @@ def stop(s: State, member: int) -> bool:
     if not s.consumers[member].is_running or s.unassigned != 0:
         return False
     s.consumers[member].is_running = False
-    s.consumers[member].supports = EAGER
+    s.consumers[member].supports = EAGER  # the initial value, so that all stopped consumers are alike
     s.consumers[member].owned = 0
     if contains(s.members, member):
         prepare_rebalance(s)
@@ -191,6 +191,7 @@ def complete_join(s: State, is_cooperative: bool) -> bool:  # noqa: FBT001 - a p
     """All members have joined. The coordinator selects an assignor that all of them support."""
     if not s.is_rebalancing or s.unassigned != 0 or s.joined != s.members:
         return False
+    # A member that supports only the other kind of assignor rules this one out.
     unsupported = EAGER if is_cooperative else COOPERATIVE
     if any(contains(s.members, m) and s.consumers[m].supports == unsupported for m in range(MEMBERS)):
         return False

@@ -15,7 +15,7 @@ from logproof.specs.language import action, contains, is_subset
 
 
 def may_disturb(s: State, is_needed: bool) -> bool:  # noqa: FBT001 - specs have no keyword arguments
-    """Whether a step is allowed that the group needs, or that disturbs it. The latter happens only so many times."""
+    """Whether a step is allowed: always if the group needs it, and otherwise while disturbances are left."""
     return is_needed or s.disturbances < MAX_DISTURBANCES
 
 
@@ -161,7 +161,7 @@ def consumer_stall(s: State, member: int) -> bool:
 
 
 def reset(s: State, member: int, role: int) -> None:
-    """A consumer is in no generation any more."""
+    """Take a consumer out of its generation. `role` is its new state, ABSENT or UNJOINED."""
     s.consumers[member].state = role
     s.consumers[member].generation = 0
     s.consumers[member].owned = 0

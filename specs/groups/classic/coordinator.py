@@ -56,7 +56,7 @@ def remove_member(group: GroupMetadata, member: int) -> None:
 
 
 def drop_late_request(s: State, member: int) -> None:
-    """A request has arrived, or is lost."""
+    """Clear a member's late JoinGroup, which has arrived or is lost."""
     s.late_requests[member].is_sent = False
     s.late_requests[member].generation = 0
     s.late_requests[member].claims = 0
@@ -70,7 +70,7 @@ def is_claimed(s: State, partition: int) -> bool:
 def is_withheld(s: State, partition: int, member: int) -> bool:
     """Whether a member can't get a partition yet, because another one has joined with it and has to give it up.
 
-    If two members claim it, that of the later generation is right: the other one has missed a generation (KIP-792).
+    If two members claim it, the claim of the later generation counts: the other member has missed one (KIP-792).
     """
     if not is_claimed(s, partition) or ablations.ASSIGNED_AT_ONCE:
         return False

@@ -19,7 +19,7 @@ from logproof.specs.language import NONE, Maybe, action, contains, insert, remov
 
 
 def is_answered_at_once(s: State, member: int) -> bool:
-    """Whether a JoinGroup changes nothing: that of a member that has not changed, and does not lead a stable group."""
+    """Whether a JoinGroup changes nothing, because its member has not changed and does not lead a stable group."""
     c = s.consumers[member]
     is_same = s.group.claims[member] == c.owned and s.group.claim_generations[member] == c.generation
     if not contains(s.group.members, member) or s.state == state.PREPARING_REBALANCE:
@@ -86,7 +86,7 @@ def coordinator_handle_late_join(s: State, member: int) -> bool:
 
 
 def missing_members(s: State, are_static: bool) -> int:  # noqa: FBT001 - specs have no keyword arguments
-    """The consumers that are members and have not joined yet. Static ones that are away are not missed."""
+    """The static or the dynamic members that have not joined yet. Static ones that are away do not count."""
     missing = 0
     for m in range(MEMBERS):
         is_static = s.group.instance_ids[m] != 0
@@ -112,6 +112,7 @@ def coordinator_complete_join(s: State, leader: int) -> bool:
     """
     if s.state != state.PREPARING_REBALANCE or (s.awaiting_join == 0 and s.group.members != 0):
         return False
+    # All dynamic members must have joined. To go on without a static member counts as a disturbance.
     is_complete = missing_members(s, True) == 0  # noqa: FBT003 - specs have no keyword arguments
     if missing_members(s, False) != 0 or not may_lead(s, leader):  # noqa: FBT003 - as above
         return False
@@ -149,6 +150,6 @@ def coordinator_add_unheard_member(s: State, member: int, unheard: int) -> bool:
         return False
     if s.last_generation >= MAX_GENERATION:
         return False
-    await_others(s, unheard, 0, 0)
+    await_others(s, unheard, 0, 0)  # it claims no partitions, and is in no generation
     s.late_joins = insert(s.late_joins, unheard)
     return True

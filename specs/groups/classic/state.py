@@ -26,6 +26,7 @@ GENERATION = Int(0, MAX_GENERATION)
 INSTANCE = Int(0, INSTANCES)
 """The instance id of a static member. 0 is that of dynamic members, who have none."""
 
+# The states of a group.
 EMPTY: Final = 0
 PREPARING_REBALANCE: Final = 1
 """The coordinator waits for all members to join again."""
@@ -33,6 +34,7 @@ COMPLETING_REBALANCE: Final = 2
 """The coordinator waits for the leader to assign the partitions."""
 STABLE: Final = 3
 
+# The states of a consumer.
 ABSENT: Final = 0
 """No consumer has the member id."""
 UNJOINED: Final = 1
@@ -46,6 +48,7 @@ MEMBER_OF_GROUP: Final = 4
 STALLED: Final = 5
 """The consumer's application does nothing any more, but its heartbeats go on."""
 
+# The kinds of response.
 NOTHING: Final = 0
 JOINED: Final = 1
 ASSIGNED: Final = 2
@@ -129,7 +132,7 @@ def initial(s: State, is_cooperative: bool) -> None:  # noqa: FBT001 - a paramet
 
 
 def drop_response(s: State, member: int) -> None:
-    """A response is read, or its request is no longer waited for."""
+    """Clear the response to a consumer, which has read it or no longer waits for it."""
     s.responses[member].kind = NOTHING
     s.responses[member].generation = 0
     s.responses[member].assignment = 0

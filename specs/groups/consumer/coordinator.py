@@ -162,7 +162,7 @@ def keep_after_all(s: State, member: int) -> None:
 
 def wanted_of(s: State, member: int, partitions: int) -> int:
     """The subset of `partitions` that a member should have."""
-    wanted = partitions & 0  # a set, also for the prover
+    wanted = partitions & 0  # the empty set, written so that the prover sees a set
     for p in range(PARTITIONS):
         if contains(partitions, p) and s.target[p] == member:
             wanted = insert(wanted, p)
@@ -174,7 +174,7 @@ def held_partitions(s: State, member: int) -> int:
     m = s.members[member]
     if not ablations.PARTITION_EPOCH_LOST:
         return m.assigned | m.pending_revocation
-    held = m.assigned & 0  # a set, also for the prover
+    held = m.assigned & 0  # the empty set, written so that the prover sees a set
     for p in range(PARTITIONS):
         if state.is_assigned(s, member, p) and m.assignment_epochs[p] != 0:
             held = insert(held, p)
@@ -238,7 +238,7 @@ def note_epoch(s: State, member: int, partition: int, is_new: bool) -> None:  # 
 
 
 def delay_commits(s: State, partition: int) -> None:
-    """Note that a partition is given to somebody, while commits are under way that were sent before."""
+    """Mark the commits in flight for a partition as late, because it has just been given to a member."""
     if COMMITS:
         for m in range(MEMBERS):
             if s.commits[m].partition == partition:

@@ -22,7 +22,7 @@ def begin(s: State) -> None:
     """Begin an epoch of the group, which is later than all epochs of its members."""
     if RENUMBERED:
         for m in range(MEMBERS):
-            renumber_below(s, m, MAX_EPOCH + 1)
+            renumber_below(s, m, MAX_EPOCH + 1)  # includes the group's epoch so far, which frees its number
         s.epoch = MAX_EPOCH
     else:
         s.epoch = s.epoch + 1

@@ -115,6 +115,7 @@ CONJUNCTS = (
 )
 """The inductive invariant. The properties in `SAFETY` follow from it."""
 UNBOUNDED = ("max_epoch", "max_disturbances")
+"""The bounds for which the proof allows any value."""
 
 SPEC = replace(protocol.SPEC, invariants=(*SAFETY, *CONJUNCTS), liveness=(), variants=())
 """The spec with every conjunct as an invariant."""

@@ -36,6 +36,7 @@ from logproof.specs.language import (
 MAX_EPOCH = bound("max_epoch", 3, low=1, high=9, doc="the last epoch of the member: how often it joins")
 
 LEAVES: Final = -1
+"""The epoch of a heartbeat with which the consumer leaves, and of its response."""
 EPOCH = Int(LEAVES, MAX_EPOCH)
 
 UNSUBSCRIBED: Final = 0
@@ -127,7 +128,7 @@ def lose_connection(s: State) -> bool:
     if len(s.answers) == 0:
         return False
     while_leaving = s.phase == LEAVING
-    for _ in range(2):
+    for _ in range(2):  # at most two responses are under way
         if len(s.answers) > 0:
             take(s.answers, 0)
     s.is_waiting = False

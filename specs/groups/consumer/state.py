@@ -132,7 +132,7 @@ def is_assigned(s: State, member: int, partition: int) -> bool:
 
 
 def drop_response(s: State, member: int) -> None:
-    """A response is read, or its request is no longer waited for."""
+    """Clear the response to a consumer, which has read it or no longer waits for it."""
     s.responses[member].kind = NOTHING
     s.responses[member].epoch = 0
     s.responses[member].assigned = 0
