@@ -133,20 +133,30 @@ def groups_with_racks(sizes: Sizes) -> Iterator[Group]:
 
 def small_groups(*, deep: bool) -> dict[str, Iterator[Group]]:
     """The families of groups that a search enumerates, by their descriptions."""
-    new = Sizes(4, 2, 8) if deep else Sizes(3, 2, 4)
-    static = Sizes(4, 2, 4) if deep else Sizes(4, 1, 4)
-    racks = Sizes(3, 1, 4) if deep else Sizes(2, 1, 3)
-    counts = Sizes(26, 1, 128) if deep else Sizes(12, 1, 24)  # rounding errors need particular pairs of numbers
+    new = Sizes(members=4, topics=2, partitions=8) if deep else Sizes(members=3, topics=2, partitions=4)
+    static = Sizes(members=4, topics=2, partitions=4) if deep else Sizes(members=4, topics=1, partitions=4)
+    racks = Sizes(members=3, topics=1, partitions=4) if deep else Sizes(members=2, topics=1, partitions=3)
+    counts = (
+        Sizes(members=26, topics=1, partitions=128) if deep else Sizes(members=12, topics=1, partitions=24)
+    )  # rounding errors need particular pairs of numbers
     families = {
         f"any numbers of {counts}": new_groups(counts),
         f"any subscriptions of {new}": new_groups(new),
         f"any static members of {static}": groups_with_static_members(static),
         f"any racks of {racks}": groups_with_racks(racks),
     }
-    sizes_with_owners = [Sizes(3, 2, 4)] if deep else [Sizes(2, 2, 3), Sizes(3, 1, 4)]
+    sizes_with_owners = (
+        [Sizes(members=3, topics=2, partitions=4)]
+        if deep
+        else [Sizes(members=2, topics=2, partitions=3), Sizes(members=3, topics=1, partitions=4)]
+    )
     for sizes in sizes_with_owners:
         families[f"any owners of {sizes}"] = every_group(sizes)
-    sizes_with_claims = [Sizes(2, 2, 3), Sizes(3, 2, 2)] if deep else [Sizes(2, 2, 2), Sizes(3, 1, 2)]
+    sizes_with_claims = (
+        [Sizes(members=2, topics=2, partitions=3), Sizes(members=3, topics=2, partitions=2)]
+        if deep
+        else [Sizes(members=2, topics=2, partitions=2), Sizes(members=3, topics=1, partitions=2)]
+    )
     for sizes in sizes_with_claims:
         families[f"any claims from two generations of {sizes}"] = groups_with_claims(sizes, equal=False)
     return families
@@ -166,10 +176,10 @@ def typical_groups() -> Iterator[Group]:
     """A few groups that tell the promises apart. Even a slow consumer gets all of them."""
     one_topic = ("t0",)
     both = ("t0", "t1")
-    single = (Topic("t0", 2),)
-    twins = Topic("t0", 3), Topic("t1", 3, uuid=1)
+    single = (Topic("t0", partitions=2),)
+    twins = Topic("t0", partitions=3), Topic("t1", partitions=3, uuid=1)
     owned = tuple(single[0].each_partition())
-    yield Group((Member("a", one_topic),), (Topic("t0", 1),))
+    yield Group((Member("a", one_topic),), (Topic("t0", partitions=1),))
     yield Group((Member("a", one_topic, owned, generation=1), Member("b", one_topic)), single)
     swapped = Member("a", one_topic, owned[1:], generation=1), Member("b", one_topic, owned[:1], generation=1)
     yield Group(swapped, single)
@@ -193,22 +203,22 @@ def hard_groups() -> Iterator[Group]:
     other = ("t1",)
     both = one_topic + other
     for count in (1, 2):
-        topics = Topic("t0", count), Topic("t1", 1, uuid=1)
+        topics = Topic("t0", count), Topic("t1", partitions=1, uuid=1)
         everything = tuple(partition for topic in topics for partition in topic.each_partition())
         for wanted in (one_topic, both):
             returning = Member("b", other, everything[:count], generation=1)
             yield Group((Member("a", both, everything, generation=2), returning, Member("c", wanted)), topics)
-    uneven = Topic("t0", 2), Topic("t1", 2, uuid=1), Topic("t2", 6, uuid=2)
+    uneven = Topic("t0", partitions=2), Topic("t1", partitions=2, uuid=1), Topic("t2", partitions=6, uuid=2)
     yield Group(tuple(map(Member, LETTERS, [one_topic, other, ("t2",)] * 2)), uneven)
-    topics = Topic("t0", 2), Topic("t1", 1, uuid=1)
+    topics = Topic("t0", partitions=2), Topic("t1", partitions=1, uuid=1)
     t0_partitions, t1_partitions = (tuple(topic.each_partition()) for topic in topics)
     for wanted, owned in ((both, t1_partitions), (one_topic, t0_partitions)):
         returning = Member("b", other, t0_partitions, generation=1)
         yield Group((Member("a", wanted, owned, generation=2), returning, Member("c", wanted)), topics)
-    yield Group((Member("a", both), Member("b", one_topic)), (Topic("t0", 2),))
+    yield Group((Member("a", both), Member("b", one_topic)), (Topic("t0", partitions=2),))
     in_racks = Member("a", both, rack="x"), Member("b", both, rack="y")
     for racks in ((), (("y",), ("x",))):
-        yield Group(in_racks, (Topic("t0", 2, racks), Topic("t1", 1, uuid=1)))
+        yield Group(in_racks, (Topic("t0", 2, racks), Topic("t1", partitions=1, uuid=1)))
 
 
 def hard_handovers() -> Iterator[Group]:
@@ -223,11 +233,11 @@ def hard_handovers() -> Iterator[Group]:
     owned = tuple(in_racks.each_partition())
     owner = Member("a", one_topic, owned, generation=1, rack="x")
     yield Group((owner, Member("b", one_topic, rack="y")), (in_racks,))
-    topics = Topic("t0", 1), Topic("t1", 1, uuid=1)
+    topics = Topic("t0", partitions=1), Topic("t1", partitions=1, uuid=1)
     outdated = Member("a", one_topic, owned[:1], generation=1)
     yield Group((outdated, Member("b", other, owned[:1], generation=2)), topics)
     yield Group((outdated, replace(outdated, id="b"), Member("c", one_topic, owned[:1], generation=2)), topics[:1])
-    topics = Topic("t0", 5), Topic("t1", 4, uuid=1)
+    topics = Topic("t0", partitions=5), Topic("t1", partitions=4, uuid=1)
     everything = tuple(partition for topic in topics for partition in topic.each_partition())
     owner = Member("b", one_topic + other, everything, generation=1)
     yield Group((Member("a", other), owner, Member("c", one_topic)), topics)

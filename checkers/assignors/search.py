@@ -104,7 +104,7 @@ def lacks_a_topic(group: Group) -> bool:
 
 def withholds_to_move(assign: Callable[[Group], Assignment]) -> bool:
     """Whether an assignor acts as a cooperative one when a member joins, and when an owner unsubscribes."""
-    topics = Topic("t0", 4), Topic("t1", 1, uuid=1)
+    topics = Topic("t0", partitions=4), Topic("t1", partitions=1, uuid=1)
     for wanted in ("t0", "t1"):
         owner = Member("a", (wanted,), tuple(topics[0].each_partition()), generation=1)
         rebalance = Rebalance(assign, Group((owner, Member("b", ("t0",))), topics), is_cooperative=False)

@@ -65,7 +65,7 @@ class LogClients:
         if producer_id is not None and seen is not None:
             producer = Producer(producer_id, seen.epoch, writer.next_sequence(producer_id) % SEQUENCES)
             if seen.transaction_start is None and choices.happens("a new producer epoch", once_in=8):
-                producer = Producer(producer_id, seen.epoch + 1, 0)
+                producer = Producer(producer_id, seen.epoch + 1, base_sequence=0)
         elif producer_id is not None:
             producer = Producer(producer_id, 0, choices.pick((0, SEQUENCES - 3), "first sequence number"))
         codec = Compression.ZSTD if choices.happens("compression", once_in=5) else Compression.NONE
@@ -209,8 +209,8 @@ class LogClients:
             "with a delete horizon": replace(batch, delete_horizon_ms=now),
             "without a key": Batch(0, [Record(0, now, b"k", b""), Record(1, now, None, b"")]),
             "of a transaction without a producer": replace(batch, is_transactional=True),
-            "with a negative producer epoch": replace(batch, producer=Producer(9, -1, 0)),
-            "with a negative sequence number": replace(batch, producer=Producer(9, 0, -1)),
+            "with a negative producer epoch": replace(batch, producer=Producer(id=9, epoch=-1, base_sequence=0)),
+            "with a negative sequence number": replace(batch, producer=Producer(id=9, epoch=0, base_sequence=-1)),
             "that is too large": Batch(0, [Record(0, now, b"k", large_value)]),
         }
         for what, wrong in invalid.items():

@@ -36,7 +36,7 @@ def open_segments() -> tuple[PartitionLog, SimulatedDisk]:
     """The log without any file that follows from its batches."""
     segments = [(path, data) for path, data in files_of_log().items() if path.endswith(LOG)]
     disk = SimulatedDisk.from_image(((PARTITION, None), *segments))
-    return PartitionLog.open(disk, PARTITION, CONFIG, 0), disk
+    return PartitionLog.open(disk, PARTITION, CONFIG, now=0), disk
 
 
 @tries("LOG-5")

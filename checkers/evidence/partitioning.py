@@ -26,19 +26,22 @@ UNBOUNDED_SCHEMES = ("rendezvous", "jump", "ring, 64 points")
 @tries("PART-1")
 def keys_hash_as_kafkas() -> TrialResult:
     """Random keys of up to 40 bytes."""
-    return TrialResult("2,050 random keys", wrong_hashes(murmur2, range(41), 50))
+    return TrialResult("2,050 random keys", wrong_hashes(murmur2, range(41), keys_each=50))
 
 
 @tries("PART-2")
 def keys_are_spread() -> TrialResult:
     """Numbered keys."""
-    return TrialResult("4,000 keys over 12 partitions", uneven_partitions(partition_of, 4_000, 12))
+    return TrialResult("4,000 keys over 12 partitions", uneven_partitions(partition_of, keys=4_000, partitions=12))
 
 
 @tries("PART-2")
 def sticky_bytes_are_bounded() -> TrialResult:
     """Records without a key."""
-    return TrialResult("4,000 records over 6 partitions", uneven_turns(StickyBytes(1000, 0), 4_000, 6))
+    return TrialResult(
+        "4,000 records over 6 partitions",
+        uneven_turns(StickyBytes(batch_bytes=1000, partition=0), records=4_000, partitions=6),
+    )
 
 
 @tries("PART-3")
@@ -53,13 +56,14 @@ def replicas_are_spread() -> TrialResult:
     """One rack, and three."""
     place = StripedPlacer.place
     return TrialResult(
-        "5 brokers, and 3 racks of 2", wrong_placement(place, 1, 5, 10) or wrong_placement(place, 3, 2, 12)
+        "5 brokers, and 3 racks of 2",
+        wrong_placement(place, racks=1, brokers=5, seeds=10) or wrong_placement(place, racks=3, brokers=2, seeds=12),
     )
 
 
 def last_byte_not_hashed() -> TrialResult:
     """A hash that leaves out the end of a key."""
-    return TrialResult("random keys", wrong_hashes(lambda key: murmur2(key[:-1]), range(41), 50))
+    return TrialResult("random keys", wrong_hashes(lambda key: murmur2(key[:-1]), range(41), keys_each=50))
 
 
 class ImpatientStickyBytes(StickyBytes):
@@ -71,7 +75,9 @@ class ImpatientStickyBytes(StickyBytes):
 
 def bytes_counted_twice() -> TrialResult:
     """A partitioner that switches too early."""
-    return TrialResult("records", uneven_turns(ImpatientStickyBytes(1000, 0), 4_000, 6))
+    return TrialResult(
+        "records", uneven_turns(ImpatientStickyBytes(batch_bytes=1000, partition=0), records=4_000, partitions=6)
+    )
 
 
 def hash_modulo_nodes() -> TrialResult:
@@ -82,7 +88,9 @@ def hash_modulo_nodes() -> TrialResult:
 
 def lowest_broker_leads() -> TrialResult:
     """A placement that sorts the replicas."""
-    return TrialResult("5 brokers", wrong_placement(lambda placer, count: sorted(placer.place(count)), 1, 5, 10))
+    return TrialResult(
+        "5 brokers", wrong_placement(lambda placer, count: sorted(placer.place(count)), racks=1, brokers=5, seeds=10)
+    )
 
 
 def checks() -> Iterator[GuaranteeCheck]:

@@ -93,7 +93,7 @@ def crash_programs(all_bounds: Sequence[CrashBounds]) -> TrialResult:
 @tries("LOG-4")
 def damage_is_repaired_or_refused() -> TrialResult:
     """Anything happens to any file."""
-    result = try_damage(range(100), 10)
+    result = try_damage(range(100), damages=10)
     return TrialResult(
         f"{result.refused + result.opened:,} damaged logs, of which {result.refused} were refused", result.finding
     )
@@ -172,14 +172,14 @@ def in_step(spec: str) -> TrialResult:
 @tries("LOG-7")
 def the_start_never_goes_back() -> TrialResult:
     """Random operations, with crashes."""
-    result = try_log_starts(range(30), 60)
+    result = try_log_starts(range(30), operations=60)
     return TrialResult(f"{result.operations:,} operations, in which it moved {result.moves} times", result.finding)
 
 
 @tries("LOG-8")
 def batches_round_trip_and_flips_are_refused() -> TrialResult:
     """Every codec."""
-    result = try_batches(20, 1)
+    result = try_batches(count=20, flipped=1)
     return TrialResult(f"{result.batches} batches of five codecs, and {result.flips:,} flipped bits", result.finding)
 
 

@@ -54,7 +54,7 @@ class IdempotentWrites:
         self.leader = 0
         self.leader_epoch = 0
         self.now = 0
-        self.producer.update_leader(0, Leader(0, 0))
+        self.producer.update_leader(0, Leader(broker=0, epoch=0))
 
     # -- steps
 

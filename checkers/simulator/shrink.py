@@ -186,7 +186,7 @@ def simpler_systems(plan: Plan) -> Iterator[Plan]:
         steps = list[Step]()
         for step in (step for step in plan.steps if not isinstance(step.event, QuorumEvent)):
             changes = {"controller": CONTROLLER} if hasattr(step.event, "controller") else {}
-            event = CheckSessions(CONTROLLER, 0) if isinstance(step.event, CheckSessions) else step.event
+            event = CheckSessions(CONTROLLER, epoch=0) if isinstance(step.event, CheckSessions) else step.event
             steps.append(step._replace(event=structs.replace(event, **changes)))
         yield Plan(replace(system, cluster=replace(system.cluster, quorum=None)), tuple(steps))
     if system.cluster.disk is not None:

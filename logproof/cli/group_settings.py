@@ -26,12 +26,12 @@ class NumberSetting(NamedTuple):
 
 
 NUMBERS: Final[Mapping[str, NumberSetting]] = {
-    "members": NumberSetting("members", 2, 100),
-    "partitions": NumberSetting("partitions", 1, 400),
-    "session.timeout.ms": NumberSetting("session_timeout_ms", 1_000, 3_600_000),
-    "heartbeat.interval.ms": NumberSetting("heartbeat_interval_ms", 100, 3_600_000),
-    "max.poll.interval.ms": NumberSetting("max_poll_interval_ms", 1_000, 3_600_000),
-    "auto.commit.interval.ms": NumberSetting("auto_commit_interval_ms", 100, 3_600_000),
+    "members": NumberSetting("members", least=2, most=100),
+    "partitions": NumberSetting("partitions", least=1, most=400),
+    "session.timeout.ms": NumberSetting("session_timeout_ms", least=1_000, most=3_600_000),
+    "heartbeat.interval.ms": NumberSetting("heartbeat_interval_ms", least=100, most=3_600_000),
+    "max.poll.interval.ms": NumberSetting("max_poll_interval_ms", least=1_000, most=3_600_000),
+    "auto.commit.interval.ms": NumberSetting("auto_commit_interval_ms", least=100, most=3_600_000),
 }
 STRATEGIES: Final[Mapping[str, Protocol]] = {
     name: entry.protocol for name, entry in CATALOGUE.items() if entry.protocol is not Protocol.CONSUMER

@@ -166,8 +166,8 @@ def _measure(axis: Axis, name: str, events: Ints) -> FunctionSeries:
     return FunctionSeries(
         name=name,
         rate=np.bincount(part, minlength=axis.count) / axis.seconds,
-        median=_percentile(latency, sizes, 0.5),
-        slowest=_percentile(latency, sizes, 0.99),
+        median=_percentile(latency, sizes, share=0.5),
+        slowest=_percentile(latency, sizes, share=0.99),
         errors=np.bincount(part[~completed], minlength=axis.count),
     )
 

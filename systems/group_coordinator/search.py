@@ -175,7 +175,7 @@ def problems_of(coordinator: CheckedCoordinator, seed: int) -> Iterator[Coordina
     yield from {problem.kind: problem for problem in refused}.values()  # one of each kind
     whole = load(coordinator, log, GROUP)
     if whole.failed_at is not None:
-        yield CoordinatorViolation(whole.error, plan, Compaction(0, 0, removes_tombstones=False))
+        yield CoordinatorViolation(whole.error, plan, Compaction(start=0, end=0, removes_tombstones=False))
         return
     for _ in range(COMPACTIONS_OF_A_RUN):
         start = choices.choose(len(log), "begin of the stretch")

@@ -154,7 +154,9 @@ def refuse_false_length(path: Path, data: bytes, position: int, offset: int) -> 
         return
     length = int.from_bytes(data[position + LENGTH_AT : position + LENGTH_END], "big")
     damaged = f"{path}: the batch at offset {offset} is damaged: byte {position + LENGTH_AT}: its length is {length:,}"
-    if is_batch(data[position : position + LENGTH_AT] + rest.to_bytes(4, "big") + data[position + LENGTH_END :], 0):
+    if is_batch(
+        data[position : position + LENGTH_AT] + rest.to_bytes(4, "big") + data[position + LENGTH_END :], position=0
+    ):
         raise UserError(f"{damaged}, but its CRC is that of the {rest:,} bytes up to the end of the file")
     magic_position = position + MAGIC_AT
     while (magic_position := data.find(MAGIC, magic_position + 1)) >= 0:

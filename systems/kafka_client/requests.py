@@ -67,7 +67,7 @@ def read_frame(connection: socket.socket) -> bytes:
     """The next response without its size, and no byte of the one after it."""
     from logproof.systems.wire import codec  # noqa: PLC0415
 
-    start = read_exactly(connection, 4)
+    start = read_exactly(connection, size=4)
     if (size := int.from_bytes(start)) > RESPONSE_BYTES_MAX:
         raise codec.Malformed(f"it begins with {start!r}, which is no size of a response")
     return read_exactly(connection, size)

@@ -195,7 +195,9 @@ class Control:
 
     async def commit_the_start(self, group_id: str, topics: Sequence[str]) -> None:
         """Commit offset 0 of some topics for a group without members."""
-        offsets = tuple(PartitionOffset(partition, 0) for topic in topics for partition in self.partitions(topic))
+        offsets = tuple(
+            PartitionOffset(partition, offset=0) for topic in topics for partition in self.partitions(topic)
+        )
         await self._send_to_coordinator(OffsetCommitRequest(NO_MEMBER, None, NO_GENERATION, offsets, group_id=group_id))
 
     def _send_to_coordinator(self, request: GroupRequest) -> asyncio.Future[Any]:
@@ -209,7 +211,7 @@ class Control:
             return
         request: GroupRequest = LeaveGroupRequest(member, group_id=group_id)
         if not isinstance(hosted.group, ClassicGroup):
-            request = ConsumerGroupHeartbeatRequest(member, None, LEAVES, 0, group_id=group_id)
+            request = ConsumerGroupHeartbeatRequest(member, None, LEAVES, owned=0, group_id=group_id)
         self._send_to_coordinator(request).cancel()
 
     def rebalance(self, group_id: str) -> bool:

@@ -176,7 +176,7 @@ class CopyAudit:
     def read_epochs(self) -> Table:
         """The leader epochs that the broker has noted, each with its first offset."""
         path = self.copy.path / LEADER_EPOCH_CHECKPOINT
-        rows = read_checkpoint(path, self.findings, lambda data, name: parse_lines(data, name, 2)) or []
+        rows = read_checkpoint(path, self.findings, lambda data, name: parse_lines(data, name, numbers=2)) or []
         starts = np.array([[int(word) for word in row[-2:]] for row in rows], np.int64).reshape(-1, 2)
         falls = np.flatnonzero((np.diff(starts[:, ENTRY_EPOCH]) <= 0) | (np.diff(starts[:, ENTRY_START]) < 0))
         if len(falls):

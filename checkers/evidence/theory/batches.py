@@ -39,7 +39,7 @@ def mean_batch(settings: ProducerSettings, seed: int) -> float:
     """Records per batch of the reference producer, when records arrive at random and every request gets a response."""
     producer = Producer(0, settings)
     generator = np.random.default_rng(seed)
-    producer.update_leader(0, Leader(0, 0))
+    producer.update_leader(0, Leader(broker=0, epoch=0))
     now = 0
     batches = 0
     records = 0
@@ -49,7 +49,7 @@ def mean_batch(settings: ProducerSettings, seed: int) -> float:
         for request in producer.poll(now, 0):
             batches += 1
             records += request.batch.header.record_count
-            producer.handle_response(request.number, Produced(Error.NONE, 0), now, 0)
+            producer.handle_response(request.number, Produced(Error.NONE, base_offset=0), now, 0)
 
     for ticket, gap in enumerate(generator.exponential(GAP_MS, RECORDS).tolist()):
         arrival = now + round(gap)

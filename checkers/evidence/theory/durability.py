@@ -13,8 +13,8 @@ from logproof.checkers.simulator.scenarios.experiments.failing_brokers import ob
 from logproof.model.cluster.switches import NO_BUGS, Switches
 from logproof.model.theory.durability import HOURS_PER_YEAR, Failures, Scheme, forecast
 
-USUAL = Scheme(3, 2)
-WEAKER = (Scheme(2, 1), Scheme(3, 1))
+USUAL = Scheme(replicas=3, needed=2)
+WEAKER = (Scheme(replicas=2, needed=1), Scheme(replicas=3, needed=1))
 FAILURES = Failures(
     hours_between_failures=5, hours_to_repair=2, lost_share=0.2, racks=3, hours_between_rack_failures=1e30
 )

@@ -52,12 +52,17 @@ def exponential(rate: float) -> Draw:
 
 
 CASES = (
-    Case("M/M/1", mmc(0.7, 1.0), 0.7, exponential(1.0)),
-    Case("M/M/3", mmc(2.1, 1.0, 3), 2.1, exponential(1.0), servers=3),
+    Case("M/M/1", mmc(arrival_rate=0.7, service_rate=1.0), 0.7, exponential(1.0)),
+    Case("M/M/3", mmc(arrival_rate=2.1, service_rate=1.0, servers=3), 2.1, exponential(1.0), servers=3),
     Case("M/M/1 behind M/M/1", tandem(0.7, [0.9, 1.0])[-1], 0.7, exponential(1.0), rate_before=0.9),
-    Case("M/M/1/5", mm1k(1.2, 1.0, 5), 1.2, exponential(1.0), room=5),
-    Case("M/D/1", md1(0.7, 1.0), 0.7, lambda _, count: np.ones(count)),
-    Case("M/G/1", mg1(0.7, 1.0, 0.75), 0.7, lambda generator, count: generator.choice((0.25, 1.75), count)),
+    Case("M/M/1/5", mm1k(arrival_rate=1.2, service_rate=1.0, room=5), 1.2, exponential(1.0), room=5),
+    Case("M/D/1", md1(arrival_rate=0.7, service_time=1.0), 0.7, lambda _, count: np.ones(count)),
+    Case(
+        "M/G/1",
+        mg1(arrival_rate=0.7, service_time=1.0, service_deviation=0.75),
+        0.7,
+        lambda generator, count: generator.choice((0.25, 1.75), count),
+    ),
 )
 """The times of M/G/1 are 0.25 or 1.75, which have a mean of 1 and a deviation of 0.75."""
 
@@ -142,7 +147,7 @@ def formulas_agree_with_simulations() -> TrialResult:
 def constant_service_waits_as_long_as_random() -> TrialResult:
     """The formula of M/M/1 for M/D/1, where customers wait half as long."""
     case = next(case for case in CASES if case.name == "M/D/1")
-    return TrialResult("M/D/1", outside_interval(case._replace(formula=mmc(0.7, 1.0))))
+    return TrialResult("M/D/1", outside_interval(case._replace(formula=mmc(arrival_rate=0.7, service_rate=1.0))))
 
 
 def outside_interval(case: Case) -> str:

@@ -56,7 +56,7 @@ class TransactionalProducerDriver:
         switches = bugs_of(harness.bug).transactions
         self.settings = TransactionSettings(self.version, request_timeout_ms=100, retry_backoff_ms=2, switches=switches)
         self.client = NetworkClient(CLIENT, brokers=3, effects=[], timeout_ms=100, max_age_ms=100)
-        self.client.metadata.leaders = {partition: Leader(partition, 0) for partition in PARTITIONS}
+        self.client.metadata.leaders = {partition: Leader(partition, epoch=0) for partition in PARTITIONS}
         self.producer = self.start_producer()
         self.id_and_epoch = 0, 0
         self.coordinators: dict[type[Request], int] = {}

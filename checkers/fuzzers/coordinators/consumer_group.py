@@ -40,7 +40,7 @@ STEPS: Final = 100
 REMEMBERED_REQUESTS: Final = 12
 SESSION_MS: Final = 20
 REBALANCE_MS: Final = 12
-REQUEST_ID: Final = RequestId(0, 0)
+REQUEST_ID: Final = RequestId(client=0, correlation_id=0)
 
 
 @dataclass(slots=True)
@@ -256,7 +256,7 @@ class ConsumerGroupDriver:
             epoch = self.choices.one_of(member.epoch, member.epoch - 1, member.previous_epoch, member.epoch + 1, epoch)
         partitions = self.choices.one_of((0,), (1,), (2,), (0, 1))
         instance = None if member is None or self.choices.happens("no instance id", once_in=8) else member.instance
-        offsets = tuple(protocol.PartitionOffset(partition, 0) for partition in partitions)
+        offsets = tuple(protocol.PartitionOffset(partition, offset=0) for partition in partitions)
         commit = protocol.OffsetCommitRequest(number, instance, epoch, offsets)
         self.announce(commit)
         if member is None:

@@ -344,6 +344,6 @@ class GroupOffsetsDriver:
 
     def expect_loading(self) -> None:
         request = protocol.OffsetFetchRequest(NO_MEMBER, NO_GENERATION, partitions=0b1, group_id=self.name)
-        self.coordinator.handle(RequestId(1, 0), request, self.now)
+        self.coordinator.handle(RequestId(client=1, correlation_id=0), request, self.now)
         errors = [response.error for _, response in self.coordinator.take_responses()]
         TIMELY.require_equal("the errors while it loads", errors, [Error.COORDINATOR_LOAD_IN_PROGRESS])

@@ -154,7 +154,7 @@ def all_over_racks(racks: Racks) -> Claim:
     rack_of = racks_of(racks)
 
     def check() -> bool:
-        rounds: Any = Rounds(START, SHIFT, 0)  # type: ignore[arg-type]
+        rounds: Any = Rounds(START, SHIFT, first_partition=0)  # type: ignore[arg-type]
         if sorted(replica_placement.alternate_racks(rack_of)) != sorted(rack_of):
             return False
         partitions = len(rack_of) + 1

@@ -37,7 +37,7 @@ STAGES: Final[Mapping[Stage, int]] = {
     Stage.ASSIGNED: state.SYNCING,
     Stage.STABLE: state.MEMBER_OF_GROUP,
 }
-NOBODY: Final = Member(None, 0)
+NOBODY: Final = Member(None, generation=0)
 
 # How many columns the records of the spec take.
 HEAD_COLUMNS: Final = 7

@@ -27,7 +27,7 @@ from logproof.model.protocol import JOINS, LEAVES_FOR_A_WHILE, NO_OFFSET, Error,
 
 Values = Mapping[Key, Any]
 """The last value of each key of a group."""
-NO_COMMIT: Final = CommittedOffset(NO_OFFSET, 0)
+NO_COMMIT: Final = CommittedOffset(NO_OFFSET, committed_ms=0)
 COORDINATOR_ERRORS: Final = frozenset(
     {Error.NOT_COORDINATOR, Error.COORDINATOR_LOAD_IN_PROGRESS, Error.COORDINATOR_NOT_AVAILABLE}
 )

@@ -354,7 +354,7 @@ def draw_group_system(choices: Choices, options: RunOptions, brokers: int) -> Sy
     cluster = draw_cluster(choices, options.bugs, brokers)
     count = size.topics or choices.between(1, 2, "topics")
     topics = (
-        replace(topic_of(name, size.partitions or max(4 // count, 1), 1), replicas=(brokers,))
+        replace(topic_of(name, size.partitions or max(4 // count, 1), replicas=1), replicas=(brokers,))
         for name in names_of(count)
     )
     log = draw_compacted(choices, replace(topic_of(OFFSETS_TOPIC, 1, brokers), replicas=tuple(range(brokers))))

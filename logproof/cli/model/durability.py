@@ -15,7 +15,7 @@ SCHEMES = (
         Scheme(replicas, needed)
         for replicas, needed in ((1, 1), (2, 1), (2, 2), (3, 1), (3, 2), (3, 3), (4, 2), (5, 3))
     ),
-    Scheme(3, 1, unclean_elections=True),
+    Scheme(replicas=3, needed=1, unclean_elections=True),
     majority(3),
     majority(5),
 )

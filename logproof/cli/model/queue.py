@@ -43,7 +43,7 @@ def run(arguments: Namespace) -> None:
 
 def row_of(name: str, queue: Queue) -> tuple[str | float, ...]:
     """The row of a queue. Only for M/M/1 is the percentile this simple."""
-    percentile = time_percentile(queue, 0.99) if name == "M/M/1" else ""
+    percentile = time_percentile(queue, share=0.99) if name == "M/M/1" else ""
     return (
         name, queue.utilisation, queue.waiting_time, queue.time, percentile, queue.customers, queue.refused
     )  # fmt: skip

@@ -55,7 +55,7 @@ def draw_settings(choices: Choices) -> ProducerSettings:
 def connect(make: MakeProducer, settings: ProducerSettings) -> Producer:
     """A producer that knows the leader."""
     producer = make(settings)
-    producer.update_leader(PARTITION, Leader(0, 0))
+    producer.update_leader(PARTITION, Leader(broker=0, epoch=0))
     return producer
 
 
@@ -98,7 +98,7 @@ def wrong_batches(seed: int, make: MakeProducer = make_producer) -> str | None:
     def poll() -> None:
         for request in producer.poll(now, FIXED_DRAW):
             sent.append((now, request.batch.header.record_count))
-            producer.handle_response(request.number, Produced(Error.NONE, 0), now, FIXED_DRAW)
+            producer.handle_response(request.number, Produced(Error.NONE, base_offset=0), now, FIXED_DRAW)
 
     for ticket in range(RECORDS):
         arrival = now + choices.choose(12, "time until the next record")
@@ -195,5 +195,5 @@ def wrong_backpressure(seed: int, make: MakeProducer = make_producer) -> str | N
         )
         for time, number in [(time, number) for time, number in due if time <= now]:
             due.remove((time, number))
-            producer.handle_response(number, Produced(Error.NONE, 0), now, FIXED_DRAW)
+            producer.handle_response(number, Produced(Error.NONE, base_offset=0), now, FIXED_DRAW)
     return None

@@ -39,7 +39,7 @@ def start(hardware: Hardware, producer: ProducerSettings, replicas: int, seed: i
     """A cluster with a producer and a consumer that know the leader."""
     settings = Settings(
         replicas,
-        one_partition(replicas, 1),
+        one_partition(replicas, min_insync_replicas=1),
         log_cleanup_interval_ms=NEVER,
         replica_fetch_wait_max_ms=WAIT_US,
         fetch_size=NEVER,
@@ -134,7 +134,7 @@ def measure_latencies(
     for _ in range(records):
         while cluster.senders[0].pending:
             simulation.run_events(1)
-        simulation.perform(Send(PRODUCER, 1))
+        simulation.perform(Send(PRODUCER, count=1))
     simulation.run_events(100)
     acknowledged = list[int]()
     read = list[int]()
