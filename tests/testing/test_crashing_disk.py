@@ -281,6 +281,7 @@ def test_the_reference_log_survives_two_crashes_on_real_files(disk: CrashingDisk
     assert crash_reference_log(disk, during_recovery=True) == (461, 1413)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("lost", "line"),
     [

@@ -182,6 +182,7 @@ class Log:
         return {"committed": self.records}
 
 
+@pytest.mark.slow
 def test_no_verdict_is_no_pass(monkeypatch: pytest.MonkeyPatch) -> None:
     with pytest.raises(AssertionError, match="no verdict: no program of 1 steps takes commit; ask for longer ones, or"):
         logproof.assert_in_step(log_order.SPEC, Log, length=1)

@@ -45,6 +45,7 @@ def test_the_typical_groups_tell_the_promises_apart(assign, kept):
     assert [name for name, rule in result.rules.items() if rule.verdict == "holds"] == [*ALWAYS, *kept.split()]
 
 
+@pytest.mark.slow
 def test_balanced_and_sticky_accept_exactly_the_optima_of_a_flow():
     for group in every_group(Sizes(members=3, topics=1, partitions=3)):
         best = optimum(group)
@@ -60,6 +61,7 @@ def test_balanced_and_sticky_accept_exactly_the_optima_of_a_flow():
             assert (not sticky(rebalance)) == (moves <= best.moves)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("keeps_claims", [True, False])
 def test_a_double_claim_has_a_history_only_if_members_return_with_claims(keeps_claims):
     subject = Subject("it", PlainFunction(functions.believes_all_claims), Traits(keeps_claims=keeps_claims))

@@ -110,6 +110,7 @@ def test_the_first_line_and_the_table_say_what_is_tolerated(audit):
 SAFE_HELM = HELM.replace("=1", "=2")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("service", "code"),
     [

@@ -13,6 +13,7 @@ from logproof.model.log.partition_log import PartitionLog
 SEEDS, OPERATIONS = range(20), 60
 
 
+@pytest.mark.slow
 def test_the_start_never_goes_back_and_never_passes_the_high_watermark() -> None:
     tried = try_log_starts(SEEDS, OPERATIONS)
     assert (1200, "") == (tried.operations, tried.finding)

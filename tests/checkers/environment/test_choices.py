@@ -118,6 +118,7 @@ def test_a_record_is_text() -> None:
     assert () == parse_record(format_record(()))
 
 
+@pytest.mark.slow
 @settings(max_examples=30)
 @given(st.lists(st.tuples(st.text().filter(lambda text: "\n" not in text), st.integers(1, 9))))
 def test_every_record_is_read_as_it_was_written(items: list[tuple[str, int]]) -> None:
@@ -223,6 +224,7 @@ def totals(draw: st.DrawFn) -> tuple[int, int]:
     return total, len(choices.record)
 
 
+@pytest.mark.slow
 def test_hypothesis_shrinks_to_the_fewest_and_plainest_choices() -> None:
     assert (150, 3) == find(
         totals(), lambda found: found[0] >= 150, settings=settings(max_examples=2000, database=None)

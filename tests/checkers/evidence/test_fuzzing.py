@@ -55,6 +55,7 @@ def verify_txn_8(monkeypatch):
     return run
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("examined", "violated"),
     [

@@ -100,6 +100,7 @@ def test_compiled_code_does_what_versions_with_other_actions_say(name: str) -> N
         assert list(disagreements(instance, Options(), 4 * STEPS)) == [], variant
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", INJECTED)
 def test_compiled_code_does_what_injected_specs_say(name: str) -> None:
     instance = injected(name)
@@ -113,6 +114,7 @@ def test_compiled_code_does_what_injected_specs_say_under_symmetry(name: str) ->
     assert list(disagreements(instance, Options(symmetry_of(instance.struct)), 2 * STEPS)) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", [a.name for a in injected("gauge").spec.ablations])  # type: ignore[attr-defined]
 def test_compiled_code_meets_the_same_faults(fault: str) -> None:
     assert list(disagreements(at(injected("gauge").spec, fault), Options(), STEPS)) == []

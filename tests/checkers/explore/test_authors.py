@@ -211,6 +211,7 @@ def test_code_of_each_optimisation_finds_the_same_and_the_best_one_is_used_again
     assert found == [found[0]] * 4
 
 
+@pytest.mark.slow
 def test_a_search_goes_on_with_its_code_while_another_thread_compiles_better_code(tmp_path, monkeypatch):
     monkeypatch.setenv("LOGPROOF_CACHE", str(tmp_path))
     monkeypatch.setattr(optimisation, "USUAL_SECONDS_PER_BYTE", 1)
@@ -239,6 +240,7 @@ SPEC = Spec("line", "A line.", State, lambda s: None, (up,), reachable=(is_far,)
 """
 
 
+@pytest.mark.slow
 def test_a_long_line_takes_few_rounds(tmp_path):
     seen, instance = [], at(spec_of(tmp_path, LINE))
     result = search(instance, progress=seen.append)[1]

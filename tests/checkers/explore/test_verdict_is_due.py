@@ -92,6 +92,7 @@ def search(instance):
     return explore(instance, SearchOptions(workers=1, memory_bytes=1 << 30))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("step", "message"),
     [

@@ -45,6 +45,7 @@ LOG = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("verdict", "spoken"),
     [

@@ -63,6 +63,7 @@ def test_fifty_crashed_writes_and_compare_and_sets_take_few_configurations() -> 
     assert ("holds", 1140) == (result.verdict, result.steps)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("clients", [5, 20, 50])
 def test_what_took_effect_in_some_order_holds_where_many_crashed(clients: int) -> None:
     histories = [crashing_registers(300, clients, seed, values=10) for seed in range(3)]

@@ -57,6 +57,7 @@ def test_a_seed_decides_the_walk(spec: str) -> None:
     assert first == second
 
 
+@pytest.mark.slow
 def test_walks_end_at_the_first_difference_and_name_its_seed(monkeypatch: pytest.MonkeyPatch) -> None:
     BROKEN["C07 open transactions are forgotten"].inject(monkeypatch)
     result = run_walks("compaction_transactions", range(5))

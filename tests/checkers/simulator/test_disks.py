@@ -125,6 +125,7 @@ def test_the_files_have_the_records_and_epochs_that_memory_has(records: int) -> 
         assert (log.batches, log.all_epochs()) == (memory.batches, memory.all_epochs())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fault", "kept"), [(FULL, 1), (1, 1), (2, 2)], ids=["a full disk", "an error in a write", "an error in a flush"]
 )
@@ -140,6 +141,7 @@ def test_a_broker_whose_disk_fails_acknowledges_nothing_more_and_stops(fault: in
     assert run.violation is None
 
 
+@pytest.mark.slow
 def test_a_disk_fails_again_and_again_and_the_cluster_converges() -> None:
     result = Simulation(replace(on_disks(1), faults=[FailDisk(0, when=Every(200))]), 1).run().result
     assert (result.verdict, result.coverage.events["repair"] > 1) == ("holds", True)

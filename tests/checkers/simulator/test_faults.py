@@ -144,6 +144,7 @@ def test_a_request_or_its_response_is_held_back(fault):
     assert simulation.deployment.senders[0].pending == isinstance(fault, s.LoseRequest)
 
 
+@pytest.mark.slow
 def test_a_commit_that_was_lost_arrives_in_a_later_generation():
     simulation = begin(
         s.LoseRequest(when=s.OnRequest("OffsetCommit", times=1)), members=2, protocol="eager", consumers=0

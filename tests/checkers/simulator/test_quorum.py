@@ -56,6 +56,7 @@ def test_a_bug_is_shown_by_a_few_events_of_which_none_can_be_left_out() -> None:
         assert repeat(replace(small.plan, steps=events)).violation is None
 
 
+@pytest.mark.slow
 def test_every_damaged_write_is_found_at_its_step() -> None:
     one = simulate(3, replace(CONTROLLERS, events=600)).spec_checkers[0]
     journal, choices, damaged = one.states.journal, choices_from_seed(2), 0

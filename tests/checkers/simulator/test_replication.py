@@ -80,6 +80,7 @@ def test_every_bug_has_an_action_that_shows_it() -> None:
     assert set(bug_names("replication")) == {*ACTION_THAT_SHOWS, *without_action}
 
 
+@pytest.mark.slow
 def test_a_broker_that_must_read_the_whole_metadata_log_is_never_unfenced() -> None:
     assert known_run("unfenced_only_at_log_end").replay().violation.guarantee == "REP-8"
 
@@ -103,6 +104,7 @@ def test_a_failing_run_is_shrunk_until_none_of_its_events_can_be_left_out(bug: s
         assert repeat(replace(small.plan, steps=events)).violation is None
 
 
+@pytest.mark.slow
 def test_a_wrong_step_of_the_controllers_is_shown_without_brokers() -> None:
     small = shrunk(simulate(0, RunOptions("replication", bugs_of("fetch_before_flush"), 300)).result)
     assert small.violation is not None

@@ -89,6 +89,7 @@ def stall_one_partition(fault):
     return simulation
 
 
+@pytest.mark.slow
 def test_a_partition_may_stay_offline_if_its_complete_replicas_were_killed():
     simulation = stall_one_partition(Kill((0, 1)))
     simulation.heal()

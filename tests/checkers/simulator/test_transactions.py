@@ -47,6 +47,7 @@ def test_an_input_that_only_a_processor_has_seen_is_no_phantom():
     assert list(run.check(Transactions).finish(is_drained=False)) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "rule"),
     [
@@ -59,6 +60,7 @@ def test_a_rare_order_of_events_raises_no_alarm(name, rule):
     assert lines[-1].endswith(f"the run does not violate {rule}")
 
 
+@pytest.mark.slow
 def test_processors_that_can_not_write_to_one_partition_keep_the_others_busy():
     """Followers hear of the high watermark so late that the next transaction has begun by then."""
     system = cluster_with(transactions=2)

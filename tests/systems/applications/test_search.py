@@ -152,6 +152,7 @@ def test_a_fault_that_never_happens_is_no_pass():
     assert "unknown" in as_page(found)
 
 
+@pytest.mark.slow
 def test_an_application_that_never_connects_gets_no_verdict_but_its_output():
     reported = r"(?s)unknown: the application never connected, and ends at each start.*no such \\x1b module"
     with pytest.raises(AssertionError, match=reported):

@@ -156,6 +156,7 @@ def only_version(above_lowest):
     return on_response("ApiVersions", narrow)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("above_lowest", [1, 4, 99])
 def test_a_broker_may_offer_a_single_version_of_each_request(tmp_path, above_lowest):
     text = "admin recreate; classic join; classic commit; classic leave; txn send 0; txn commit; reader read"
@@ -344,6 +345,7 @@ def test_a_written_script_finds_the_bug_without_a_fault(tmp_path, name):
     assert played.violation.property == rule
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("start", ["", "admin newest;"])
 def test_the_offsets_of_other_groups_and_topics_raise_no_alarm(tmp_path, start):
     text = "admin commit 1; admin commit-other-topic; admin commit-other-topic; admin commit-other-group"

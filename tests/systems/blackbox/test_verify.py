@@ -132,6 +132,7 @@ def test_a_broker_that_does_not_start_gets_no_verdict(capsys, command, message):
     assert message in capsys.readouterr().err
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mechanism", ["PLAIN", "SCRAM-SHA-512"])
 def test_it_logs_in(capsys, mechanism):
     ligature = "\N{LATIN SMALL LIGATURE FI}x"  # SASLprep would make it "fix"

@@ -21,6 +21,7 @@ kafka: Any = pytest.importorskip("confluent_kafka")
 MIXED: dict[str, Any] = {"transactional_share": 0.5, "abort_share": 0.3, "offsets_share": 0.5, "poll_share": 0.4}
 
 
+@pytest.mark.slow
 def test_a_recording_of_it_is_a_valid_history(tmp_path: Path) -> None:
     result, events = run(MockCluster(), tmp_path / "h", 240, crash_share=0.02, **MIXED)
     history = read_history(tmp_path / "h")

@@ -93,6 +93,7 @@ def is_caught(make_request):
     return any(asyncio.run(checkers_after(make_request, seed)).wrong for seed in range(10))
 
 
+@pytest.mark.slow
 @pytest.mark.one_by_default
 @pytest.mark.parametrize(
     ("make_request", "switch"),

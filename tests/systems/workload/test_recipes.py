@@ -105,6 +105,7 @@ def test_faults_that_did_not_happen_are_noted() -> None:
     assert ("missing_faults", "only 2 of 3 planned faults happened") == (events[-1].function, events[-1].value)
 
 
+@pytest.mark.slow
 def test_a_run_with_fewer_faults_than_planned_proves_nothing() -> None:
     recorded = run("acks-all")
     missing = Event("info", "faults", "missing_faults", "only 1 of 2 planned faults happened")

@@ -30,6 +30,7 @@ def test_the_same_seed_gives_the_same_plan_in_another_process() -> None:
     assert digest(plan(5)) == found.stdout.strip()
 
 
+@pytest.mark.slow
 def test_seeds_differ() -> None:
     assert 12 == len({digest(plan(seed)) for seed in range(12)})
 

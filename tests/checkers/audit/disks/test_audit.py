@@ -195,6 +195,7 @@ def audit(brokers):
     return result, [f for one in result.partitions for audit in one.audits for f in audit.findings.shown]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", DAMAGE)
 def test_damage_is_found_with_its_place_and_the_other_copies_are_whole(brokers, name):
     inject, kind, at, offset = DAMAGE[name]
@@ -206,6 +207,7 @@ def test_damage_is_found_with_its_place_and_the_other_copies_are_whole(brokers, 
     assert result.partitions[-1].whole == [brokers.folder(1), brokers.folder(3)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", PARTITION_DAMAGE)
 def test_what_all_copies_have_is_found_and_blames_none(brokers, name):
     inject, kind, offset = PARTITION_DAMAGE[name]
@@ -215,6 +217,7 @@ def test_what_all_copies_have_is_found_and_blames_none(brokers, name):
     assert all(len(one.whole) == 3 for one in result.partitions)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", HEALTHY)
 def test_what_healthy_brokers_leave_is_no_fault(brokers, name):
     change, notes = HEALTHY[name]

@@ -34,6 +34,7 @@ def producers(path, text):
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "text", "expected"),
     [
@@ -121,6 +122,7 @@ def test_any_other_file_is_refused_by_its_kind(tmp_path, name, text, message):
         producers(tmp_path / name, text)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "fail_on", "verdict"),
     [

@@ -126,6 +126,7 @@ def test_random_functions_mean_the_same_translated(tmp_path: Path) -> None:
     assert found.runs["returned"] > 50
 
 
+@pytest.mark.slow
 def test_random_functions_mean_the_same_compiled(tmp_path: Path) -> None:
     found = differences(tmp_path, SHORT, 40)
     assert found.found == []
@@ -155,6 +156,7 @@ MUTANTS: dict[str, tuple[int, tuple[object, str, object]]] = {
 """Each with the seed of a function that shows it."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mutant", MUTANTS)
 def test_an_error_injected_in_the_translation_is_seen(
     mutant: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

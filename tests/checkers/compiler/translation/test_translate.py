@@ -107,6 +107,7 @@ def mix(s: Gauge) -> bool:
 # ----------------------------------------------------------------------------------------------------- generated source
 
 
+@pytest.mark.slow
 def test_the_source_is_the_same_every_time() -> None:
     for instance, again in ((replication(), replication()), (at(POST), at(POST))):
         for options in (Options(), Options(symmetry_of(instance.struct), refinements=True)):

@@ -103,6 +103,7 @@ def write_elsewhere(folder: Path) -> None:
     assert [path.name for path in folder.iterdir()] == ["old"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("program", "expected"),
     [
@@ -208,6 +209,7 @@ def overwrite(path: Path) -> None:
         file.write(b"12345")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "hide",
     [
@@ -243,6 +245,7 @@ def set_through_buffer_and_undo(memory: mmap.mmap, folder: Path) -> None:
         view[0] = ord("1")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("use", [lambda memory, _: memory.write(b"X"), set_and_undo, set_through_buffer_and_undo, None])
 def test_a_mapped_file_may_be_read_but_not_changed(
     tmp_path: Path, use: Callable[[mmap.mmap, Path], object] | None

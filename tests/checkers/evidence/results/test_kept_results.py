@@ -110,6 +110,7 @@ def test_only_complete_results_that_are_as_expected_are_kept(tmp_path: Path) -> 
         assert kept.find("lease", RUN) is None
 
 
+@pytest.mark.slow
 def test_a_process_depends_on_all_that_it_has_imported() -> None:
     found = code_in_use().parts
     assert {"python", "numpy", "z3-solver", "llvmlite", "logproof.checkers.evidence.histories", "logproof"} <= set(

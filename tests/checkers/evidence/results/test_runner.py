@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 from pathlib import Path
 
+import pytest
+
 from logproof.checkers.evidence.check import CheckOutcome
 from logproof.checkers.evidence.results.kept_results import KeptResults
 from logproof.checkers.evidence.results.runner import FollowUp, Resources, groups_of, run_checks, task_of
@@ -40,6 +42,7 @@ def test_what_is_not_done_in_time_is_unknown() -> None:
     ]
 
 
+@pytest.mark.slow
 def test_only_what_has_changed_or_failed_is_repeated(tmp_path: Path) -> None:
     trace = tmp_path / "trace"
     checks = [check("counted", "1", append_line, trace), check("fails", "1", fail, "wrong")]
@@ -70,6 +73,7 @@ def test_a_group_has_a_family_only_if_all_its_checks_have_it():
     assert families == ["quorum", None, None]
 
 
+@pytest.mark.slow
 def test_what_has_changed_comes_first_and_then_what_is_cheap(tmp_path):
     slow, fast, changed, new = (check(name, name, hold, "x") for name in ("slow", "fast", "changed", "new"))
     kept, code = KeptResults(tmp_path, reuse=False), code_in_use()

@@ -23,6 +23,7 @@ def test_no_protocol_is_available_and_linearizable_without_messages() -> None:
     assert proof.run(deep=False).is_sound
 
 
+@pytest.mark.slow
 def test_the_protocol_that_z3_finds_with_messages_works_in_plain_python() -> None:
     solver = z3.Solver()
     solver.add(protocol_exists(2, 1)[1])

@@ -212,6 +212,7 @@ def test_where_not_all_can_be_remembered_a_lasso_still_is_one(case: Case) -> Non
         lassos.STATES_MAX = before
 
 
+@pytest.mark.slow
 def test_more_than_64_groups_are_told_apart() -> None:
     edges = (*((0, 1, label) for label in range(LABELS)), (1, 0, 0))
     groups = tuple(Group((k % LABELS,), strong=k % 2 == 1) for k in range(70))

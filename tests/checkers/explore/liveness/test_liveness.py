@@ -34,6 +34,7 @@ def lasso(result: LivenessResult, name: str) -> tuple[tuple[str, ...], int | Non
     return tuple(str(m.step) for m in verdict.trace.steps), verdict.trace.loop
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["out_strong", "lit_leads_to_out_strong", "dark_leads_to_lit"])
 def test_a_property_that_holds_under_its_fairness_holds(name: str) -> None:
     assert lamp().verdicts[name] == Holds()

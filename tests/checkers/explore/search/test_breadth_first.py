@@ -122,6 +122,7 @@ def levels(search: Search) -> tuple[frozenset[Words], ...]:
     return tuple(frozenset(found[k]) for k in range(len(found)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", INJECTED)
 def test_a_search_finds_the_levels_that_plain_python_finds(name: str) -> None:
     plain = graph(name)
@@ -204,6 +205,7 @@ def test_another_process_finds_the_same(hash_seed: str) -> None:
     assert ours == in_another_process(hash_seed)[:3]
 
 
+@pytest.mark.slow
 def test_another_process_compiles_nothing_again() -> None:
     assert in_another_process("1")[3] == 0
 

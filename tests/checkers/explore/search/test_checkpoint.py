@@ -145,6 +145,7 @@ def test_a_search_that_is_killed_again_and_again_comes_to_its_end(
     ends_the_same(instance, path, **options)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("workers", [1, 3])
 def test_another_number_of_workers_may_go_on(tmp_path: Path, workers: int) -> None:
     path = tmp_path / "saved"
@@ -276,6 +277,7 @@ def test_a_checkpoint_of_another_search_is_refused(
     assert said.endswith("; use the same spec and arguments, or another file; the file is unchanged")
 
 
+@pytest.mark.slow
 def test_an_included_spec_that_has_changed_is_searched_anew(tmp_path, saved, monkeypatch):
     path = tmp_path / "saved"
     path.write_bytes(saved)
@@ -303,6 +305,7 @@ def test_a_checkpoint_that_does_not_fit_into_memory_is_not_called_damaged(tmp_pa
     assert "states need more memory than there is; raise --max-memory" in refused(path, memory_bytes=1, **options)
 
 
+@pytest.mark.slow
 def test_another_processor_or_library_may_go_on(tmp_path, saved, monkeypatch):
     path = tmp_path / "saved"
     path.write_bytes(saved)
@@ -325,6 +328,7 @@ def beans(**bounds):
     return at(load_spec(f"{OLD / 'beans.py'}:SPEC"), **bounds)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("hash_bits", [0, 64])
 def test_a_checkpoint_of_version_1_is_validated_and_then_replaced(tmp_path, hash_bits):
     path = Path(shutil.copy(OLD / f"beans-{hash_bits}.npz", tmp_path))
@@ -337,6 +341,7 @@ def test_a_checkpoint_of_version_1_is_validated_and_then_replaced(tmp_path, hash
     assert search(beans(), checkpoint=path, hash_bits=hash_bits)[1].notes == ()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("hash_bits", [0, 64])
 def test_a_checkpoint_of_version_1_serves_no_other_cache_key(tmp_path, hash_bits):
     path = Path(shutil.copy(OLD / f"beans-{hash_bits}.npz", tmp_path))
@@ -375,6 +380,7 @@ def files_no_larger_than(size: int) -> Iterator[None]:
         resource.setrlimit(resource.RLIMIT_FSIZE, (soft, hard))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("room", [0, 0.5, 0.99])
 def test_a_disk_that_is_full_leaves_the_last_checkpoint(tmp_path: Path, saved: bytes, room: float) -> None:
     path = tmp_path / "saved"

@@ -21,6 +21,7 @@ from tests.checkers.explore.single_states import graph, injected, orbit, represe
 SYMMETRIC = ("post", "council", "club")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", SYMMETRIC)
 def test_states_under_symmetry_are_the_orbits(name: str) -> None:
     instance = injected(name)
@@ -34,6 +35,7 @@ def test_states_under_symmetry_are_the_orbits(name: str) -> None:
     assert graph(name).reached == result.reached
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", SYMMETRIC)
 def test_the_canonical_form_is_that_of_the_whole_orbit_and_of_nothing_else(name: str) -> None:
     instance = injected(name)

@@ -57,6 +57,7 @@ def ballot(folder, look, bad=15):
     return at(load_spec(f"{path}:SPEC"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", LOOKS)
 def test_a_use_after_the_messages_have_moved_is_checked(tmp_path, name):
     assert choose_symmetry(ballot(tmp_path, LOOKS[name])).doubted == ("look",)

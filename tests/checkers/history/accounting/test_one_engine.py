@@ -165,6 +165,7 @@ def test_an_acknowledgement_without_an_offset_may_be_compacted_away(tmp_path):
 OTHER_WRITER = [*send("z", key="t-1", process=7), *reader(7, 0, key="t-1", values="z")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("parts", "found"),
     [
@@ -188,6 +189,7 @@ def test_records_that_another_file_deletes_are_not_skipped(tmp_path):
     assert forbidden(tmp_path, parts, deletion) == ["holds"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("start", [[], assign(1), subscribe(1), subscribe(1, group="g")], ids=range(4))
 @pytest.mark.parametrize(("read", "found"), [(4, ["holds"]), (2, ["missed_by_group"])])
 def test_the_commits_of_a_process_may_be_in_another_file_than_its_polls(tmp_path, start, read, found):
@@ -210,6 +212,7 @@ def test_a_null_is_in_the_order_like_any_payload(tmp_path):
     assert forbidden(tmp_path, [*send(None), *reader(1, 0, 0, values=[None])]) == ["int_nonmonotonic_poll"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("start", [[], assign(1), subscribe(1), subscribe(1, group="g")], ids=range(4))
 def test_a_process_whose_polls_are_in_two_files_is_not_accused(tmp_path, start):
     for named, is_first in product(({}, {"group": "g"}), (True, False)):

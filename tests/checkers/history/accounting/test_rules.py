@@ -56,6 +56,7 @@ MISSED, LOST = ["missed_by_group"], ["lost_write", "unseen"]
 REVOKED = [(1, "ok", "revoked", ["t-0"], {"group": "g"}), (1, "ok", "assigned", ["t-0"], {"group": "g"})]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("parts", "whole", "partial"),
     [
@@ -135,6 +136,7 @@ def test_a_message_that_was_seen_and_is_passed_over_later_is_reported():
 TICKS = {"values": ["tick"] * 4}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("parts", "found"),
     [
@@ -156,6 +158,7 @@ def test_a_payload_may_be_there_as_often_as_it_was_sent(parts, found):
     assert bool(found) == bool(forbidden(*parts))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("field", "shape"),
     [
@@ -192,6 +195,7 @@ def test_compaction_keeps_the_newest_value_of_each_key_unless_it_is_a_tombstone(
     assert "lost_write" in forbidden(SENT, reader(1, 1, 4, values="xxxxe"), compacted="t")
 
 
+@pytest.mark.slow
 def test_retention_tolerates_only_what_was_deleted_before_the_reader_came():
     deletion, start, rest = call(8, "delete_records", {"t-0": 3}), reader(1, 0), poll(1, 3, 4)
     assert [] == forbidden(SENT, start, deletion, rest)
@@ -221,6 +225,7 @@ def pipeline(outputs, committed=3):
     return [send(*"abc"), *work, reader(2, *range(len(outputs)), key="o-0", values=outputs)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("partial", [False, True])
 @pytest.mark.parametrize(
     ("parts", "at_least_once", "exactly_once"),
@@ -237,6 +242,7 @@ def test_each_committed_input_has_its_output(parts, at_least_once, exactly_once,
     assert exactly_once == forbidden(*parts, pipeline="t:o", promise="exactly-once", partial=partial)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("copies", "whole", "partial"),
     [

@@ -169,6 +169,7 @@ def check_all(seed: int) -> int:
     return total
 
 
+@pytest.mark.slow
 def test_nonsense_is_checked_without_an_error() -> None:
     assert sum(check_all(100 * seed) for seed in range(10)) > 40
 

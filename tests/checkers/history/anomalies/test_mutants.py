@@ -298,6 +298,7 @@ def test_only_cycles_of_writes_and_what_is_always_allowed_have_no_mutant() -> No
     assert set(ANOMALIES) == {*MUTANTS, *others}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "mutant"), [(name, mutant) for name in MUTANTS for mutant in MUTANTS[name]])
 def test_the_mutant_is_found(name: str, mutant: Callable[[list[Event]], None]) -> None:
     events = copy.deepcopy(list(correct_events(1)))

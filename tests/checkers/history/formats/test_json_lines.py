@@ -86,6 +86,7 @@ ROWS: list[tuple[str, str, Any, dict[str, Any], list[tuple[Any, ...]]]] = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("kind", "function", "value", "fields", "expected"), ROWS)
 def test_a_value_means_these_rows(
     kind: str,
@@ -228,6 +229,7 @@ REFUSED = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("text", "message"), REFUSED, ids=[message[:50] for _, message in REFUSED])
 def test_what_is_malformed_is_refused_with_its_place(text: str, message: str) -> None:
     with pytest.raises(UserError) as caught:

@@ -74,6 +74,7 @@ def test_agrees_with_trying_all_orders_of_more(name: str, seed: int) -> None:
     assert agree(name, seed, 2000, 8)["holds"] > 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", KINDS)
 def test_agrees_where_invocations_are_not_recorded(name: str) -> None:
     rng = np.random.default_rng(3)

@@ -45,6 +45,7 @@ def counts(found):
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("partial", [None, False])
 @pytest.mark.parametrize("name", READERS)
 def test_every_tool_has_all_messages_of_the_producer(name, partial):
@@ -53,6 +54,7 @@ def test_every_tool_has_all_messages_of_the_producer(name, partial):
     assert ("holds", {}, [(20, 20, 0, 0, 0)]) == (found.verdict, found.anomalies, counts(found))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "line"),
     [

@@ -60,6 +60,7 @@ def acknowledged(tmp_path):
     return write(tmp_path, "producer", "".join(ACK % (json.dumps(value), 1230 + at) for at, value in enumerate(VALUES)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("block", [1 << 18, 64], ids=["one block", "many blocks"])
 @pytest.mark.parametrize("name", SAVED)
 def test_however_a_file_is_saved_the_same_message_is_lost(name, block, producer, tmp_path, monkeypatch):
@@ -120,6 +121,7 @@ ENCODED = "partition,offset,value\n" + "".join(f"0,{at},ZW5j{at}\n" for at in ra
 TEN = "".join(ACK % (f'"{at}"', at) for at in range(10))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("texts", "options", "message"),
     [

@@ -19,12 +19,14 @@ def attempt_for(function, *rules):
     return FunctionProver(PlainFunction(function), lambda: None, is_cooperative=False).prove(["ends", "valid", *rules])
 
 
+@pytest.mark.slow
 def test_arithmetic_is_proved_for_any_number_of_partitions():
     attempt = attempt_for(functions.modulo)
     assert (attempt.suspects, attempt.notes) == ([], [])
     assert {"4 x 3+3", "5 x any", "2 x any+any"} <= set(attempt.sizes["valid"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["at_most_5000", "fails_in_one_generation", "forgets_static_members"])
 def test_a_counterexample_fails_on_plain_values(name):
     function = getattr(functions, name)

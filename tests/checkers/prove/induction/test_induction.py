@@ -28,6 +28,7 @@ def with_action(old: Callable[..., bool], new: Callable[..., bool]) -> Spec:
     return replace(injected.TICKETS, actions=tuple(new if a is old else a for a in injected.TICKETS.actions))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("unbounded", [(), ("limit",)])
 def test_an_inductive_invariant_is_proved_with_and_without_bounds(unbounded: tuple[str, ...]) -> None:
     assert [] == failures(unbounded=unbounded)

@@ -51,6 +51,7 @@ def test_claim_holds(claim: Claim) -> None:
     assert "holds" == check_claim(claim).verdict
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "claim",
     [
@@ -72,6 +73,7 @@ def test_claim_about_broken_code_is_violated(claim: Claim) -> None:
     assert "violated" == check_claim(claim).verdict
 
 
+@pytest.mark.slow
 def test_range_of_three_members_takes_a_path_for_each_subscription_order_and_remainder() -> None:
     found = check_claim(range_of_few_members(topic_ranges, 3, ("a",)))
     assert (34, 34) == (found.paths, found.obligations)

@@ -95,6 +95,7 @@ INJECTED_BUGS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("claim", INJECTED_BUGS.values(), ids=INJECTED_BUGS)
 def test_mutant_is_caught(claim: Claim) -> None:
     assert check_claim(claim).verdict == "violated"

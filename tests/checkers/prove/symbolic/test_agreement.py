@@ -102,6 +102,7 @@ def test_what_is_proved_runs_alike_with_open_bounds(name: str, wanted: Agreement
     assert wanted == agreement(instance, states_of(instance, 2), form.unbounded)
 
 
+@pytest.mark.slow
 def test_faults_are_met_on_both_sides_and_end_no_walk() -> None:
     instance = at(injected.with_too_many(), limit=1)
     assert Agreement(states=25, steps=100, fired=39, faults=7, predicates=114) == agreement(

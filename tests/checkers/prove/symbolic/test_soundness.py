@@ -136,6 +136,7 @@ def test_records_are_exchanged_alike_on_symbolic_and_plain_values() -> None:
     assert agreement(instance, list(sampled_states(instance, 1, 4, 6))).difference is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("action", "fault"),
     [
@@ -182,6 +183,7 @@ def test_bits_of_bools_are_logic() -> None:
     assert [] == failed(of, deceptive.bits_of_bools)
 
 
+@pytest.mark.slow
 def test_what_is_past_the_count_of_a_bag_is_forgotten() -> None:
     of = spec(deceptive.Network, deceptive.send, deceptive.drop, deceptive.send_default)
     assert ("send_default", "blank_last") not in failed(of, deceptive.blank_last)

@@ -162,6 +162,7 @@ class ReplicaLog:
         }
 
 
+@pytest.mark.slow
 def test_all_short_programs() -> None:
     assert logproof.assert_in_step(SPEC, ReplicaLog, length=3).programs == 40
 
@@ -176,6 +177,7 @@ def test_long_programs() -> None:
     run_state_machine_as_test(machine, settings=settings(machine.TestCase.settings, max_examples=3))
 
 
+@pytest.mark.slow
 def test_a_start_offset_that_is_not_stored_is_found_by_the_shortest_program(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(PartitionCheckpoints, "put_log_start", lambda _self, _offset: None)
     with pytest.raises(AssertionError, match="after restart\\(\\), log_start_offset is 0, not 1") as failed:
