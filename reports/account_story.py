@@ -81,7 +81,7 @@ def suggestions(result: CheckResult) -> Iterator[str]:
 
 def explain_table(account: Account, *, everything: bool) -> Iterator[str]:
     """Yield the sentences below the table."""
-    yield from account.damage[: None if everything else 1]
+    yield from account.damage if everything else account.damage[:1]
     yield from account.hanging_transactions
     yield from map(_describe_throughput, account.pipelines)
     yield from map(describe_jump, account.jumps[: None if everything else JUMPS_MAX])

@@ -76,19 +76,28 @@ def story_as_json(story: Story) -> list[dict[str, object]]:
     ]
 
 
+def describe_state(line: Line, node: int) -> str:
+    """What is known of a node after a line of a story, by subject."""
+    facts_by_subject = (line.states or {}).get(node, {})
+    parts = []
+    for subject, facts in facts_by_subject.items():
+        if text := ", ".join(filter(None, facts)):
+            parts.append(f"{subject}: {text}")
+    return "; ".join(parts)
+
+
 def lay_out_story(story: Story) -> SpaceTime:
-    """A line for each node, and a row for each line of the story."""
+    """A line for each node, and a row for each line of the story.
+
+    A node that changes gets a disc, and one that only sends or receives gets a ring.
+    """
     places = {node: place_of(index) for index, node in enumerate(story.nodes)}
     rows = [Row("initially", (), (), None, has_arrow=False, changes=(), states=("",) * len(places))]
     for line in story.lines:
         discs = {places[node] for node, _ in line.changes}
         ends = [places[node] for node in (line.sender, line.node) if node is not None]
         arrow = (ends[0], ends[1]) if len(set(ends)) == 2 else None
-        subjects = ((line.states or {}).get(node, {}) for node in places)
-        states = (
-            "; ".join(f"{name}: {', '.join(filter(None, facts))}" for name, facts in known.items() if any(facts))
-            for known in subjects
-        )
+        states = (describe_state(line, node) for node in places)
         text = story.headline_of(line)
         if line.number is not None:
             text = f"{line.at} ms: {text}"

@@ -46,7 +46,10 @@ def command_for(failure: str, setup: Setup) -> str:
 
 def risks_of(assessment: Assessment) -> list[Risk]:
     """Every way to lose messages, since each may need a setting of its own, and one for each other harm."""
-    names = [name for harm in HARMS for name in assessment.failures(harm)[: None if harm == "lost" else 1]]
+    names = list[str]()
+    for harm in HARMS:
+        failures = assessment.failures(harm)
+        names += failures if harm == "lost" else failures[:1]
     return [
         Risk(FAILURES[name].harm, name, FAILURES[name].story, command_for(name, assessment.setup)) for name in names
     ]
@@ -61,7 +64,9 @@ def notes_on(assessment: Assessment, client: Client | None) -> Iterator[str]:
         return
     if assessment.cluster_size == 2:
         yield "with 2 brokers, safe settings stop writes when one fails: add a third, and a replica on it"
-    if assessment.racks == 0 and assessment.brokers > 0:
+    survives_a_broker = assessment.brokers > 0
+    survives_no_rack = assessment.racks == 0
+    if survives_a_broker and survives_no_rack:
         yield "writes stop when one rack fails: spread the replicas over more racks"
     if setup.min_insync_replicas > setup.replicas:
         yield f"min.insync.replicas counts as {setup.replicas}; old versions of Kafka refuse every write with acks=all"
@@ -122,40 +127,64 @@ def title_of(section: Section) -> str:
 def summary(result: SettingsAudit) -> tuple[str, str]:
     """The verdict in a sentence, and what the cluster is like."""
     cluster = result.cluster
+    if not cluster.commits:
+        return verdict_on_topics(result), describe_cluster(result)
+    verdict = verdict_on_commits(result)
+    if not cluster.topics:
+        return verdict, "No file describes topics, so their settings were not audited"
+    if count_harms(result, failing=True) or not result.skips_records:
+        verdict += f"; {verdict_on_topics(result)}"
+    return verdict, describe_cluster(result)
+
+
+def count_harms(result: SettingsAudit, *, failing: bool) -> str:
+    """Such as "3 can lose, 1 can repeat": for the harms that fail the audit, or else for the tolerated ones."""
+    counts = []
+    for harm in HARMS:
+        topics = result.topics_where(BY_SETTINGS if harm == "lost" else harm)
+        if topics and result.fails_on(harm) == failing:
+            counts.append(f"{len(topics):,} can {VERBS[harm]}")
+    return ", ".join(counts)
+
+
+def verdict_on_topics(result: SettingsAudit) -> str:
     total = quantity(len(result.cluster.topics), "topic")
-    harmed = {harm: result.topics_where(BY_SETTINGS if harm == "lost" else harm) for harm in HARMS}
-    counts = ", ".join(
-        f"{len(names):,} can {VERBS[harm]}" for harm, names in harmed.items() if names and result.fails_on(harm)
-    )
-    tolerated = ", ".join(
-        f"{len(names):,} can {VERBS[harm]}" for harm, names in harmed.items() if names and not result.fails_on(harm)
-    )
-    lacking_elr = len(result.topics_where("lost") - harmed["lost"])
-    verbs = [VERBS[harm] for harm in HARMS if result.fails_on(harm)]
-    harms = " or ".join(", ".join(verbs).rsplit(", ", 1))  # "lose, repeat or reorder"
-    others = f"{lacking_elr:,} more" if counts else f"{lacking_elr:,}"
-    caveat = f"; {others} can lose some only for lack of eligible leader replicas" if lacking_elr else ""
-    may_lack_elr = cluster.has_elr is None and "lost" not in result.fail_on
-    subject = "no setting" if lacking_elr or may_lack_elr else "none"
-    violation = f"of {total}, {counts} acknowledged messages" if counts else f"the settings of {total} are right"
-    summaries = {
-        "violated": violation + caveat,
-        "holds": f"{subject} of {total} can {harms} acknowledged messages{caveat}",
-        "unknown": "no risk was found, but not everything could be read" if cluster.topics else "no topic was found",
-    }
-    racks = set(filter(None, cluster.racks.values()))
+    failing = count_harms(result, failing=True)
+    lacking_elr = len(result.topics_where("lost") - result.topics_where(BY_SETTINGS))
+    if result.verdict == "holds":
+        may_lack_elr = result.cluster.has_elr is None and "lost" not in result.fail_on
+        subject = "no setting" if lacking_elr or may_lack_elr else "none"
+        verbs = ", ".join(VERBS[harm] for harm in HARMS if result.fails_on(harm))
+        harms = " or ".join(verbs.rsplit(", ", 1))  # "lose, repeat or reorder"
+        text = f"{subject} of {total} can {harms} acknowledged messages"
+    elif result.verdict == "violated":
+        text = f"of {total}, {failing} acknowledged messages" if failing else f"the settings of {total} are right"
+    elif result.cluster.topics:
+        text = "no risk was found, but not everything could be read"
+    else:
+        text = "no topic was found"
+    if lacking_elr and result.verdict != "unknown":
+        more = " more" if failing else ""
+        text += f"; {lacking_elr:,}{more} can lose some only for lack of eligible leader replicas"
+    if tolerated := count_harms(result, failing=False):
+        text += f"; --fail-on tolerates that {tolerated} some"
+    return text
+
+
+def verdict_on_commits(result: SettingsAudit) -> str:
+    count = len(result.cluster.commits_beyond_end)
+    subject = {0: "none is", 1: "1 is"}.get(count, f"{count:,} are")
+    return f"of {quantity(result.cluster.commits, 'committed offset')}, {subject} beyond the end of the log"
+
+
+def describe_cluster(result: SettingsAudit) -> str:
+    cluster = result.cluster
+    brokers = cluster.racks.keys()
+    text = "As the files declare them" if cluster.is_declared else quantity(len(brokers), "broker")
+    if racks := set(filter(None, cluster.racks.values())):
+        text += f" in {quantity(len(racks), 'rack')}"
     elr = {True: "with", False: "without", None: "perhaps without"}[cluster.has_elr]
-    where = f" in {quantity(len(racks), 'rack')}" if racks else ""
-    verdict = summaries[result.verdict] + (f"; --fail-on tolerates that {tolerated} some" if tolerated else "")
-    if cluster.commits:
-        count = len(cluster.commits_beyond_end)
-        reported = f"{count:,} are" if count > 1 else f"{count or 'none'} is"
-        beyond = f"of {quantity(cluster.commits, 'committed offset')}, {reported} beyond the end of the log"
-        if not cluster.topics:
-            return beyond, "No file describes topics, so their settings were not audited"
-        verdict = f"{beyond}; {verdict}" if counts or not result.skips_records else beyond
-    size = "As the files declare them" if cluster.is_declared else quantity(len(cluster.racks), "broker")
-    return verdict, f"{size}{where}, {elr} eligible leader replicas"
+    return f"{text}, {elr} eligible leader replicas"
 
 
 def assumptions_of(result: SettingsAudit) -> list[str]:

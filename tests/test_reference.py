@@ -15,7 +15,7 @@ import pytest
 from logproof.checkers.fuzzers.catalogue import FUZZERS
 from logproof.checkers.history.anomalies.allowed import ALLOWED
 from logproof.checkers.history.anomalies.catalogue import EXPLANATIONS, SEVERITY_OF
-from logproof.checkers.history.findings.failure_rule import ON_REQUEST, OTHERS, RANKS
+from logproof.checkers.history.findings.failure_rule import ON_REQUEST, OTHER_FINDINGS, RANKS
 from logproof.checkers.prove.catalogue import proofs
 from logproof.cli.catalogue import COMMANDS, EXAMPLES, ROLES
 from logproof.cli.help_text import roles_of, values_of
@@ -148,7 +148,10 @@ def describe_anomalies():
         "`inconsistent` is `order`, as is that of `not_linearizable` for a log. Otherwise it is `loss`."
     )
     on_request = " It fails the check only if `--fail-on` names it."
-    yield table(("name", "meaning"), [(f"`{it}`", OTHERS[it] + on_request * (it in ON_REQUEST)) for it in OTHERS])
+    yield table(
+        ("name", "meaning"),
+        [(f"`{it}`", OTHER_FINDINGS[it] + on_request * (it in ON_REQUEST)) for it in OTHER_FINDINGS],
+    )
 
 
 def describe_guarantees():

@@ -133,30 +133,28 @@ def groups_with_racks(sizes: Sizes) -> Iterator[Group]:
 
 def small_groups(*, deep: bool) -> dict[str, Iterator[Group]]:
     """The families of groups that a search enumerates, by their descriptions."""
-    new = Sizes(members=4, topics=2, partitions=8) if deep else Sizes(members=3, topics=2, partitions=4)
-    static = Sizes(members=4, topics=2, partitions=4) if deep else Sizes(members=4, topics=1, partitions=4)
-    racks = Sizes(members=3, topics=1, partitions=4) if deep else Sizes(members=2, topics=1, partitions=3)
-    counts = (
-        Sizes(members=26, topics=1, partitions=128) if deep else Sizes(members=12, topics=1, partitions=24)
-    )  # rounding errors need particular pairs of numbers
+    if deep:
+        counts = Sizes(members=26, topics=1, partitions=128)
+        new = Sizes(members=4, topics=2, partitions=8)
+        static = Sizes(members=4, topics=2, partitions=4)
+        racks = Sizes(members=3, topics=1, partitions=4)
+        sizes_with_owners = [Sizes(members=3, topics=2, partitions=4)]
+        sizes_with_claims = [Sizes(members=2, topics=2, partitions=3), Sizes(members=3, topics=2, partitions=2)]
+    else:
+        counts = Sizes(members=12, topics=1, partitions=24)
+        new = Sizes(members=3, topics=2, partitions=4)
+        static = Sizes(members=4, topics=1, partitions=4)
+        racks = Sizes(members=2, topics=1, partitions=3)
+        sizes_with_owners = [Sizes(members=2, topics=2, partitions=3), Sizes(members=3, topics=1, partitions=4)]
+        sizes_with_claims = [Sizes(members=2, topics=2, partitions=2), Sizes(members=3, topics=1, partitions=2)]
     families = {
-        f"any numbers of {counts}": new_groups(counts),
+        f"any numbers of {counts}": new_groups(counts),  # rounding errors need particular pairs of numbers
         f"any subscriptions of {new}": new_groups(new),
         f"any static members of {static}": groups_with_static_members(static),
         f"any racks of {racks}": groups_with_racks(racks),
     }
-    sizes_with_owners = (
-        [Sizes(members=3, topics=2, partitions=4)]
-        if deep
-        else [Sizes(members=2, topics=2, partitions=3), Sizes(members=3, topics=1, partitions=4)]
-    )
     for sizes in sizes_with_owners:
         families[f"any owners of {sizes}"] = every_group(sizes)
-    sizes_with_claims = (
-        [Sizes(members=2, topics=2, partitions=3), Sizes(members=3, topics=2, partitions=2)]
-        if deep
-        else [Sizes(members=2, topics=2, partitions=2), Sizes(members=3, topics=1, partitions=2)]
-    )
     for sizes in sizes_with_claims:
         families[f"any claims from two generations of {sizes}"] = groups_with_claims(sizes, equal=False)
     return families

@@ -11,6 +11,8 @@ from logproof.checkers.assignors.histories import History
 from logproof.model.group.assignors.assignment import Group, Member, Topic
 
 T = TypeVar("T")
+REMOVALS_MAX = 16
+"""At how many places a removal is tried, so that large groups shrink in few calls."""
 
 
 def members_and_partitions(group: Group) -> int:
@@ -29,9 +31,9 @@ def halvings(count: int) -> list[int]:
 
 
 def shorter(items: tuple[T, ...]) -> Iterator[tuple[T, ...]]:
-    """Copies of the items with one slice removed. Of each length, the first 16 slices are tried."""
+    """Copies of the items with one slice removed. Of each length, only the first slices are tried."""
     for length in halvings(len(items)):
-        for start in range(0, len(items), length)[:16]:
+        for start in range(0, len(items), length)[:REMOVALS_MAX]:
             yield items[:start] + items[start + length :]
 
 
@@ -66,10 +68,10 @@ def candidate_groups(group: Group) -> Iterator[Group]:
     yield Group(
         tuple(replace(member, rack=None) for member in members), tuple(replace(topic, racks=()) for topic in topics)
     )
-    if len(members) > len(LETTERS):
+    if len(members) > len(LETTERS):  # the finer steps wait until each member can have a letter
         return
     for topic in topics:
-        if 1 < topic.partitions <= 16:
+        if 1 < topic.partitions <= REMOVALS_MAX:
             yield from (without_partition(group, topic, number) for number in range(topic.partitions - 1))
     for index, member in enumerate(members):
         for simpler in simpler_members(member):

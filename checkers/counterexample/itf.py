@@ -66,7 +66,7 @@ def scalar_of(shape: Scalar, value: int) -> Any:
         return bool(value)
     if shape.element is not None:
         return {
-            "#set": [scalar_of(shape.element, member) for member in range(value.bit_length()) if value >> member & 1]
+            "#set": [scalar_of(shape.element, member) for member in range(value.bit_length()) if (value >> member) & 1]
         }
     named = dict(shape.names)
     if value in named:

@@ -12,6 +12,7 @@ import json
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
+from itertools import product
 from pathlib import Path
 from typing import Any
 
@@ -80,15 +81,13 @@ def anomaly_evidence(recordings: Sequence[Recording]) -> tuple[Evidence, ...]:
     clean = [
         recording for recording in recordings if recording.verdict == "holds" and not recording.name.startswith(MINIMAL)
     ]
-    return tuple(
-        Evidence(
-            guarantee, "H", recording.name, name, tuple(other.name for other in recordings if name in other.anomalies)
-        )
-        for name, anomaly in ANOMALIES.items()
-        for guarantee in anomaly.guarantees
-        for recording in clean
-        if name not in (*recording.anomalies, *recording.silent_on)
-    )
+    evidence = []
+    for name, anomaly in ANOMALIES.items():
+        showing = tuple(recording.name for recording in recordings if name in recording.anomalies)
+        for guarantee, recording in product(anomaly.guarantees, clean):
+            if name not in recording.anomalies and name not in recording.silent_on:
+                evidence.append(Evidence(guarantee, "H", recording.name, name, catches=showing))
+    return tuple(evidence)
 
 
 def model_in(settings: Sequence[str]) -> str | None:

@@ -192,7 +192,7 @@ class Walker:
             return fault_violation(
                 self.instance,
                 trace,
-                tuple(predicate.__name__ for k, predicate in enumerate(spec.invariants) if mask >> k & 1),
+                tuple(predicate.__name__ for k, predicate in enumerate(spec.invariants) if (mask >> k) & 1),
             )
         if reason == transitions.BROKEN_INVARIANT:
             return property_violation(self.instance, spec.invariants[which].__name__, trace)

@@ -563,8 +563,8 @@ class PartitionStates(PartitionObserver, Journal):
     ) -> tuple[str, tuple[int, ...], tuple[int, int, int]]:
         """The action and its arguments, and the stage, the epoch and the end offset of the response.
 
-        What the follower must get is read from the leader's log, whatever the response has. The last argument of
-        `leader_answer_across_gap` says whether the fetch is parked.
+        What the follower must get is read from the leader's log, whatever the response has. For a response across a
+        gap, the last argument says whether the fetch is parked.
         """
         whole = self.whole[leader]
         offset = response.request.offset

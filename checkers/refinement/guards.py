@@ -133,9 +133,9 @@ def is_within(position: Position, node: ast.expr) -> bool:
 @cache
 def guards_in(path: Path) -> dict[int, ast.expr]:
     """The condition of each `if` in a file that ends in `return False`, by the line of the `return`."""
-    return {
-        last.lineno: node.test
-        for node in ast.walk(ast.parse(path.read_text(encoding="utf-8")))
-        if isinstance(node, ast.If) and isinstance(last := node.body[-1], ast.Return)
-        if isinstance(last.value, ast.Constant) and last.value.value is False
-    }
+    guards = {}
+    for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
+        match node:
+            case ast.If(body=[*_, ast.Return(ast.Constant(value=False)) as last]):
+                guards[last.lineno] = node.test
+    return guards

@@ -147,7 +147,7 @@ class ReplicatedLogs:
         """
         leader = self.roles.leader
         if leader != NONE:
-            members = [number for number in range(len(self.replicas)) if self.roles.isr >> number & 1]
+            members = [number for number in range(len(self.replicas)) if (self.roles.isr >> number) & 1]
             ends = [self.replicas[number].log.log_end_offset if self._is_current(number) else 0 for number in members]
             held = self.replicas[leader].batches_by_offset()
             for offset in range(self.roles.high_watermark, min(ends)):

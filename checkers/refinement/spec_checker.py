@@ -47,7 +47,7 @@ class Journal(ABC):
         """For each step, how many events had ended before it."""
         self.stopped = ""
         """Why the system is not checked from the end of the journal on, if it is not."""
-        self.in_part: tuple[int, str] | None = None
+        self.narrowing: tuple[int, str] | None = None
         """After how many events, and why, the journal has ended while the spec goes on to check single steps."""
 
     def add(self, step: Sequence[int]) -> None:
@@ -222,7 +222,7 @@ class SpecChecker:
     def show(self, shape: Scalar, value: int) -> str:
         """A value, with the system's names for ids."""
         if shape.element is not None and shape.element.kind in self.ids:
-            members = (self.show(shape.element, bit) for bit in range(value.bit_length()) if value >> bit & 1)
+            members = (self.show(shape.element, bit) for bit in range(value.bit_length()) if (value >> bit) & 1)
             return f"{{{','.join(members)}}}"
         names = self.ids.get(shape.kind, ())
         return str(names[value]) if 0 <= value < len(names) else shape.show(value)

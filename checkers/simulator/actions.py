@@ -305,8 +305,11 @@ def active_controller(run: Run) -> list[int]:
     if run.has_cluster:
         controllers = run.cluster.controllers
         return [controllers.newest] if controllers.active(controllers.newest) else []
-    leaders = sorted((node.epoch, node.number) for node in run.quorum.nodes.values() if node.leads)
-    return [number for _, number in leaders[-1:]]
+    leaders = [(node.epoch, node.number) for node in run.quorum.nodes.values() if node.leads]
+    if not leaders:
+        return []
+    _, newest = max(leaders)
+    return [newest]
 
 
 def believed_leaders(run: Run) -> list[int]:

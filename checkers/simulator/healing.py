@@ -253,6 +253,7 @@ def can_elect(nodes: Collection[Node]) -> bool:
     def can_win(node: Node) -> bool:
         end = ends.get(node.number, (0, 0))
         voters = node.log.voters
-        return node.is_voter and 2 * sum(voter in ends and ends[voter] <= end for voter in voters) > len(voters)
+        votes = sum(voter in ends and ends[voter] <= end for voter in voters)
+        return node.is_voter and 2 * votes > len(voters)
 
     return any(node.leads or can_win(node) for node in nodes)

@@ -7,6 +7,7 @@ Left out: links that lose only some messages while a partition lasts.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from itertools import pairwise
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:  # the list of recipes starts without numpy
@@ -66,7 +67,7 @@ def leave_a_ring(order: Sequence[int]) -> Links:
 
 def cut_one_link(order: Sequence[int]) -> Links:
     """Two nodes do not hear each other. Any third one hears both."""
-    return both_ways((a, b) for a in order[:1] for b in order[1:2])
+    return both_ways(pairwise(order[:2]))
 
 
 SHAPES: Final[Mapping[str, Callable[[Sequence[int]], Links]]] = {

@@ -302,8 +302,10 @@ class Simulation:
         spec_checkers = self.spec_checkers
         count = len(self.events)
         stopped = [checker.states for checker in spec_checkers if checker.states.stopped]
-        in_part = [
-            checker.states.in_part for checker in spec_checkers if checker.states.in_part and not checker.states.stopped
+        narrowings = [
+            checker.states.narrowing
+            for checker in spec_checkers
+            if checker.states.narrowing and not checker.states.stopped
         ]
         unfollowed = sum(count - max(states.earlier, default=0) for states in stopped)  # events after the last step
         return Result(
@@ -313,8 +315,8 @@ class Simulation:
             batches=self.state.ledger.batches,
             watched=count * len(spec_checkers),
             followed=count * len(spec_checkers) - unfollowed,
-            followed_in_part=sum(count - since for since, _ in in_part),
-            narrowings=Counter(dict.fromkeys((why for _, why in in_part), 1)),
+            followed_in_part=sum(count - since for since, _ in narrowings),
+            narrowings=Counter(dict.fromkeys((why for _, why in narrowings), 1)),
             idle_runs=int(self._is_idle() or (self.scenario.is_drawn and self._has_no_records())),
             stalled_runs=int(bool(self.state.expected_stalls)),
             stopped_runs=int(bool(stopped)),

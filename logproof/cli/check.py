@@ -16,7 +16,7 @@ from logproof.checkers.history.check_recordings import check_recordings
 from logproof.checkers.history.consistency.hierarchy import LEVELS
 from logproof.checkers.history.detect import AUTO, FORMATS
 from logproof.checkers.history.findings.failure_rule import (
-    OTHERS,
+    OTHER_FINDINGS,
     Assessment,
     FailureRule,
     apply_failure_rule,
@@ -101,7 +101,10 @@ def add_log_arguments(group: _ArgumentGroup) -> None:
 
 
 def values(_subcommand: str) -> Values:
-    return {"--model": {"": " ".join(MODELS)}, "--fail-on": {"": " ".join((*SEVERITIES, *SEVERITY_OF, *OTHERS))}}
+    return {
+        "--model": {"": " ".join(MODELS)},
+        "--fail-on": {"": " ".join((*SEVERITIES, *SEVERITY_OF, *OTHER_FINDINGS))},
+    }
 
 
 def by_file(texts: list[str], option: str) -> dict[str, str]:

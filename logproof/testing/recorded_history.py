@@ -33,7 +33,7 @@ from logproof.checkers.environment.event_loop.places import calling_line
 from logproof.checkers.history.check_history import LOG, OFFSETS, CheckOptions, CheckResult
 from logproof.checkers.history.check_recordings import check_recordings
 from logproof.checkers.history.detect import read_history
-from logproof.checkers.history.findings.failure_rule import OTHERS, SHORTENED_LOG
+from logproof.checkers.history.findings.failure_rule import OTHER_FINDINGS, SHORTENED_LOG
 from logproof.checkers.history.formats.json_lines_writer import LINE_FIELDS, Completion, Event, Recorder
 from logproof.checkers.history.formats.method_calls import (
     CALL,
@@ -264,7 +264,7 @@ class RecordedHistory:
             self._fail_if(f"no verdict: the history has no logs, but {outcome.model}; use assert_linearizable()")
         self._fail_if("\n".join(describe_anomalies(history, outcome, anomalies or outcome.forbidden)), options=options)
         if outcome.shortened_logs and not anomalies:
-            self._fail_if(OTHERS[SHORTENED_LOG], options=options)
+            self._fail_if(OTHER_FINDINGS[SHORTENED_LOG], options=options)
         if (
             outcome.uncovered.counts
             or (outcome.silent_models and not anomalies)

@@ -27,12 +27,12 @@ def murmur2(key: bytes) -> int:
     whole = len(key) & ~3  # where the whole words of 4 bytes end
     mixed = (SEED ^ len(key)) & MASK
     for start in range(0, whole, 4):
-        word = int.from_bytes(key[start : start + 4], "little") * MULTIPLIER & MASK
-        word = (word ^ word >> 24) * MULTIPLIER & MASK
-        mixed = (mixed * MULTIPLIER & MASK) ^ word
+        word = (int.from_bytes(key[start : start + 4], "little") * MULTIPLIER) & MASK
+        word = ((word ^ (word >> 24)) * MULTIPLIER) & MASK
+        mixed = ((mixed * MULTIPLIER) & MASK) ^ word
     if whole < len(key):
-        mixed = (mixed ^ int.from_bytes(key[whole:], "little")) * MULTIPLIER & MASK
-    mixed = (mixed ^ mixed >> 13) * MULTIPLIER & MASK
+        mixed = ((mixed ^ int.from_bytes(key[whole:], "little")) * MULTIPLIER) & MASK
+    mixed = ((mixed ^ (mixed >> 13)) * MULTIPLIER) & MASK
     mixed ^= mixed >> 15
     return mixed - (1 << 32) if mixed >> 31 else mixed
 

@@ -129,8 +129,8 @@ class Node:
         self.draws += 1
         # The constants only mix the bits.
         word = (self.settings.seed * 1_000_003 + self.number * 7_919 + self.draws) * 0x9E3779B97F4A7C15 % (1 << 64)
-        word = (word ^ word >> 32) * 0xD6E8FEB86659FD93 % (1 << 64)
-        return (word ^ word >> 32) % limit
+        word = (word ^ (word >> 32)) * 0xD6E8FEB86659FD93 % (1 << 64)
+        return (word ^ (word >> 32)) % limit
 
     def election_timeout_ms(self) -> int:
         """A random time between one and two election timeouts."""

@@ -56,8 +56,8 @@ def hash_of(*parts: int) -> int:
     state = 0
     for part in parts:
         state = (state + part + 1) * 0x9E3779B97F4A7C15 % WORD
-        state = (state ^ state >> 30) * 0xBF58476D1CE4E5B9 % WORD
-        state = (state ^ state >> 27) * 0x94D049BB133111EB % WORD
+        state = (state ^ (state >> 30)) * 0xBF58476D1CE4E5B9 % WORD
+        state = (state ^ (state >> 27)) * 0x94D049BB133111EB % WORD
         state ^= state >> 31
     return state
 

@@ -131,7 +131,9 @@ def summarise(evidence: Evidence, results: Sequence[Result]) -> str:
         for result in providers
         if result.outcome.caught is not None and result.outcome.problem is None
     ]
-    return "; ".join([*summaries, f"catches {', '.join(caught)}"] if caught else summaries)
+    if caught:
+        summaries.append(f"catches {', '.join(caught)}")
+    return "; ".join(summaries)
 
 
 def failures(results: Sequence[Result]) -> list[str]:

@@ -12,7 +12,7 @@ from logproof.checkers.history.check_history import LOG, CheckResult
 from logproof.checkers.history.final_reads import FinalReads
 from logproof.checkers.history.findings.failure_rule import (
     ON_REQUEST,
-    OTHERS,
+    OTHER_FINDINGS,
     SHORTENED_LOG,
     STALE_END_OFFSET,
     Assessment,
@@ -183,7 +183,7 @@ def page_headline(result: CheckResult, assessment: Assessment, losses: Losses | 
 
 def title(finding: HistoryFinding) -> str:
     """How a finding is called in a sentence: an anomaly by its name, everything else in words."""
-    return finding.name.replace("_", " ") if finding.name in OTHERS else finding.name
+    return finding.name.replace("_", " ") if finding.name in OTHER_FINDINGS else finding.name
 
 
 def describe_losses(history: History | None, losses: Losses, *, is_headline: bool) -> Iterator[str]:

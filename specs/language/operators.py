@@ -105,7 +105,7 @@ def members_of(members: int) -> tuple[int, ...]:
     """The members of a set of numbers or ids, for a loop. The lowest comes first. NONE is a fault."""
     if members < 0:
         raise OutOfRange(f"members_of({members}): that is no set")
-    return tuple(member for member in range(members.bit_length()) if members >> member & 1)
+    return tuple(member for member in range(members.bit_length()) if (members >> member) & 1)
 
 
 def copy_of(value: T, /, **changes: Any) -> T:

@@ -145,7 +145,7 @@ class Scalar:
         if self.kind == "bool":
             return "true" if value else "false"
         if self.element is not None:
-            members = [self.element.show(member) for member in range(value.bit_length()) if value >> member & 1]
+            members = [self.element.show(member) for member in range(value.bit_length()) if (value >> member) & 1]
             return "{" + ",".join(members) + "}"
         return dict(self.names).get(value, str(value))
 

@@ -319,7 +319,8 @@ class Planner:
         fetch = Point("Fetch", 1)
         write = Point("Produce", 1)
         if fetch not in self.requests:  # the command of --feed goes on after each fault anyway
-            yield from ((Fault("restart", point),) for point in self.requests[:1])
+            if self.requests:
+                yield (Fault("restart", self.requests[0]),)
             return
         yield (Fault("restart", fetch),)
         yield (Fault("idle partition", fetch),)

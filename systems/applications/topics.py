@@ -7,7 +7,7 @@ import json
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
-from itertools import count
+from itertools import chain, count
 from pathlib import Path
 from typing import Final
 
@@ -153,12 +153,17 @@ class Topics:
         user_topics = (name for name in self.control.cluster.model.metadata.topics if not is_internal(name))
         for topic in user_topics:
             self.read([topic])
+            partitions = (records for (name, _), records in sorted(self._read.items()) if name == topic)
             lines = (
-                {"topic": topic, "partition": record.partition, "offset": record.offset, "ts": record.timestamp}
-                | {"headers": [part for header, value in record.headers for part in (header, text(value))]}
-                | {"key": text(record.key), "payload": text(record.value)}
-                for (name, _), records in sorted(self._read.items())
-                if name == topic
-                for record in records
+                {
+                    "topic": topic,
+                    "partition": record.partition,
+                    "offset": record.offset,
+                    "ts": record.timestamp,
+                    "headers": [part for header, value in record.headers for part in (header, text(value))],
+                    "key": text(record.key),
+                    "payload": text(record.value),
+                }
+                for record in chain.from_iterable(partitions)
             )
             (directory / f"topic-{topic}.jsonl").write_text("".join(f"{json.dumps(line)}\n" for line in lines))

@@ -14,9 +14,10 @@ import pytest
 from logproof.checkers.host.clock import now
 from tests.benchmarks.releases import RELEASE_0_4, clone
 
+INSTALL = "pip install ."
 COMMANDS = {
-    "quick": ("pip install .", "logproof verify --quick"),
-    "verify": ("pip install .", "logproof verify"),
+    "quick": (INSTALL, "logproof verify --quick"),
+    "verify": (INSTALL, "logproof verify"),
     "tests": ("pip install -e .[test]", "pytest"),
     "ci": ("true", "bash .ci/run"),
 }

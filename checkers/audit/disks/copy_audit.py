@@ -249,7 +249,9 @@ class CopyAudit:
         is_clean = self.copy.directory.is_clean
         path = copy.file(self.segments[-1]) if self.segments else copy.path
         checkpoints = {"high watermark": self.high_watermark, "recovery point": copy.checkpoint(RECOVERY_POINT)}
-        name, offset = max(checkpoints.items(), key=lambda item: -1 if item[1] is None else item[1])
+        noted = {name: offset for name, offset in checkpoints.items() if offset is not None}
+        name = max(noted, key=noted.__getitem__, default="")
+        offset = noted.get(name)
         snapshot = max((file.offset for file in copy.files if (file.kind, file.stage) == (SNAPSHOT, "")), default=0)
         if self.is_after_break and self.findings.has("unknown"):
             return

@@ -114,8 +114,9 @@ class Discovery:
         unused = [name for name in foreign if not self._add_other(path / name, depth, is_of_broker=is_of_broker)]
         if directory is None and len(unused) == len(names):
             return False
+        findings = self.outside if directory is None else directory.findings
         for name in unused:
-            (self.outside if directory is None else directory.findings).skip(path / name, "foreign")
+            findings.skip(path / name, "foreign")
         if directory is not None:
             self._add_missing(directory, names)
         return True

@@ -90,8 +90,8 @@ def add_bytes(crc: int, data: Any, position: int, count: int) -> int:
 def skip_stripe(crc: int) -> int:
     """A CRC after a stripe of zeros. As CRCs are linear, that of the real stripe can be added to it."""
     # SHIFTS has 256 entries for each of the four bytes of the CRC.
-    low = SHIFTS[crc & 0xFF] ^ SHIFTS[256 + (crc >> 8 & 0xFF)]
-    return int(low ^ SHIFTS[512 + (crc >> 16 & 0xFF)] ^ SHIFTS[768 + (crc >> 24)])
+    low = SHIFTS[crc & 0xFF] ^ SHIFTS[256 + ((crc >> 8) & 0xFF)]
+    return int(low ^ SHIFTS[512 + ((crc >> 16) & 0xFF)] ^ SHIFTS[768 + (crc >> 24)])
 
 
 @machine_code

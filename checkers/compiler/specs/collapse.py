@@ -49,7 +49,7 @@ def block_in(state: Any, block: int) -> Any:
 def number_in(numbers: Any, block: int) -> int:
     """The number of a block of a collapsed state."""
     # An even block has the lower half of a word, and an odd block the upper half.
-    return int64(numbers[block >> 1] >> uint64(32 * (block & 1)) & uint64(0xFFFFFFFF))
+    return int64((numbers[block >> 1] >> uint64(32 * (block & 1))) & uint64(0xFFFFFFFF))
 
 
 @machine_code

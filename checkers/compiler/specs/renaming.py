@@ -79,5 +79,5 @@ def rename_scalar(scalar: Scalar, value: int, renaming: Renaming) -> int:
         return renaming[scalar.kind][value]
     if scalar.element is None:
         return value
-    members = (member for member in range(scalar.element.high + 1) if value >> member & 1)
+    members = (member for member in range(scalar.element.high + 1) if (value >> member) & 1)
     return sum(1 << rename_scalar(scalar.element, member, renaming) for member in members)

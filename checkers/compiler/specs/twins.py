@@ -24,7 +24,7 @@ class TwinSource:
     """Writes `predicates_agree` and `steps_agree`. Both work on the first two records of `after`."""
 
     def __init__(self, pack: CanonicalSource, doubted: Collection[str], uppers: int) -> None:
-        """`doubted` has the names of the functions to check."""
+        """`doubted` has the names of the functions to check. `uppers` is the number of refined specs."""
         spec = pack.instance.spec
         self.pack = pack
         self.predicates = [
@@ -97,11 +97,13 @@ class TwinSource:
         lines = [f"def list_steps(s, after, steps, {self.context}):", "    end = 0", "    after[1] = s"]
         for number, (action, name, is_clean) in enumerate(actions):
             loops = binding_loops(action.parameters, "    ")
+            # A clean action needs its state restored only inside the `if`.
+            restore = "    after[1] = s" if is_clean else "after[1] = s"
             attempt = (
                 f"if {name}(after[1], {loops.arguments}_flags):",
                 f"    if not note_step(s, after[1], {number}, steps[end:], {self.context}): return -1",
                 f"    end += {self.width}",
-                "    after[1] = s" if is_clean else "after[1] = s",
+                restore,
             )
             lines += [*loops.lines, *(loops.inside + line for line in attempt)]
         return "\n".join([*lines, "    return end"])

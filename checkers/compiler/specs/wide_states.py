@@ -126,7 +126,7 @@ def unpack_changes(packed: Any, last: Any, numbers: Any, fields: Any, words: Any
                     changes_allowed -= 1
                     for k in range(words[word, 0], words[word, 1]):  # a range that includes all fields of this word
                         if fields[k, WORD] == word:
-                            coded = packed[word] >> uint64(fields[k, SHIFT]) & uint64(fields[k, MASK])
+                            coded = (packed[word] >> uint64(fields[k, SHIFT])) & uint64(fields[k, MASK])
                             numbers[k] = int64(coded) + fields[k, LOW]
     return sum_change, 1
 

@@ -102,7 +102,7 @@ class Fairness:
     def is_enabled(self, nodes: Array | slice, group: int) -> Array:
         """For each node, whether a step of the group is enabled."""
         word = self.enabled[nodes, group // WORD_BITS]
-        return (word >> np.uint64(group % WORD_BITS) & np.uint64(1)).astype(np.bool_)
+        return ((word >> np.uint64(group % WORD_BITS)) & np.uint64(1)).astype(np.bool_)
 
     @property
     def may_stutter(self) -> Array:

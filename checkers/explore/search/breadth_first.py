@@ -346,7 +346,7 @@ class Search:
         """Record the depth of the `reachable` predicates that were just met."""
         new = bits & int(self.control[successors.WANTED])
         for k in range(new.bit_length()):
-            if new >> k & 1:
+            if (new >> k) & 1:
                 self.counters.met[k] = self.counters.depth
         self.control[successors.WANTED] &= ~new
 

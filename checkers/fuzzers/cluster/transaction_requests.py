@@ -106,7 +106,7 @@ class Producers:
     def repeat_marker(self, name: str, broker: int, partition: int) -> None:
         """A marker of the last transaction arrives in the next one. Only version 2 can tell them apart."""
         ending, coordinator_epoch = self.endings[name]
-        if ending.partitions >> partition & 1:
+        if (ending.partitions >> partition) & 1:
             producer = ending.producer_id, ending.epoch
             commits = ending.state is State.PREPARE_COMMIT
             marker = protocol.WriteTxnMarkerRequest(partition, producer, commits, coordinator_epoch, version=2)

@@ -101,7 +101,7 @@ class MemberRules(MemberObserver):
 
     def check_committed(self, member: GroupMember, partitions: PartitionSet) -> None:
         for partition, position in member.processed.items():
-            if partitions >> partition & 1 and member.settings.enable_auto_commit:
+            if (partitions >> partition) & 1 and member.settings.enable_auto_commit:
                 committed = self.committed.get(partition)
                 COMMITS.require_equal(f"the committed offset of partition {partition}", committed, position.offset)
 

@@ -22,7 +22,7 @@ from logproof.model import protocol
 from logproof.model.controller.metadata import Metadata, PartitionRecord, PartitionState, RemoveTopic
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.coordinator import RETRY_MS, Coordinator, Group, GroupCoordinatorObserver
-from logproof.model.group.coordinator.records import OF_CONSUMER_GROUPS, Kind
+from logproof.model.group.coordinator.records import CONSUMER_GROUP_KINDS, Kind
 from logproof.model.group.coordinator.staged_offsets import StagingSwitches
 from logproof.model.group.settings import Protocol, Settings
 from logproof.model.log.records.batch import Batch, Producer, encode
@@ -125,7 +125,7 @@ class GroupOffsetsDriver:
         OFFSETS_IN_LOG.require_equal("the offsets in memory", hosted.offsets.latest, self.stored.offsets(self.name))
         is_consumer_group = isinstance(hosted.group, ConsumerGroup)
         kinds = {key.kind for key in values} - {Kind.OFFSET}
-        has_one_protocol = all((kind in OF_CONSUMER_GROUPS) == is_consumer_group for kind in kinds)
+        has_one_protocol = all((kind in CONSUMER_GROUP_KINDS) == is_consumer_group for kind in kinds)
         GROUP_IN_LOG.require(has_one_protocol, "the log has records of the other protocol")
         GROUP_IN_LOG.require(is_in_log(hosted.group, values), "the group in memory is not that of the log")
         if self.name == CONFIGURED_GROUP:

@@ -15,7 +15,7 @@ from typing import Any
 from uuid import UUID
 
 from logproof.model.group.coordinator.encoding.fields import Message
-from logproof.model.group.coordinator.encoding.group_log_reader import CONSUMER, OF_MEMBERS
+from logproof.model.group.coordinator.encoding.group_log_reader import CONSUMER, MEMBER_KINDS
 from logproof.model.group.coordinator.encoding.messages import ASSIGNMENT, SUBSCRIPTION, StoredRecord
 from logproof.model.group.coordinator.encoding.names import GroupNames
 from logproof.model.group.coordinator.records import ClassicGroupMetadata, CurrentAssignment, Kind, Record
@@ -51,7 +51,7 @@ class GroupLogWriter:
         key: Message = {"group_id": self.names.group}
         if kind is Kind.OFFSET:
             key["topic"], key["partition"] = self.names.partitions[item]
-        elif kind in OF_MEMBERS:
+        elif kind in MEMBER_KINDS:
             key["member_id"] = self.names.members[item]
         return StoredRecord(kind, key, None if value is None else self.value(kind, item, value))
 

@@ -29,7 +29,7 @@ REPEATED_PAYLOAD = "repeated_payload"
 WRONG_FINAL_READ = "wrong_final_read"
 HANGING_TRANSACTION = "hanging_transaction"
 DAMAGED_BATCH = "damaged_batch"
-OTHERS = {
+OTHER_FINDINGS = {
     SHORTENED_LOG: "A client got an end offset below messages that had been written, and nobody saw them again.",
     STALE_END_OFFSET: "A client got an end offset that is lower than one that had been reached before it asked.",
     NOT_LINEARIZABLE: "No order of the operations explains what they returned.",
@@ -84,8 +84,8 @@ def parse_failure_rule(text: str) -> FailureRule:
     words = [word.strip() for word in text.split(",")]
     names = tuple(word for word in words if word not in SEVERITIES)
     for name in names:
-        if name not in SEVERITY_OF and name not in OTHERS:
-            known = ", ".join([*SEVERITIES, *OTHERS, *SEVERITY_OF])
+        if name not in SEVERITY_OF and name not in OTHER_FINDINGS:
+            known = ", ".join([*SEVERITIES, *OTHER_FINDINGS, *SEVERITY_OF])
             raise UserError(f"--fail-on {text}: {name!r} is neither a severity nor a finding; choose from {known}")
     return FailureRule(max((rank for rank in RANKS if rank in words), key=RANKS.index, default=None), names)
 
@@ -127,12 +127,12 @@ def _findings(result: CheckResult, rule: FailureRule) -> Iterator[HistoryFinding
     for linearizability in result.linearizabilities:
         if linearizability.verdict == "violated":
             if linearizability.model == LOG and result.shortened_logs:
-                yield HistoryFinding(SHORTENED_LOG, "loss", result.shortened_logs, OTHERS[SHORTENED_LOG])
+                yield HistoryFinding(SHORTENED_LOG, "loss", result.shortened_logs, OTHER_FINDINGS[SHORTENED_LOG])
                 if result.only_ends_are_stale:
                     continue
             name, severity = _classify(result, linearizability.model)
             objects = sum(partition.verdict == "violated" for partition in linearizability.partitions)
-            yield HistoryFinding(name, severity, max(objects, 1), OTHERS[name])
+            yield HistoryFinding(name, severity, max(objects, 1), OTHER_FINDINGS[name])
     yield from _other_findings(result, rule)
 
 
@@ -141,15 +141,15 @@ def _other_findings(result: CheckResult, rule: FailureRule) -> Iterator[HistoryF
         if name not in rule.names or result.account is None:
             continue
         if count := len(getattr(result.account, attribute)):
-            yield HistoryFinding(name, "order", count, OTHERS[name])
+            yield HistoryFinding(name, "order", count, OTHER_FINDINGS[name])
     if result.account is not None and result.account.damage:
-        yield HistoryFinding(DAMAGED_BATCH, "loss", len(result.account.damage), OTHERS[DAMAGED_BATCH])
+        yield HistoryFinding(DAMAGED_BATCH, "loss", len(result.account.damage), OTHER_FINDINGS[DAMAGED_BATCH])
     if result.account is not None and (hanging := result.account.hanging_transactions):
-        yield HistoryFinding(HANGING_TRANSACTION, "isolation", len(hanging), OTHERS[HANGING_TRANSACTION])
+        yield HistoryFinding(HANGING_TRANSACTION, "isolation", len(hanging), OTHER_FINDINGS[HANGING_TRANSACTION])
     if result.final_reads is not None and result.final_reads.wrong:
-        yield HistoryFinding(WRONG_FINAL_READ, "loss", len(result.final_reads.wrong), OTHERS[WRONG_FINAL_READ])
+        yield HistoryFinding(WRONG_FINAL_READ, "loss", len(result.final_reads.wrong), OTHER_FINDINGS[WRONG_FINAL_READ])
     if result.violations:
-        yield HistoryFinding(INCONSISTENT, "order", len(result.violations), OTHERS[INCONSISTENT])
+        yield HistoryFinding(INCONSISTENT, "order", len(result.violations), OTHER_FINDINGS[INCONSISTENT])
 
 
 def _classify(result: CheckResult, model: str) -> tuple[str, Severity]:

@@ -59,7 +59,7 @@ class Losses:
     never_polled: int
     """The messages that nobody polled, and of which it is not known whether they are gone."""
     groups: tuple[LossGroup, ...]
-    """The messages that are gone, most of them first."""
+    """The messages that are gone, the largest group first."""
     example: LostMessage | None
     """A message that is gone, if polls show any."""
     removed: int = 0
@@ -73,13 +73,17 @@ def losses_of(account: Account, history: History | None = None) -> Losses | None
     """
     if not account.acknowledged or (history is not None and not account.fates.ledger.has_polls):
         return None
-    is_reported = history is not None and account.gone > 0
+    groups: tuple[LossGroup, ...] = ()
+    example = None
+    if history is not None and account.gone > 0:
+        groups = _group_losses(account.fates, history)
+        example = _example(account.fates)
     return Losses(
         acknowledged=account.acknowledged,
         gone=account.gone,
         never_polled=account.never_read - account.removable,
-        groups=_group_losses(account.fates, history) if history is not None and is_reported else (),
-        example=_example(account.fates) if is_reported else None,
+        groups=groups,
+        example=example,
         removed=account.removable,
     )
 
@@ -98,10 +102,11 @@ def _group_losses(fates: Fates, history: History) -> tuple[LossGroup, ...]:
         fates.messages.log[fates.is_gone].tolist(), lost_acknowledgements(fates).tolist(), strict=True
     ):
         groups.setdefault((log, _fault_at(faults, event)), []).append(event)
-    return tuple(
+    in_order = (
         LossGroup(logs[log].name, None if fault == NONE else faults[fault], len(events), min(events), max(events))
-        for (log, fault), events in sorted(groups.items(), key=lambda item: (-len(item[1]), item[0]))
+        for (log, fault), events in sorted(groups.items())
     )
+    return tuple(sorted(in_order, key=lambda group: -group.count))
 
 
 def _fault_at(faults: Sequence[Fault], event: int) -> int:
@@ -119,7 +124,8 @@ def _example(fates: Fates) -> LostMessage | None:
     is_replaced = (successor != gone) & fates.is_read_here[successor]
     is_shown = is_replaced | (fates.is_lost[gone] & (later >= successor))
     acknowledged_at = lost_acknowledgements(fates)
-    chosen = int(np.lexsort((acknowledged_at, ~is_replaced, ~is_shown))[0])
+    best_first = np.lexsort((acknowledged_at, ~is_replaced, ~is_shown))  # the last key counts most
+    chosen = int(best_first[0])
     if not is_shown[chosen]:
         return None
     message = int(gone[chosen])

@@ -150,12 +150,12 @@ def records_in(decoded: Any) -> list[dict[str, Any]]:
     """An object itself, or the objects in its list if it only wraps records, as {"messages": [...]} does."""
     if not isinstance(decoded, dict):
         return []
-    lists = (
-        value
-        for value in decoded.values()
-        if isinstance(value, list) and value and all(isinstance(item, dict) for item in value)
-    )
-    return [decoded] if is_record(decoded) else next((items for items in lists if is_record(items[0])), [decoded])
+    if not is_record(decoded):
+        for value in decoded.values():
+            has_objects = isinstance(value, list) and value and all(isinstance(item, dict) for item in value)
+            if has_objects and is_record(value[0]):
+                return list(value)
+    return [decoded]
 
 
 def read_kcat(file: ToolFile, start: bytes, chunks: Iterable[bytes]) -> None:

@@ -72,8 +72,8 @@ def contains(members: Any, member: Any) -> Any:
     if isinstance(member, SymbolicInt) and members < 0:  # NONE has every bit
         return member >= 0
     if isinstance(member, SymbolicInt):
-        return SymbolicBool(or_(*(equals(member, m) for m in range(members.bit_length()) if members >> m & 1)))
-    return bool(member >= 0 and members >> member & 1)
+        return SymbolicBool(or_(*(equals(member, m) for m in range(members.bit_length()) if (members >> m) & 1)))
+    return bool(member >= 0 and (members >> member) & 1)
 
 
 def members_of(members: Any) -> SymbolicIterator:

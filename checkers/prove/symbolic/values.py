@@ -224,7 +224,7 @@ class SymbolicSet:
             raise SpecError(f"{mask} is not the bit mask of a set with members from 0 to {len(self.terms) - 1}")
         if mask == NONE:
             return SymbolicSet(tuple(truth(value=False) for _ in self.terms), truth(value=True))
-        return SymbolicSet(tuple(truth(bool(mask >> member & 1)) for member in range(len(self.terms))))
+        return SymbolicSet(tuple(truth(bool((mask >> member) & 1)) for member in range(len(self.terms))))
 
     def __eq__(self, other: object) -> SymbolicBool:  # type: ignore[override]
         if isinstance(other, SymbolicInt):

@@ -24,8 +24,6 @@ ERRORS: Final = {
     Error.MESSAGE_TOO_LARGE: spec.NOT_WRITTEN,
 }
 """After all other errors, a batch may be in the log."""
-PARTITION_FIELDS: Final = 6
-"""The fields of a partition in the spec that come before its batches."""
 BATCH_FIELDS: Final = 5
 EPOCH_COLUMN: Final = 0
 UNUSED_PARTITION: Final = 0, 0, NONE, NONE, 0, 0, *(0,) * (BATCH_FIELDS * spec.IN_FLIGHT)
@@ -65,17 +63,24 @@ class ProducerStates(ProducerObserver, Journal):
             sequence = numbered.base_sequence if numbered.producer_epoch == sequences.epoch else NONE
             batches += sequence, len(batch.records), batch.request is not None, batch.is_doubtful, batch.is_resequenced
         unresolved = NONE if sequences.unresolved_sequence is None else sequences.unresolved_sequence
-        return [
-            self.columns[self.numbers[partition]], PARTITION_FIELDS + BATCH_FIELDS * spec.IN_FLIGHT, sequences.epoch,
-            sequences.next_sequence, sequences.last_acked_sequence, unresolved, partition in self.producer.restarting,
-            len(sequences.unfinished), *batches, *(0,) * (BATCH_FIELDS * spec.IN_FLIGHT - len(batches)),
-        ]  # fmt: skip
+        unused_batches = [0] * (BATCH_FIELDS * (spec.IN_FLIGHT - len(unfinished)))
+        values = [
+            sequences.epoch,
+            sequences.next_sequence,
+            sequences.last_acked_sequence,
+            unresolved,
+            partition in self.producer.restarting,
+            len(sequences.unfinished),
+            *batches,
+            *unused_batches,
+        ]
+        return [self.columns[self.numbers[partition]], len(values), *values]
 
     def write(self, action: str, arguments: tuple[int, ...], partitions: Iterable[int], *others: list[int]) -> None:
         """Append a step that changes some partitions and other parts, and maybe the epoch."""
-        parts = [*map(self.part, partitions), *others]
-        # After the number of writes comes the first of them, which has only the epoch.
-        step = [self.oracle.numbers[action], *arguments, 1 + len(parts), EPOCH_COLUMN, 1, max(self.producer.epoch, 0)]
+        epoch = [max(self.producer.epoch, 0)]
+        parts = [[EPOCH_COLUMN, len(epoch), *epoch], *map(self.part, partitions), *others]
+        step = [self.oracle.numbers[action], *arguments, len(parts)]
         for part in parts:
             step += part
         self.add(step)
@@ -112,7 +117,7 @@ class ProducerStates(ProducerObserver, Journal):
         if batch in self.in_flight[batch.partition]:
             self.write_batch("send_again", batch)
         elif (number := self.numbers.setdefault(batch.partition, len(self.numbers))) < PARTITIONS:
-            if is_first and first and not self.producer.epoch:
+            if is_first and first != 0 and self.producer.epoch == 0:
                 sequences = first, first - 1  # the next one and the last acknowledged one, which follow the epoch
                 self.write("skip_to", (number, first), (), [self.columns[number] + 1, len(sequences), *sequences])
             self.write("send", (number, len(batch.records)), (batch.partition,))

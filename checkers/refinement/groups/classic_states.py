@@ -163,7 +163,7 @@ class ClassicGroupStates(GroupStates):
             self.coordinate("leader_omit", (self.all_partitions & ~known,), (self.unassigned, 1, known))
         for partition in partitions_of(known):
             owner = next(
-                (number for number, member in group.members.items() if member.assignment >> partition & 1), NONE
+                (number for number, member in group.members.items() if (member.assignment >> partition) & 1), NONE
             )
             later_partitions = known >> (partition + 1) << (partition + 1)
             parts = [(self.unassigned, 1, later_partitions)]

@@ -129,12 +129,12 @@ class Translation:
             consumer.generation = step.generation
             if index == s.group.leader and s.state == state.COMPLETING_REBALANCE:
                 for number, assignment in step.assignments:
-                    if number in self.ids.numbers and s.group.members >> self.ids[number] & 1:
+                    if number in self.ids.numbers and (s.group.members >> self.ids[number]) & 1:
                         s.group.assignment[self.ids[number]] = self.assignments[assignment]
         else:
             consumer.state = state.JOINING
             consumer.owned = self.claims[step.claims]
-            is_known = s.group.members >> index & 1
+            is_known = (s.group.members >> index) & 1
             consumer.instance_id = s.group.instance_ids[index] if is_known else self.instances.or_zero(step.instance)
 
     def respond(self, s: Any, kind: int, members: Iterable[int]) -> None:

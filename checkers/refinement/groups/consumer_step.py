@@ -109,7 +109,7 @@ class Translation:
             spec_member.pending_revocation = self.set_of(member.pending_revocation)
             spec_member.instance_id = self.instances.or_zero(member.instance)
             for partition, epoch in member.since:
-                if (member.assigned | member.pending_revocation) >> partition & 1:
+                if ((member.assigned | member.pending_revocation) >> partition) & 1:
                     spec_member.assignment_epochs[self.partitions[partition]] = epoch
             for partition in partitions_of(member.target):
                 s.target[self.partitions[partition]] = self.ids[member.number]
@@ -159,7 +159,7 @@ def check_step(before: Snapshot, step: Step, after: Snapshot) -> None:
     for remaining in after.members:
         member = expected.members[states.ids[remaining.number]]
         for partition in range(states.partitions.bound):  # the epoch of a partition that is gone means nothing
-            if not (member.assigned | member.pending_revocation) >> partition & 1:
+            if not ((member.assigned | member.pending_revocation) >> partition) & 1:
                 member.assignment_epochs[partition] = 0
     SPEC.compare(states.instance, reached, expected)
 

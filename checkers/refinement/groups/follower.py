@@ -73,8 +73,8 @@ class GroupFollower(GroupObserver):
 
     def end_journal(self, reason: str) -> None:
         """Follow only the coordinators from now on. The steps that wait for their commit are still checked."""
-        if self.journal.in_part is None:
-            self.journal.in_part = len(self.events), reason
+        if self.journal.narrowing is None:
+            self.journal.narrowing = len(self.events), reason
             self.observers.set_observers(self, self.coordinator_checker)
 
     def show(self, cluster: Cluster, broker: int, request: GroupRequest | None) -> None:

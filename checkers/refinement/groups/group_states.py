@@ -42,7 +42,7 @@ class GroupStates(GroupObserver, Journal):
     @property
     def is_readable(self) -> bool:
         """Whether the journal has all that the group has done."""
-        return not self.undecided and self.in_part is None
+        return not self.undecided and self.narrowing is None
 
     def step(self, action: str, arguments: tuple[int, ...], *parts: Part) -> list[int]:
         """A step as the journal has it."""

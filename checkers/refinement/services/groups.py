@@ -200,7 +200,7 @@ def may_commit(group: Group, request: protocol.OffsetCommitRequest) -> bool:
             return False
         held = member.assigned | member.pending_revocation
         has_had = all(
-            held >> partition & 1 and member.since.get(partition, 0) <= request.generation
+            (held >> partition) & 1 and member.since.get(partition, 0) <= request.generation
             for partition, _, _ in request.offsets
         )
         return request.generation == member.epoch or has_had
@@ -223,7 +223,9 @@ def is_subscribed(group: Group, partitions: int, metadata: Metadata) -> bool:
         for member in group.members.values()
         for name in (group.settings.topics if member.topics is None else member.topics)
     }
-    return any(partitions >> number & 1 and state.topic.name in names for number, state in metadata.partitions.items())
+    return any(
+        (partitions >> number) & 1 and state.topic.name in names for number, state in metadata.partitions.items()
+    )
 
 
 def must_accept(group: Group | None, request: GroupRequest, metadata: Metadata) -> bool | None:
@@ -270,7 +272,7 @@ def confirms_offsets(values: Values, request: GroupRequest) -> bool:
     if isinstance(request, protocol.OffsetCommitRequest):
         return offsets_in(values, [offset.partition for offset in request.offsets]) == offsets_of(request)
     if isinstance(request, protocol.OffsetDeleteRequest):
-        return not any(request.partitions >> partition & 1 for partition in of_kind(values, Kind.OFFSET))
+        return not any((request.partitions >> partition) & 1 for partition in of_kind(values, Kind.OFFSET))
     return not (values and isinstance(request, protocol.DeleteGroupRequest))
 
 
@@ -385,7 +387,7 @@ class GroupRules:
         if response.error not in (Error.NONE, Error.UNSTABLE_OFFSET_COMMIT):
             return
         partitions = [
-            partition for partition in range(request.partitions.bit_length()) if request.partitions >> partition & 1
+            partition for partition in range(request.partitions.bit_length()) if (request.partitions >> partition) & 1
         ]
         if response.error:
             partitions = [offset.partition for offset in response.offsets if offset.partition in partitions]
@@ -438,7 +440,7 @@ class GroupRules:
             before = self.groups.at(log, batch.header.base_offset)
             old = before.of(decoded.group_id).get(key)
             if isinstance(request, protocol.OffsetDeleteRequest | protocol.DeleteGroupRequest):
-                is_due = isinstance(request, protocol.DeleteGroupRequest) or bool(request.partitions >> key.item & 1)
+                is_due = isinstance(request, protocol.DeleteGroupRequest) or bool((request.partitions >> key.item) & 1)
             else:
                 retention_ms = hosted.settings.offsets_retention_ms
                 is_expired = old is None or batch.header.max_timestamp - old.committed_ms > retention_ms

@@ -50,7 +50,9 @@ def confirms(stored: TransactionMetadata, request: TransactionRequest, response:
         producer_id, _ = request.producer
         has_timeout = producer_id >= 0 or (stored.timeout_ms or None) == request.transaction_timeout_ms
         return has_timeout and stored.producer == (response.producer_id, response.producer_epoch)
-    is_added = not isinstance(request, protocol.AddPartitionsToTxnRequest) or stored.partitions >> request.partition & 1
+    is_added = (
+        not isinstance(request, protocol.AddPartitionsToTxnRequest) or (stored.partitions >> request.partition) & 1
+    )
     return stored.state is State.ONGOING and stored.producer == request.producer and bool(is_added)
 
 
@@ -138,7 +140,7 @@ class TransactionRules:
         if self.logs.cluster.settings.transactions is None:
             return
         producer = batch.header.producer_id, batch.header.producer_epoch
-        is_added = self.added.get(producer, 0) >> partition.id & 1
+        is_added = (self.added.get(producer, 0) >> partition.id) & 1
         if VERIFIED.fails_if(not is_added):
             self.report(VERIFIED, f"it has a batch of the producer id and epoch {producer}, which never added it")
 
@@ -156,5 +158,5 @@ class TransactionRules:
             if not old.is_ending:
                 continue
             unmarked = self.unmarked.get((old.producer_id, old.epoch, COMMITS[old.state]), old.partitions)
-            if COMPLETION.fails_if(any(unmarked >> number & 1 for number in metadata.partitions)):
+            if COMPLETION.fails_if(any((unmarked >> number) & 1 for number in metadata.partitions)):
                 self.report(COMPLETION, "a transaction is complete before its markers are")

@@ -214,7 +214,7 @@ class GroupRules(GroupObserver):
         """With KIP-848, an epoch is good for the partitions that a member has owned since."""
         partitions = [offset.partition for offset in request.offsets]
         has_owned_all = consumer.settings.protocol is Protocol.CONSUMER and all(
-            consumer.owned >> partition & 1 and self.history.since[consumer.client, partition] <= request.generation
+            (consumer.owned >> partition) & 1 and self.history.since[consumer.client, partition] <= request.generation
             for partition in partitions
         )
         if has_owned_all and OWNER.fails_if(error is Error.STALE_MEMBER_EPOCH):

@@ -205,7 +205,7 @@ class GroupSpecs(Check):
         if not isinstance(request, GroupRequest):
             return
         group = self.groups.get(request.group_id)
-        if group and group.journal.in_part:
+        if group and group.journal.narrowing:
             self.shown = group
             group.show(self.run.cluster, broker, request)
 
@@ -216,9 +216,9 @@ class GroupSpecs(Check):
             self.shown = None
             group.show(self.run.cluster, broker, None)
             COORDINATOR.count()
-            for problem in group.coordinator_checker.wrong[:1]:
+            if problems := group.coordinator_checker.wrong:
                 place = Place(group=group.settings.group_id, member=f"broker {broker}")
-                self.run.report(COORDINATOR.violated(problem, place))
+                self.run.report(COORDINATOR.violated(problems[0], place))
 
 
 class ShareSpecs(Check):

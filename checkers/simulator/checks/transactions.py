@@ -144,7 +144,7 @@ class TransactionRules(TransactionObserver):
         header = batch.header
         key = (partition.id, batch.header.producer_id)
         is_known = any(
-            stored.producer_id == header.producer_id and stored.partitions >> partition.id & 1
+            stored.producer_id == header.producer_id and (stored.partitions >> partition.id) & 1
             for stored in self.metadata.values()
         )
         if KNOWN.fails_if(not is_known):

@@ -162,13 +162,13 @@ def draw_clients(choices: Choices, cluster: Settings, bugs: Bugs, acks: int | No
     names = tuple(topic.name for topic in cluster.topics)
     consumers = [
         ConsumerSettings(
-            "latest" if number and choices.flag("begins at the end") else "earliest",
+            "latest" if number > 0 and choices.flag("begins at the end") else "earliest",
             client_rack=choices.choose(cluster.brokers, "rack") if choices.flag("reads from followers") else None,
             request_timeout_ms=producer.request_timeout_ms,
             retry_backoff_ms=producer.retry_backoff_ms,
             metadata_max_age_ms=producer.metadata_max_age_ms,
             fetch_max_wait_ms=choices.pick((50, 50, 20, 100), "fetch wait in ms"),
-            topics=names[-1:] if number and choices.flag("reads one topic") else names,
+            topics=names[-1:] if number > 0 and choices.flag("reads one topic") else names,
             isolation_level=choices.pick(ISOLATION_LEVELS, "isolation level"),
             switches=bugs.consumer,
         )

@@ -24,6 +24,10 @@ PRODUCE_API_KEY = 0
 INIT_PRODUCER_ID_API_KEY = 22
 PRODUCER = replace(CLIENT, transactional=True, timeout_seconds=15.0, transaction_timeout_seconds=120.0)
 """A client that gives up a record long before the coordinator would abort its transaction."""
+LEADER = 0
+COORDINATOR = 1
+BYSTANDER = 2
+"""The three brokers, by their roles."""
 HOLD_SECONDS = 60.0
 HANDLE_SECONDS = 2.0
 """Time enough for the coordinator to handle the delayed request."""
@@ -31,14 +35,14 @@ HANDLE_SECONDS = 2.0
 
 def play(stage: Stage) -> None:
     """Play one round. In the control, the request arrives before the successor begins its transaction."""
-    stage.create_topic((0, 1, 2))
+    stage.create_topic((LEADER, COORDINATOR, BYSTANDER))
     settings = replace(PRODUCER, name=stage.topic)
     with closing(connect(stage.cluster.endpoint, settings)) as old:
-        stage.cluster.move_leadership((TRANSACTIONS, 0), (1, 0, 2), stage.brokers[2])
-        stage.cluster.proxies[0].hold_next(PRODUCE_API_KEY)
-        stage.cluster.proxies[1].hold_next(INIT_PRODUCER_ID_API_KEY)
+        stage.cluster.move_leadership((TRANSACTIONS, 0), (COORDINATOR, LEADER, BYSTANDER), stage.brokers[BYSTANDER])
+        stage.cluster.proxies[LEADER].hold_next(PRODUCE_API_KEY)
+        stage.cluster.proxies[COORDINATOR].hold_next(INIT_PRODUCER_ID_API_KEY)
         aborting = stage.in_background(lambda: give_up_record(stage, old))
-        stage.cluster.proxies[1].wait_until_held(HOLD_SECONDS)
+        stage.cluster.proxies[COORDINATOR].wait_until_held(HOLD_SECONDS)
         stage.report(
             "a record times out; its producer aborts, and asks for a new epoch; the network delays this request"
         )
@@ -65,7 +69,7 @@ def transact(stage: Stage, producer: Client) -> bool:
     """Write a record in a transaction, while the delayed request arrives. Returns whether it was committed."""
 
     def deliver() -> None:
-        stage.cluster.proxies[1].deliver()
+        stage.cluster.proxies[COORDINATOR].deliver()
         sleep(HANDLE_SECONDS)
         stage.report("the delayed request arrives")
 

@@ -34,7 +34,7 @@ def string_hash(text: str) -> int:
 def uuid_hash(uuid: int) -> int:
     """The unsigned result of Kafka's Uuid.hashCode for a 128-bit id."""
     both = (uuid >> 64) ^ (uuid & LONG)
-    return (both >> 32 ^ both) & WORD
+    return ((both >> 32) ^ both) & WORD
 
 
 def partition_hash(partition: TopicPartition) -> int:
@@ -80,7 +80,7 @@ def hash_order_of_copy(keys: Sequence[K], hash_of: Callable[[K], int]) -> list[K
 
 def bucket(code: int) -> int:
     """A hash with its upper half folded onto the lower."""
-    return code ^ code >> 16
+    return code ^ (code >> 16)
 
 
 class HashedPartitions:

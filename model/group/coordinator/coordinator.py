@@ -30,7 +30,7 @@ from logproof.model.group.coordinator.generations import ClassicGroupObserver
 from logproof.model.group.coordinator.log import decode_batch, encode_batch
 from logproof.model.group.coordinator.offsets import Offsets, commit_records
 from logproof.model.group.coordinator.outbox import Outbox
-from logproof.model.group.coordinator.records import OF_CONSUMER_GROUPS, OF_WHOLE_GROUPS, Key, Kind, Record
+from logproof.model.group.coordinator.records import CONSUMER_GROUP_KINDS, WHOLE_GROUP_KINDS, Key, Kind, Record
 from logproof.model.group.coordinator.staged_offsets import StagedOffsets, StagingSwitches
 from logproof.model.group.settings import Protocol, Settings
 from logproof.model.log.records.batch import Producer
@@ -59,7 +59,7 @@ RETRY_MS: Final = 500
 """How long a coordinator waits before it retries a write that the log has refused."""
 IS_OF_CONSUMER_GROUP: Final[Mapping[type, bool]] = {ConsumerGroupHeartbeatRequest: True, JoinGroupRequest: False}
 """The requests that show the protocol of a group."""
-TOMBSTONES: Final = tuple(Record(Key(kind), None) for kind in OF_WHOLE_GROUPS)
+TOMBSTONES: Final = tuple(Record(Key(kind), None) for kind in WHOLE_GROUP_KINDS)
 """The tombstones of a group without members, of either protocol."""
 
 Group = ClassicGroup | ConsumerGroup
@@ -282,8 +282,8 @@ class Coordinator:
         kind = record.key.kind
         if kind is Kind.LEADER_EPOCH:
             return
-        is_consumer_group = None if kind is Kind.OFFSET else kind in OF_CONSUMER_GROUPS
-        if record.value is None and kind in OF_WHOLE_GROUPS:
+        is_consumer_group = None if kind is Kind.OFFSET else kind in CONSUMER_GROUP_KINDS
+        if record.value is None and kind in WHOLE_GROUP_KINDS:
             hosted = self.groups.get(group_id)
             if hosted is None or isinstance(hosted.group, ConsumerGroup) != is_consumer_group:
                 return

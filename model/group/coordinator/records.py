@@ -31,9 +31,9 @@ class Kind(IntEnum):
     """The first record of a coordinator, which belongs to no group. Apache Kafka has none."""
 
 
-OF_CONSUMER_GROUPS: Final = frozenset({Kind.GROUP_EPOCH, Kind.MEMBER, Kind.TARGET_EPOCH, Kind.TARGET, Kind.CURRENT})
+CONSUMER_GROUP_KINDS: Final = frozenset({Kind.GROUP_EPOCH, Kind.MEMBER, Kind.TARGET_EPOCH, Kind.TARGET, Kind.CURRENT})
 """The kinds of records that only groups of KIP-848 have."""
-OF_WHOLE_GROUPS: Final = Kind.CLASSIC_GROUP, Kind.GENERATION, Kind.TARGET_EPOCH, Kind.GROUP_EPOCH
+WHOLE_GROUP_KINDS: Final = Kind.CLASSIC_GROUP, Kind.GENERATION, Kind.TARGET_EPOCH, Kind.GROUP_EPOCH
 """The records that are left of a group without members and offsets, whichever protocols it has had."""
 
 

@@ -68,10 +68,8 @@ def max_length(calls: Calls) -> int:
         times = np.concatenate([begins, taken])
         change = np.concatenate([np.ones(len(begins), int), -np.ones(len(taken), int)])
         return int(np.cumsum(change[np.argsort(times, kind="stable")]).max(initial=0))
-    most = 0
-    for begin, end in pairwise(bounds):
-        most = max(most, max_length(calls.select(np.arange(begin, end))))
-    return most
+    queues = (calls.select(np.arange(begin, end)) for begin, end in pairwise(bounds))
+    return max(map(max_length, queues), default=0)
 
 
 def encode_bag(calls: Calls, history: History, *, again: bool) -> Encoding:
@@ -92,10 +90,13 @@ def encode_bag(calls: Calls, history: History, *, again: bool) -> Encoding:
     # The code of the former packs the action and the value; that of the latter is the negated number.
     effect_codes = np.where(takes_any, -counts, action * CAPACITIES[-1] + np.maximum(values, 0))
     effect_codes, effect = np.unique(effect_codes, return_inverse=True)
-    alternatives = [
-        [(take, value) for value in range(-code)] if code < 0 else [divmod(code, CAPACITIES[-1])]
-        for code in effect_codes.tolist()
-    ]
+    alternatives = []
+    for code in effect_codes.tolist():
+        if code < 0:
+            alternatives.append([(take, value) for value in range(-code)])
+        else:
+            action_and_value = divmod(code, CAPACITIES[-1])
+            alternatives.append([action_and_value])
     ends = np.cumsum([len(rows) for rows in alternatives], dtype=np.int64)
     no_contents = np.full(ends[-1] if len(ends) else 0, NOTHING)
     effects = Effects(

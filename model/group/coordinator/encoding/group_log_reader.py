@@ -25,7 +25,7 @@ Name = TypeVar("Name")
 
 CONSUMER = "consumer"
 """The protocol type of groups whose members are consumers."""
-OF_MEMBERS = {Kind.MEMBER, Kind.TARGET, Kind.CURRENT}
+MEMBER_KINDS = {Kind.MEMBER, Kind.TARGET, Kind.CURRENT}
 """The kinds of records whose key names a member."""
 
 
@@ -52,7 +52,7 @@ class GroupLogReader:
         item = 0
         if kind is Kind.OFFSET:
             item = number_of(self.names.partitions, (key["topic"], key["partition"]))
-        elif kind in OF_MEMBERS:
+        elif kind in MEMBER_KINDS:
             item = number_of(self.names.members, key["member_id"])
         return Record(Key(kind, item), self.value(kind, value) if isinstance(value, dict) else None)
 

@@ -6,7 +6,12 @@ import pytest
 
 from logproof.checkers.history.anomalies.catalogue import ANOMALIES
 from logproof.checkers.history.check_history import CheckOptions, CheckResult, check_history
-from logproof.checkers.history.findings.failure_rule import OTHERS, FailureRule, apply_failure_rule, parse_failure_rule
+from logproof.checkers.history.findings.failure_rule import (
+    OTHER_FINDINGS,
+    FailureRule,
+    apply_failure_rule,
+    parse_failure_rule,
+)
 from logproof.checkers.history.settings import settings_of
 from logproof.checkers.history.severity import SEVERITIES
 from logproof.checkers.results.verdict import UserError
@@ -119,5 +124,5 @@ def test_a_rule_with_an_unknown_name_is_refused_with_those_there_are() -> None:
 
 
 def test_names_are_unique_and_every_severity_is_used() -> None:
-    assert not set(SEVERITIES) & {*ANOMALIES, *OTHERS}
+    assert not set(SEVERITIES) & {*ANOMALIES, *OTHER_FINDINGS}
     assert {anomaly.severity for anomaly in ANOMALIES.values()} == {"loss", "isolation", "order"}
