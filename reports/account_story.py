@@ -84,7 +84,8 @@ def explain_table(account: Account, *, everything: bool) -> Iterator[str]:
     yield from account.damage if everything else account.damage[:1]
     yield from account.hanging_transactions
     yield from map(_describe_throughput, account.pipelines)
-    yield from map(describe_jump, account.jumps[: None if everything else JUMPS_MAX])
+    jumps = account.jumps if everything else account.jumps[:JUMPS_MAX]
+    yield from map(describe_jump, jumps)
     if not everything and len(account.jumps) > JUMPS_MAX:
         yield f"There {_are(len(account.jumps) - JUMPS_MAX, 'more jump')}, none of them longer (--verbose shows them)."
     yield from _describe_repeats(account, None if everything else 1)

@@ -74,7 +74,10 @@ class CheckProgress:
         self._total = total
         self._show = show
         self._started = now()
-        self._done = self._failed = self._unknown = self._kept = 0
+        self._done = 0
+        self._failed = 0
+        self._unknown = 0
+        self._kept = 0
         self._last_check = ""
         self._printed = ""
         self._silence = 0

@@ -47,7 +47,7 @@ def assert_assignor_holds(  # noqa: PLR0913 - those of the command
         with open_subject(target, patience, deep=deep) as subject:
             return check_groups(subject, promises, groups) if groups else check_assignor(subject, promises, effort)
 
-    if is_on_event_loop():
+    if is_on_event_loop():  # the check may start a loop of its own, and a thread can run only one
         with ThreadPoolExecutor(1) as thread:
             result = thread.submit(check).result()
     else:

@@ -54,9 +54,10 @@ class LeaderEpochs:
         self.path = join_path(directory, LEADER_EPOCH_CHECKPOINT)
         self._entries = list[EpochStart]()
         for number, words in enumerate(read_lines(disk, self.path, numbers=2), start=HEADER_LINES + 1):
-            entry = EpochStart(int(words[-2]), int(words[-1]))
+            *other_words, epoch, start_offset = words
+            entry = EpochStart(int(epoch), int(start_offset))
             last = self._entries[-1] if self._entries else EpochStart(-1, 0)
-            if len(words) != 2 or entry.epoch <= last.epoch or entry.start_offset < last.start_offset:
+            if other_words or entry.epoch <= last.epoch or entry.start_offset < last.start_offset:
                 raise CorruptCheckpoint(
                     f"{self.path}: line {number} is {' '.join(words)!r}; it should be an epoch and its start offset, "
                     f"a larger epoch than in the line before and no smaller offset"

@@ -177,7 +177,7 @@ def forget_request(s: State, member: int) -> None:
         s.members[member].phase = OWNER
 
 
-def answer(s: State, member: int, accepted: bool) -> None:  # noqa: FBT001 - specs have no keyword arguments
+def answer(s: State, member: int, accepted: bool) -> None:  # noqa: FBT001 - checkpoints hash this signature
     """A member learns whether its commit was accepted. If not, it is no longer a member."""
     if not accepted:
         s.members[member].phase = state.OUT

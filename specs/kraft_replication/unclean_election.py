@@ -10,7 +10,9 @@ while its own ISR allows it, and the new leader knows nothing of these records. 
 before the last unclean election don't count.
 
 Source: KIP-106, KIP-966; org.apache.kafka.controller.PartitionChangeBuilder and ReplicationControlManager.
-Left out: the last known leader, the leader's recovery state, clean restarts, reassignments.
+Left out: the last known leader, the leader's recovery state, clean restarts, reassignments. Apache Kafka
+empties the ELR at each unclean election. Here, it stays until the ISR has min.insync.replicas members, since nothing is
+acknowledged before that.
 """
 
 from __future__ import annotations

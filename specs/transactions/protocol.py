@@ -121,7 +121,7 @@ def fail_over(s: State) -> bool:
     return True
 
 
-def answer_end(s: State, transaction: int, is_ended: bool) -> None:  # noqa: FBT001 - specs have no keyword arguments
+def answer_end(s: State, transaction: int, is_ended: bool) -> None:  # noqa: FBT001 - checkpoints hash this signature
     """The producer that has asked goes on with the present epoch; if it was refused, it stops."""
     for p in range(state.PRODUCERS):
         producer = s.producers[p]

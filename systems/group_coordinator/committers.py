@@ -34,9 +34,9 @@ class Committers:
             return
         translated = self.reader.translate(record)
         assert translated is not None
-        (kind, member), value = translated
+        (kind, member_id), value = translated
         if kind is Kind.CURRENT:
-            self.since[member] = dict(value.since) if value else {}
+            self.since[member_id] = dict(value.since) if value else {}
         else:
             members = value.members if value else ()
             self.since = {

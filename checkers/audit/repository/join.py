@@ -82,6 +82,7 @@ def _clusters_of(topic: DeclaredTopic, clusters: Sequence[DeclaredCluster]) -> S
         return len({file, *file.parents} & {cluster_path, *cluster_path.parents})
 
     if topic.cluster is None:
+        # Only a shell script is taken to create topics in a cluster for development.
         possible = [candidate for candidate in clusters if not candidate.is_for_development or file.suffix == ".sh"]
     else:
         possible = [candidate for candidate in clusters if candidate.name == topic.cluster]

@@ -7,8 +7,6 @@ pointer to memory with a numpy dtype, so a name for a part of a state is a refer
 from __future__ import annotations
 
 from dataclasses import dataclass
-from functools import reduce
-from operator import mul
 from typing import Any
 
 import numpy as np
@@ -132,9 +130,12 @@ def size_of(kind: RecordOf | ArrayOf) -> int:
     """The size in bytes of a record, or of an array with fixed dimensions."""
     if isinstance(kind, RecordOf):
         return int(kind.dtype.itemsize)
-    if None in kind.dimensions:
-        raise CompileError("only an array of fixed dimensions can be copied")
-    return reduce(mul, (length or 0 for length in kind.dimensions), int(kind.element.itemsize))
+    size = int(kind.element.itemsize)
+    for length in kind.dimensions:
+        if length is None:
+            raise CompileError("only an array of fixed dimensions can be copied")
+        size *= length
+    return size
 
 
 def merge_kinds(first: Kind, second: Kind) -> Kind:

@@ -83,7 +83,7 @@ def table(values: Any) -> Any:
     return ConstantTable(table(value) if isinstance(value, tuple) else value for value in values)
 
 
-class Replica:
+class TranslatedFunctions:
     """The translated functions of an instance in plain Python, with the lines of their source."""
 
     def __init__(self, instance: Instance) -> None:
@@ -122,17 +122,17 @@ def _call_with_flags(function: Callable[..., Any], flags: int, *arguments: Any) 
 
 def overflow_place(instance: Instance, state: Record) -> str:
     """The file, line and function where a value exceeds 64 bits in a state, and the value. Empty if there is none."""
-    replica = Replica(instance)
+    translated = TranslatedFunctions(instance)
     spec = instance.spec
     predicates = (*spec.invariants, *spec.constraints, *spec.reachable)
     state_checks = [member for predicate in predicates for member in instance.predicate(predicate).members]
-    calls = [partial(replica.function(member.source), state, *member.binding) for member in state_checks]
+    calls = [partial(translated.function(member.source), state, *member.binding) for member in state_checks]
     step_checks = [member for predicate in spec.step_properties for member in instance.predicate(predicate).members]
     for action in instance.actions:
-        function = replica.function(action.source)
+        function = translated.function(action.source)
         calls += [partial(_attempt, function, state, binding) for binding in action.bindings()]
     for _, after in instance.steps(state):
-        calls += [partial(replica.function(member.source), state, after, *member.binding) for member in step_checks]
+        calls += [partial(translated.function(member.source), state, after, *member.binding) for member in step_checks]
     return next(filter(None, map(overflow_of, calls)), "")
 
 

@@ -83,7 +83,7 @@ def compiled_rows(instance: Instance, compiled: CompiledSpec) -> Iterator[Array]
 
 def failure(instance: Instance, number: int) -> SpecError:
     """The error that plain Python raises for the initial state with a given number."""
-    from logproof.checkers.compiler.translation.overflow import Replica, overflow_of  # noqa: PLC0415 - rarely needed
+    from logproof.checkers.compiler.translation.overflow import TranslatedFunctions, overflow_of  # noqa: PLC0415 - rarely needed
 
     binding = binding_of(instance.initial, number)
     try:
@@ -91,7 +91,7 @@ def failure(instance: Instance, number: int) -> SpecError:
     except SpecError as error:
         return error
     step = instance.step(instance.initial, binding)
-    initial = Replica(instance).function(instance.initial.source)
+    initial = TranslatedFunctions(instance).function(instance.initial.source)
     place = overflow_of(partial(initial, instance.struct.default(), *instance.initial.arguments(binding)))
     return SpecError(f"{place or instance.spec.name}, where plain Python would go on: keep numbers smaller; in {step}")
 

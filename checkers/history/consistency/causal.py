@@ -41,6 +41,7 @@ def _cyclic_parts(order: Order, part: Graph) -> Iterator[Graph]:
     first_read = order.first_read
     source = part.name[part.source]
     target = part.name[part.target]
+    # A "missed" edge leads from a read to a write. The nodes of writes come first, then those of reads, then events.
     missed = (source >= first_read) & (source < order.first_event) & (target < first_read)
     has_common_cycle = False
     for cyclic in part.only(~missed).cyclic_parts():

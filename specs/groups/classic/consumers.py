@@ -14,12 +14,12 @@ from logproof.specs.groups.classic.state import INSTANCE, MAX_DISTURBANCES, MEMB
 from logproof.specs.language import action, contains, is_subset
 
 
-def may_disturb(s: State, is_needed: bool) -> bool:  # noqa: FBT001 - specs have no keyword arguments
+def may_disturb(s: State, is_needed: bool) -> bool:  # noqa: FBT001 - checkpoints hash this signature
     """Whether a step is allowed: always if the group needs it, and otherwise while disturbances are left."""
     return is_needed or s.disturbances < MAX_DISTURBANCES
 
 
-def count_disturbance(s: State, is_needed: bool) -> None:  # noqa: FBT001 - specs have no keyword arguments
+def count_disturbance(s: State, is_needed: bool) -> None:  # noqa: FBT001 - checkpoints hash this signature
     """Count a step that disturbs the group."""
     if not is_needed:
         s.disturbances = s.disturbances + 1

@@ -51,7 +51,7 @@ OF_APACHE_KAFKA = {
 @contextmanager
 def served(folder):
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(kafka_cluster, "Control", lambda _, given, **_options: Control(2, given, is_checked=False))
+        patch.setattr(kafka_cluster, "Control", lambda settings, **_options: Control(2, settings, is_checked=False))
         cluster = kafka_cluster.KafkaCluster(folder / "history", SHARED)
     try:
         with Cluster(cluster.bootstrap_servers) as connections:

@@ -22,7 +22,7 @@ from logproof.checkers.compiler.llvm.module import CompiledModule
 from logproof.checkers.compiler.specs.dtypes import dtype_of, fill_defaults, pad_dtype
 from logproof.checkers.compiler.specs.runtime import NAMES
 from logproof.checkers.compiler.specs.successors import ablation_names
-from logproof.checkers.compiler.translation.overflow import Replica
+from logproof.checkers.compiler.translation.overflow import TranslatedFunctions
 from logproof.checkers.compiler.translation.translate import Translator
 from logproof.checkers.counterexample.faults import FAULT_ERRORS
 from logproof.checkers.explore.search.batch import FAULTS
@@ -154,11 +154,11 @@ def differences(
     instance = at(spec)
     functions = list(allowed(instance, functions, found))
     found.functions = len(functions)
-    replica = Replica(instance)
+    translated = TranslatedFunctions(instance)
     code = Compiled(instance, functions, folder / f"{name}_compiled.py") if compiled else None
     drawn = list(states_in_range(instance, seeds[0], states))
     for which, function in enumerate(functions):
-        calls = instance.rebind(function), replica.function(function)
+        calls = instance.rebind(function), translated.function(function)
         for number, state in enumerate(drawn):
             wanted, translated = (plain(call, instance, state, number % 3) for call in calls)
             mine = translated if code is None else code.outcome(which, state, number % 3)
