@@ -31,6 +31,12 @@ simulate cluster --schedule counterexample --mutant b --seeds 5 --full = simulat
 simulate cluster --schedule cover --full --workers 2 = simulate cover --verbose
 simulate cluster --mutant all --seeds 20 --keep-going = simulate bugs cluster --seeds 20
 simulate groups --mutant=all --events 50 --workers 2 = simulate bugs groups --events 50 --jobs 2
+simulate controllers --mutant b --workers 2 --full = simulate controllers --bug b --jobs 2 --verbose
+simulate groups --mutant b --full = simulate groups --bug b --verbose
+simulate spec s --mutant b --depth 9 --invariant p --full = simulate spec s --bug b --max-steps 9 --property p --verbose
+simulate counterexamples --mutant b = simulate counterexamples --bug b
+simulate cover --mutant b --full = simulate cover --bug b --verbose
+simulate bugs groups --workers 2 = simulate bugs groups --jobs 2
 simulate s --variant v --ablate a = simulate spec s --variant v --ablate a""".splitlines()  # noqa: E501
 
 
@@ -58,7 +64,7 @@ def test_what_simulate_refused_is_still_refused(line):
 @pytest.mark.slow
 def test_each_released_option_is_in_the_help_or_is_tested_here():
     parsers, tested = dict(parsers_below(make_parser(*COMMANDS))), [line.partition(" = ")[0] for line in SAME]
-    tested += [f"{command} --variant --ablate" for command in ("explore", "prove")]
+    tested += [f"{command} --variant --ablate" for command in ("explore", "prove", "simulate spec")]
     for file in HERE.glob("*/commands.json"):
         for command, options in json.loads(file.read_bytes()).items():
             name = command.removeprefix("logproof").strip()

@@ -31,6 +31,7 @@ def test_gallery_holds_nothing_else() -> None:
     assert {path_of(expected) for expected in EXPECTED} == set(FOLDER.glob("*.json"))
 
 
+@pytest.mark.slow
 def test_the_long_list_says_what_each_version_does_wrong():
     code, lines = logproof("gallery", "--long")
     place = lines.index("replication-kip_101_lookup-follower_prefix: 10 steps")

@@ -22,6 +22,7 @@ class Count(NamedTuple):
     depth: int
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "count",
     [

@@ -10,6 +10,7 @@ from logproof.specs.in_flight_batches import SPEC
 from logproof.specs.language.instance import at
 
 
+@pytest.mark.slow
 def test_no_batch_is_written_twice_if_the_leader_remembers_all_in_flight() -> None:
     found = explore(at(SPEC))
     assert (Holds(), 565, 24) == (found.verdict, found.distinct_states, found.max_depth)

@@ -87,6 +87,7 @@ def test_a_plan_is_printed_without_recording(toy: ToyLog) -> None:
     assert 0 == toy.sends
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [

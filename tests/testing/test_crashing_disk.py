@@ -67,6 +67,7 @@ def test_what_was_acknowledged_but_not_flushed_is_lost(disk: CrashingDisk) -> No
     assert disk.assert_survives(writer(disk, flush=True), check).outcomes == 13
 
 
+@pytest.mark.slow
 def test_a_checker_may_return_false(disk: CrashingDisk) -> None:
     with pytest.raises(AssertionError, match="the check returned False"):
         disk.assert_survives(writer(disk, flush=True), lambda _: (disk.folder / "log").exists())
@@ -127,6 +128,7 @@ def test_a_second_crash_finds_a_recovery_that_is_not_safe(disk: CrashingDisk) ->
     ]
 
 
+@pytest.mark.slow
 def test_the_bytes_that_differ_are_shown(disk: CrashingDisk) -> None:
     log = disk.folder / "log"
     log.write_bytes(b"a" * 300)
@@ -272,6 +274,7 @@ def crash_reference_log(disk: CrashingDisk, **options: bool) -> tuple[int, int]:
     return disk.assert_survives(program, check, **options).outcomes, len(checked)
 
 
+@pytest.mark.slow
 def test_the_reference_log_survives_on_real_files(disk: CrashingDisk) -> None:
     assert crash_reference_log(disk, journaled=True) == (50, 14)
 

@@ -74,6 +74,7 @@ class OwnTeam:
         return {"seen": seen, "busy": [m in seen for m in range(2)], "last": last, "order": self.order}
 
 
+@pytest.mark.slow
 def test_values_are_those_of_python() -> None:
     assert logproof.assert_in_step(SPEC, OwnTeam, length=3).programs == 64
 
@@ -83,6 +84,7 @@ def wrong(**members: Any) -> Callable[[], object]:
     return type("OwnTeam", (OwnTeam,), members)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("adapter", "error", "message"),
     [

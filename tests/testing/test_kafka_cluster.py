@@ -41,6 +41,7 @@ def cluster(kafka_cluster):
     return kafka_cluster
 
 
+@pytest.mark.slow
 def test_a_lost_response_repeats_a_message_without_idempotence(cluster):
     cluster.lose_next_answer()
     assert sender(cluster)("a") == 1

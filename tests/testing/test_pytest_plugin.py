@@ -116,6 +116,7 @@ def test_failed_tests_keep_their_histories_and_files(pytester: pytest.Pytester) 
     assert list((pytester.path / kept).iterdir()) == []
 
 
+@pytest.mark.slow
 def test_a_history_that_is_neither_checked_nor_saved_is_no_pass(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(test_own=UNCHECKED)
     tested = pytester.runpytest_inprocess("-q", *PLUGINS)

@@ -98,6 +98,7 @@ def test_two_brokers_are_not_told_to_keep_three_replicas(audit):
     assert "FACTOR to 3" not in output
 
 
+@pytest.mark.slow
 def test_annotations_escape_the_name_of_the_file(audit):
     assert " ::error file=a%2Cb.tf,line=4," in audit({"a,b.tf": AIVEN}, "--annotations")[1]
 
@@ -144,6 +145,7 @@ def test_further_values_count_if_they_may_change_a_setting(audit, values, code):
     assert audit({"values.yaml": SAFE_HELM, "prod.yaml": values})[0] == code
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("item", "patch", "code"),
     [

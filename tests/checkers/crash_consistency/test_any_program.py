@@ -151,6 +151,7 @@ def test_a_flush_commits_the_journal_only_up_to_the_last_change_of_its_inode(
     assert any("old" in dict(crash.left) for crash in crashes if crash.acknowledged) == may_be_lost
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("medium", [MEDIA[0], JOURNALED[0]])
 def test_simple_and_random_crashes_are_among_all_crashes(tmp_path: Path, medium: Medium) -> None:
     def program(acknowledge: Callable[[object], None]) -> None:

@@ -16,6 +16,7 @@ def test_batches_of_every_codec_come_back() -> None:
     assert BatchesResult(50, 0) == try_batches(10, 0)
 
 
+@pytest.mark.slow
 def test_every_flipped_bit_is_refused() -> None:
     tried = try_batches(1, 1)
     assert (5, "") == (tried.batches, tried.finding)

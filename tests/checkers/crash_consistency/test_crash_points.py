@@ -334,6 +334,7 @@ def test_also_if_power_fails_again_in_the_recovery() -> None:
     assert (56, 191) == counts(CrashBounds(1, medium=LARGE_SECTORS, afterwards=CrashBounds(0)))[:2]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("begun", [(APPEND, ROLL, APPEND), (SEND, ROLL, ABORT)], ids=["batches", "a transaction"])
 def test_a_crash_in_a_full_truncation_leaves_no_hole_before_the_log_start(begun: Program) -> None:
     assert counts(CrashBounds(1, (TRUNCATE_FULLY,), LARGE_SECTORS, (*begun, DELETE_ALL)))[0] > 0

@@ -189,6 +189,7 @@ def test_a_negative_seed_is_refused() -> None:
         choices_from_seed(-1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("count", [2, 3, 7, 1000])
 def test_all_alternatives_are_as_likely(count: int) -> None:
     choices, draws = choices_from_seed(count), 30 * count

@@ -137,6 +137,7 @@ def test_initial_takes_every_value_of_an_array_in_plain_python_and_compiled(tmp_
     assert (result.verdict.verdict, result.symmetric, result.distinct_states) == ("holds", True, 2 * 16)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("total", "verdict"), [(2, "holds"), (3, "violated")])
 def test_the_prover_takes_every_value_of_an_array(tmp_path, total, verdict):
     spec = spec_of(tmp_path, ARRAYS.format(total=total))

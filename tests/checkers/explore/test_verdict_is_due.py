@@ -127,6 +127,7 @@ def test_a_result_that_is_used_or_is_not_the_point_is_accepted(tmp_path, step):
     assert check_code(instance_of(tmp_path, step)) is None
 
 
+@pytest.mark.slow
 def test_a_spec_that_never_changes_its_state_is_vacuous(tmp_path):
     instance = instance_of(tmp_path, "n = s.n\nn += 2", "s.holders = insert(0, first)")
     assert "no action ever changes the state" in search(instance).verdict.reason

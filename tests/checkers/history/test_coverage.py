@@ -74,6 +74,7 @@ def test_nothing_is_checked_after_an_operation_of_no_model(verdict: str, spoken:
     assert verdict == check_events(*spoken).verdict
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("verdict", "functions"),
     [

@@ -49,6 +49,7 @@ def test_a_difference_says_what_was_done_and_what_would_be_right(monkeypatch: py
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("spec", SUBJECTS)
 def test_a_seed_decides_the_walk(spec: str) -> None:
     first, second = (

@@ -8,6 +8,7 @@ from logproof.checkers.refinement.idempotent_writes import walk_in_step
 from logproof.model.cluster.producer_state import ProducerStateSwitches
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seeds", [range(10), pytest.param(range(10, 1000), marks=pytest.mark.deep)], ids=str)
 def test_every_step_is_one_of_the_spec(seeds: range) -> None:
     walks = {seed: walk_in_step(seed) for seed in seeds}

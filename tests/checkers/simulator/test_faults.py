@@ -84,6 +84,7 @@ def begin(*faults, **features):
     return simulation
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fault", "is_empty", "is_complete"),
     [(s.Stop(1), False, True), (s.Kill(1), False, False), (s.Kill(1, loses="disk"), True, False)],
@@ -171,12 +172,14 @@ def events_with(recipe):
     return [event for event, _ in simulation.events]
 
 
+@pytest.mark.slow
 def test_brokers_restart_in_turn():
     shut_down = [event.broker for event in events_with("rolling-restarts") if isinstance(event, e.ShutDown)]
     assert len(shut_down) > 9
     assert shut_down == [number % 3 for number in range(len(shut_down))]
 
 
+@pytest.mark.slow
 def test_a_broker_loses_its_disk_again_and_again():
     assert sum(isinstance(event, e.Restart) and event.loss == WIPED for event in events_with("lost-disks")) > 4
 

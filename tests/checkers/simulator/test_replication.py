@@ -120,6 +120,7 @@ def test_clients_see_the_records_that_a_high_watermark_below_min_isr_loses() -> 
     assert "lost_write" in found
 
 
+@pytest.mark.slow
 def test_a_returning_leader_acknowledges_what_only_it_has() -> None:
     """Finding `returning-leader`, as a schedule: broker 0 reads both elections as one change."""
     events = [

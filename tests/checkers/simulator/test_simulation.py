@@ -46,6 +46,7 @@ def test_a_run_holds_only_when_it_ends_healed():
     assert "the run does not end with `heal`" in explain(simulation)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("when", [At(5000), OnRequest("EndTxn", times=1), OnRequest("EndTxn"), Every(10**6)], ids=str)
 def test_a_fault_that_never_came_leaves_the_verdict_unknown(when):
     simulation = begin(Kill(0, when=when))
@@ -66,6 +67,7 @@ def test_a_scenario_whose_actions_end_runs_until_they_have():
     assert simulation.now > 500
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("acks", "verdict"), [("all", "holds"), (1, "violated")])
 def test_the_history_shows_what_acks_1_loses(acks, verdict):
     simulation = begin(acks=acks)
@@ -123,6 +125,7 @@ def test_a_consumer_starves_if_it_forgets_its_follower_during_a_fetch(adjust, fo
     assert (simulation.violation and simulation.violation.found) == found
 
 
+@pytest.mark.slow
 def test_the_other_partitions_must_converge_all_the_same(monkeypatch):
     simulation = stall_one_partition(Kill((0, 1)))
     monkeypatch.setattr(simulation.cluster.partitions[1], "expand_isr", lambda *_: False)

@@ -34,6 +34,7 @@ def orders(**settings):
 # ---------------------------------------------------------------------------------------------------------- replication
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("acks", "loses"), [("all", False), (1, True)])
 def test_a_leader_that_is_cut_off_loses_what_it_has_acknowledged_alone(acks, loses):
     simulation = begin(acks=acks)
@@ -87,6 +88,7 @@ def test_an_unclean_election_trades_acknowledged_records_for_availability(is_unc
     assert ("orders-0 keeps its records: it had an unclean election" in s.explain(simulation)) == is_unclean
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("bug", "expected"), [(None, "holds"), ("truncate_to_own_high_watermark", "REP-1")])
 def test_a_follower_does_not_trust_its_own_high_watermark(bug, expected):
     simulation = begin(bug=bug)
@@ -188,6 +190,7 @@ def test_the_commit_of_a_zombie_is_refused(bug, expected):
     assert bug or sorted(set(messages.processed)) == messages.sent
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("bug", "expected"), [(None, "holds"), ("assigned_at_once", "GRP-1")])
 def test_an_owner_gives_up_before_the_next_one_begins(bug, expected):
     simulation = begin(orders(partitions=2), consumers=0, members=2, protocol="cooperative", bug=bug)

@@ -31,6 +31,7 @@ def test_each_input_is_processed_once(version, seeds):
     assert min(outcomes[SendOutcome.ACKNOWLEDGED], outcomes[SendOutcome.FAILED]) > 0
 
 
+@pytest.mark.slow
 def test_an_input_that_only_a_processor_has_seen_is_no_phantom():
     """Its producer has no response yet, and all replicas lose it."""
     run = Simulation(Scenario(cluster_with(consumers=0, transactions=2), [Send(when=Every(20, times=10))])).run()

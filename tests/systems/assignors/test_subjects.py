@@ -62,6 +62,7 @@ def test_a_function_that_fails_gets_a_verdict_and_leaves_no_process(name, patien
             os.kill(int(file.name), 0)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("base", [AiokafkaSticky, KafkaPythonSticky])
 def test_each_member_of_a_subclass_makes_its_own_claims(base):
     with open_subject(type("Mine", (base,), {})) as subject:

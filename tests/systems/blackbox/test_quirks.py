@@ -81,6 +81,7 @@ def verdicts_of(tmp_path, monkeypatch):
 # -- a script that can't run
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("code", "name"), [(35, "UNSUPPORTED_VERSION"), (42, "INVALID_REQUEST")])
 def test_a_request_that_is_always_refused_costs_only_its_scripts(verdicts_of, code, name):
     scripts = ("GRP-2", "classic join"), ("GRP-2", "consumer join")

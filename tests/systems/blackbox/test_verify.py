@@ -117,6 +117,7 @@ def test_nothing_holds_for_a_broker_that_only_tells_its_metadata(treat):
     assert (code, {it["status"] for it in found["guarantees"]}) == (2, {"not checked"})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("command", "message"),
     [

@@ -63,6 +63,7 @@ def play(tmp_path, intercept, scripts):
         cluster.close(keep=True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("guarantee", "intercept", "rule"),
     [

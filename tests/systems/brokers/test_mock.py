@@ -41,6 +41,7 @@ def test_every_record_of_an_aborted_transaction_is_read_by_who_reads_committed(t
     assert found.sent["fail"] == found.aborted_reads()
 
 
+@pytest.mark.slow
 def test_offsets_are_those_of_the_log_and_positions_pass_over_control_records(tmp_path: Path) -> None:
     result, events = run(
         MockCluster(), tmp_path / "h", 60, clients=1, partitions=1, **(MIXED | {"transactional_share": 1})

@@ -88,6 +88,7 @@ def test_a_newer_api_versions_request_is_refused_in_version_0():
     assert responses == [bytes.fromhex("00000010 00000007 0023 00000001 0012 0000 0004")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rounds", [1, pytest.param(40, marks=pytest.mark.deep)])
 def test_no_damaged_request_causes_an_internal_error(rounds):
     random, frames = np.random.default_rng(rounds), []

@@ -112,6 +112,7 @@ def test_a_known_bug_is_refused(monkeypatch, make_request, switch):
     assert is_caught(make_request)
 
 
+@pytest.mark.slow
 def test_a_generation_that_begins_too_early_is_refused(monkeypatch):
     monkeypatch.setattr(Generations, "complete_if_all_joined", ClassicGroup.complete_join)
     monkeypatch.setattr(

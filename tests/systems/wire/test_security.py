@@ -18,6 +18,7 @@ def login(mechanism, name="alice", password=USERS["alice"]):
     return {"sasl.mechanism": mechanism, "sasl.username": name, "sasl.password": password}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "settings",
     [

@@ -100,6 +100,7 @@ def test_a_careful_producer_copes_with_every_fault(kind: str) -> None:
     assert check("acks-all", recorded).verdict == "holds"
 
 
+@pytest.mark.slow
 def test_faults_that_did_not_happen_are_noted() -> None:
     events = [event for _, event in run("acks-1", faults=3).recorder.events() if event.process == "faults"]
     assert ("missing_faults", "only 2 of 3 planned faults happened") == (events[-1].function, events[-1].value)

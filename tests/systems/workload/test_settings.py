@@ -40,6 +40,7 @@ def test_what_is_set_is_so_and_changes_nothing_else() -> None:
     assert {"clients": 7} == {name: value for name, value in given.items() if value != drawn[name]}
 
 
+@pytest.mark.slow
 def test_all_that_is_drawn_comes_up_in_plans() -> None:
     functions: Counter[str] = Counter()
     for seed in range(20):

@@ -94,6 +94,7 @@ def test_a_setting_that_may_count_in_an_unknown_way_is_a_gap(tmp_path, line):
     assert [gap.what for gap in read_clients(str(tmp_path / "f"))[1].gaps] == [f"{tmp_path / 'f'}, line 2"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "text", "message"),
     [

@@ -154,11 +154,11 @@ def differences(
     instance = at(spec)
     functions = list(allowed(instance, functions, found))
     found.functions = len(functions)
-    translated = TranslatedFunctions(instance)
+    translation = TranslatedFunctions(instance)
     code = Compiled(instance, functions, folder / f"{name}_compiled.py") if compiled else None
     drawn = list(states_in_range(instance, seeds[0], states))
     for which, function in enumerate(functions):
-        calls = instance.rebind(function), translated.function(function)
+        calls = instance.rebind(function), translation.function(function)
         for number, state in enumerate(drawn):
             wanted, translated = (plain(call, instance, state, number % 3) for call in calls)
             mine = translated if code is None else code.outcome(which, state, number % 3)

@@ -32,6 +32,7 @@ def twice(number: int, *, more: bool) -> int:
 # ------------------------------------------------------------------------------------------------------------- refused
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("function", "why"), REFUSED, ids=lambda value: getattr(value, "__name__", ""))
 def test_what_is_not_in_the_language_is_refused_with_its_place(function: FunctionType, why: str) -> None:
     with pytest.raises(SpecError) as caught:

@@ -272,6 +272,7 @@ def test_a_file_that_was_opened_before_is_named_as_the_cause(tmp_path: Path) -> 
         changes(tmp_path, lambda _: file.write(b"a"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("call", "message"),
     [

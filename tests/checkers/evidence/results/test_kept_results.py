@@ -123,6 +123,7 @@ def test_a_process_depends_on_all_that_it_has_imported() -> None:
     assert [path.name for path in files_of(code.__name__)] == ["code.py"]
 
 
+@pytest.mark.slow
 def test_a_check_that_fails_in_a_fresh_run_deletes_its_earlier_result(tmp_path):
     keep(tmp_path)
     KeptResults(tmp_path, reuse=False).keep("lease", RUN, replace(HOLDS, problem="it fails"), versions())

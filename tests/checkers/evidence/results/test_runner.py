@@ -55,6 +55,7 @@ def test_only_what_has_changed_or_failed_is_repeated(tmp_path: Path) -> None:
         assert not results["fails"].is_kept
 
 
+@pytest.mark.slow
 def test_a_follow_up_overtakes_waiting_checks_and_is_kept_like_them(tmp_path):
     def count(results):
         return [check("follows", "follows", hold, str(len(results)))]

@@ -158,6 +158,7 @@ def by_workers(workers: int) -> tuple[object, ...]:
     return figures(fixed), figures(violated), counterexample(broken, violated)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("workers", [2, 3])
 @pytest.mark.usefixtures("small_pieces")
 def test_workers_change_nothing(workers: int) -> None:
@@ -306,6 +307,7 @@ def test_a_search_stops_at_a_number_of_states() -> None:
     assert result.transitions > result.distinct_states
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("hash_bits", "spare"), [(0, 8_000), (64, 2_000)])
 def test_a_search_that_runs_out_of_memory_says_how_far_it_came_and_what_to_do(hash_bits: int, spare: int) -> None:
     engine = search(replication())[0]

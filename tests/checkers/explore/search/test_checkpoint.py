@@ -153,6 +153,7 @@ def test_another_number_of_workers_may_go_on(tmp_path: Path, workers: int) -> No
     assert figures(found(SMALL)) == figures(search(replication(), checkpoint=path, workers=workers)[1])
 
 
+@pytest.mark.slow
 def test_a_search_that_was_stopped_by_its_limit_goes_on(tmp_path: Path) -> None:
     path = tmp_path / "saved"
     stopped = search(replication(), checkpoint=path, max_states=400)[1]

@@ -138,6 +138,7 @@ APART = [
 """Specs that tell ids apart, each with the kind of the ids and the reason."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("spec", "kind", "reason"), APART, ids=[reason.split(":")[0] for _, _, reason in APART])
 def test_ids_that_are_told_apart_are_not_renamed(spec: Spec, kind: str, reason: str) -> None:
     possible = symmetry_of(at(spec).struct)

@@ -59,6 +59,7 @@ def test_the_first_lines_name_the_option_under_which_nothing_is_violated(name, o
     assert option.split() in logproof_json("check", *files(name))[1]["would_hold_with_options"]
 
 
+@pytest.mark.slow
 def test_no_option_is_named_that_would_not_help():
     assert [] == logproof_json("check", *files("14"), "--pipeline", "in:out")[1]["would_hold_with_options"]
     assert ["--partial"] not in logproof_json("check", *files("10"))[1]["would_hold_with_options"]

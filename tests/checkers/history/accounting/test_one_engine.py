@@ -222,6 +222,7 @@ def test_a_process_whose_polls_are_in_two_files_is_not_accused(tmp_path, start):
     assert forbidden(tmp_path, SENT, [*start, *poll(1, 0), *commit(1, 5)], poll(1, 1, 2, 3, 4, group="g")) == ["holds"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("other", "found"), [(poll(1, 1, 2, 3, 4), "unknown"), (reader(1, 1, 2, 3, 4), "missed_by_group")]
 )

@@ -88,6 +88,7 @@ HARMLESS: dict[str, list[Any]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", HARMLESS)
 def test_a_history_of_other_things_shows_no_anomaly(name: str) -> None:
     assert {} == anomalies_of(*HARMLESS[name])

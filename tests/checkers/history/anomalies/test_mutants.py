@@ -33,6 +33,7 @@ def forbidden(events: list[Event], settings: Settings) -> dict[str, int]:
     return {name: len(evidence) for name, evidence in found.items() if name not in allowed_anomalies(settings)}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_a_log_that_behaves_shows_nothing(seed: int) -> None:
     assert {} == forbidden(list(correct_events(seed)), Settings())

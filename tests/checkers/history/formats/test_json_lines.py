@@ -237,6 +237,7 @@ def test_what_is_malformed_is_refused_with_its_place(text: str, message: str) ->
     assert f"history, line 3: {message}" == str(caught.value)
 
 
+@pytest.mark.slow
 def test_a_name_that_is_twice_among_many_is_found_in_linear_time() -> None:
     names = ",".join(f'"{number}":1' for number in [*range(60_000), 59_999])
     with pytest.raises(UserError, match='line 2: "59999": appears twice in one object'):
@@ -422,6 +423,7 @@ def outcome(rest: bytes) -> Any:
         return str(error)
 
 
+@pytest.mark.slow
 def test_lines_of_common_histories_are_read_many_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     singly: list[bytes] = []
     original = json_lines.JsonLinesReader._add_line

@@ -28,6 +28,7 @@ def test_a_poll_without_a_result_may_have_returned_what_is_missing(tmp_path, bef
     assert (found["verdict"], "1 poll" in [each["what"] for each in found["not_examined"]]) == (verdict, True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("result", "verdict"), [(POLLED, "holds"), ('[[:poll {"0" [[0 2]]}]]', "violated")])
 def test_the_directory_of_a_test_has_the_result(tmp_path, result, verdict):
     test = tmp_path / "latest"

@@ -334,6 +334,7 @@ VERSIONED: dict[str, tuple[list[tuple[Any, ...]], tuple[str, int]]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", VERSIONED)
 def test_versions_that_are_known_are_in_order(name: str) -> None:
     spoken, expected = VERSIONED[name]
@@ -408,6 +409,7 @@ UNFOUNDED: dict[str, tuple[str, list[tuple[Any, ...]]]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", UNFOUNDED)
 def test_impossible_reads_are_found_without_a_search(name: str) -> None:
     model, spoken = UNFOUNDED[name]
@@ -519,6 +521,7 @@ def test_what_took_effect_in_some_order_holds(clients: int, seed: int) -> None:
     assert check_linearizability(history, "register").verdict == "holds"
 
 
+@pytest.mark.slow
 def test_an_injected_read_is_found_and_the_core_names_it() -> None:
     found = register_events(3000, 3, 4)
     violation = check_linearizability(history_from(*found), "register").violation
@@ -526,6 +529,7 @@ def test_an_injected_read_is_found_and_the_core_names_it() -> None:
     assert ((len(found) - 2,), (), len(found) - 1) == (violation.core, violation.sources, violation.failing_completion)
 
 
+@pytest.mark.slow
 def test_a_search_that_may_not_go_on_is_unknown_and_says_after_how_much() -> None:
     history = history_from(*register_events(3000, 3, None))
     assert check_linearizability(history, "register").verdict == "holds"
@@ -540,6 +544,7 @@ def test_a_queue_that_is_too_long_is_unknown_and_says_so() -> None:
     assert ("unknown", why) == (result.verdict, result.reason)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("count", [63, 64, 65, 200])
 def test_any_number_of_operations_may_stay_open(count: int) -> None:
     one_open = [(n, "invoke", "cas", [n, n + 1]) for n in range(1, count + 1)]

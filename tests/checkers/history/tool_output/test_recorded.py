@@ -142,6 +142,7 @@ def test_aborted_messages_that_only_one_tool_prints_are_no_loss():
     assert ("aborted_read",) == check_history(PAYMENTS, isolation="read_committed").forbidden
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["payments-console.txt", "payments-kcat.jsonl", "payments-dump.txt"])
 def test_ids_are_found_in_payloads_and_keys(name):
     for field, twice in (("id", ("p1", 0, 10)), ("key", ("k1", 1, 7))):

@@ -173,6 +173,7 @@ def test_what_is_ambiguous_or_damaged_is_refused(texts, options, message, tmp_pa
     assert message in capsys.readouterr().err
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("texts", "options"), [(["Offset:0\ta\n"], "--partition 0"), ([TEN, ENCODED], "--id offset")])
 def test_the_option_that_is_named_helps(texts, options, tmp_path):
     files = [write(tmp_path, f"file{number}", text) for number, text in enumerate(texts)]

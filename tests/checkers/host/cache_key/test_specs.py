@@ -176,6 +176,7 @@ def test_a_new_refinement_is_examined_for_symmetry(tmp_path):
     assert compare_warm_and_cold(tmp_path, {"refines": "()"}, after)[1:] == ("refines light", False)
 
 
+@pytest.mark.slow
 def test_a_checkpoint_knows_its_initial_states_wherever_they_come_from(tmp_path):
     assert compare_warm_and_cold(tmp_path, {"initial": CHOICES["initial"][2]}, {"file": "6"})[1] == "is_small"
 

@@ -34,6 +34,7 @@ def test_a_counterexample_fails_on_plain_values(name):
     assert ownership_faults(group, PlainFunction(function)(group))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "name", ["prints_generations", "checks_types", "checks_types_indirectly", "checks_identity", "counts_to_5000"]
 )
@@ -95,6 +96,7 @@ def test_progressions_have_exactly_the_numbers_of_their_range():
         assert sorted(numbers) == list(range(start, stop, step))
 
 
+@pytest.mark.slow
 def test_a_limit_before_a_helper_is_reported_and_keeps_the_earlier_proofs():
     attempt = attempt_for(functions.caps_for_a_helper)
     assert attempt.numbers == [2000]

@@ -34,6 +34,7 @@ def test_an_inductive_invariant_is_proved_with_and_without_bounds(unbounded: tup
     assert [] == failures(unbounded=unbounded)
 
 
+@pytest.mark.slow
 def test_a_missing_conjunct_is_named_with_a_counterexample_that_plain_python_walks() -> None:
     found = failures(conjuncts=(injected.given_have_owners, injected.used_were_served))
     assert [("safety", "used_have_owners", "violated")] == [(f.section, f.goal, f.verdict) for f in found]

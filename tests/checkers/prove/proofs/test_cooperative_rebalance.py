@@ -24,6 +24,7 @@ def test_handovers_are_inductive() -> None:
     assert [11, 12, 12, 12, 12, 12, 0] == [section.obligations for section in sections]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("ablation", BREAKS)
 @pytest.mark.one_by_default("claims_what_was_assigned")
 def test_every_ablation_breaks_the_proof(ablation: str) -> None:

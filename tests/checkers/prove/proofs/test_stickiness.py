@@ -16,6 +16,7 @@ from logproof.checkers.prove.proofs.stickiness import (
 from logproof.model.group.assignors.sticky_constrained import keep_limit
 
 
+@pytest.mark.slow
 def test_proof_stands() -> None:
     proved = PROOFS[0].run(deep=False)
     assert ("holds", "", True) == (proved.verdict, proved.detail, proved.is_sound)
@@ -26,5 +27,6 @@ def test_another_room_breaks_the_step(room: Room) -> None:
     assert ["holds", "violated"] == [check_claim(claim).verdict for claim in keeping_claims(room)]
 
 
+@pytest.mark.slow
 def test_each_claim_asks_something() -> None:
     assert all(check_claim(claim).obligations > 0 for claim in (*keeping_claims(keep_limit), *bound_claims()))

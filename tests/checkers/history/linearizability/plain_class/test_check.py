@@ -273,6 +273,7 @@ class Shares:
         return len(self.records) - 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("model", "message"),
     [
@@ -313,6 +314,7 @@ def test_states_that_may_behave_differently_have_different_fingerprints():
 SEEN = set()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("function", "name"), [("in_class", "Shared.seen"), ("in_global", "the global `SEEN`"), ("in_default", "a default")]
 )
