@@ -40,6 +40,7 @@ PLACEHOLDERS = {
     r"verify( --quick)? ID": r"verify\1 PART-2",
     r"failure NAME": "failure leader-cut-off",
     r"--bug NAME(.*) \S+NAME.json": r"--bug stale_fetch_response\1 saved.json",
+    r"--property PROPERTY": "--property follower_take_response",
     r"--html FILE": "--html page.html",
     r"replay FILE": "replay run.json",
     r"^init --assignor \.": "init --assignor example",

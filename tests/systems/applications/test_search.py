@@ -9,6 +9,7 @@ import sys
 import threading
 from collections import Counter
 from contextlib import closing, suppress
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -118,6 +119,9 @@ def test_correct_applications_show_only_the_known_bugs_of_their_libraries(name, 
     promise = "exactly-once" if "transacts" in name else "at-least-once"
     task = with_input(Task(("in",), ("out",), (promise,)), None)
     application = Application((sys.executable, str(WORKERS / "correct.py"), *name.split()))
+    if name.startswith("confluent_transacts"):
+        # An abort can block for the 60 s of transaction.timeout.ms, if a write loses its connection meanwhile.
+        application = replace(application, patience=70)
     found = search_application(application, task, SearchOptions(JOBS))
     assert found.verdict == verdict, "\n".join(lines_of(found))
 
