@@ -56,6 +56,7 @@ PLACEHOLDERS = {
     r"(--start '[^']*')": r"\1 --in-memory",
     r"^serve( --port 9092)?": "serve --port 0",
     r"--seeds 10000 --jobs 64": "--seeds 20 --jobs 2",
+    r"--recipe protocols$": "--recipe protocols --set members=10",  # groups of 50 take minutes
     r"--duration 20min": "--duration 1s",
     r"history.jsonl --pipeline": "kcat-orders.jsonl kcat-invoices.jsonl --pipeline",
 }
@@ -194,7 +195,8 @@ def serving(words):
 
 @pytest.fixture(scope="module")
 def bootstrap():
-    with serving(["serve", "--port", "0", "--topic", "orders:2", "--json"]) as address:
+    retention = "log.retention.check.interval.ms=200"  # `verify` does not wait for the usual five minutes
+    with serving(["serve", "--port", "0", "--topic", "orders:2", "--set", retention, "--json"]) as address:
         yield address
 
 

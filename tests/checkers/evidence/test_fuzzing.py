@@ -127,7 +127,9 @@ def test_the_gate_examines_every_property():
     for fuzzer in FUZZERS.values():
         examined += run_seeds(fuzzer.with_bug(), range(fuzzer.seeds.gate)).examined
     packages = (f"logproof.checkers.{name}" for name in ("simulator", "refinement", "fuzzers"))
-    assert properties_in(*packages) - examined.keys() == set()
+    # A schedule comes from the spec, so no random run has one.
+    due = {rule for rule in properties_in(*packages) if rule.check != "schedule"}
+    assert due - examined.keys() == set()
 
 
 @pytest.mark.slow
