@@ -2,7 +2,7 @@
 
     pytest -o addopts= --benchmark-only -s tests/benchmarks/test_main_commands.py
 
-Each runs in a fresh clone with an environment of its own and an empty cache. All of it takes 45 minutes.
+Each runs in a fresh clone with an environment of its own and an empty cache.
 """
 
 import os
