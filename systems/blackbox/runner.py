@@ -56,7 +56,7 @@ from logproof.systems.blackbox.steps import (
     faults_of,
 )
 from logproof.systems.blackbox.tail import Tail
-from logproof.systems.blackbox.targets import Target
+from logproof.systems.blackbox.targets import HAS_ENDED, Target
 from logproof.systems.blackbox.transactions import TransactionalProducer
 from logproof.systems.wire.codec import ErrorCode
 
@@ -71,6 +71,8 @@ PAUSE_SECONDS: Final = 1.0
 FETCH_SECONDS: Final = 0.5
 """How long the replicas that can fetch get to do so, before and after a cut."""
 SCRIPTS_AT_ONCE: Final = 100
+ELECTION_RETRIES: Final = 2
+"""How often a script is played again if an isolation may have kept its election from the controller."""
 OPEN_FILES: Final = 4096
 """How many connections the scripts may need."""
 NOT_IMPLEMENTED: Final = (
@@ -129,6 +131,19 @@ class Played:
     def has_passed(self) -> bool:
         """Whether all steps have done what they are for, with right responses."""
         return not (self.violation or self.stuck or self.skipped)
+
+    @property
+    def may_have_missed_controller(self) -> bool:
+        """Whether only elections have failed, in a script that isolates a replica.
+
+        That replica's node may be the active controller. Apache Kafka's brokers then forward the election to it until
+        they time out, and meanwhile a lagging replica leaves the ISR. Afterwards another node is the controller.
+        """
+        if self.violation or self.lacks or HAS_ENDED in self.stuck:
+            return False
+        if self.has_passed or not any(step.fault in ISOLATIONS for step in self.script):
+            return False
+        return all(problem.startswith("`admin elect ") for problem in (self.skipped, self.stuck) if problem)
 
     @property
     def cut_short(self) -> Script:
@@ -508,6 +523,15 @@ class Runner:
         self.is_disturbed = False
 
     def play(self, scripts: Sequence[Script], settle: float | None = None) -> list[Played]:
+        """Play scripts, and again those that may have missed the controller."""
+        results = self._play_once(scripts, settle)
+        for _ in range(ELECTION_RETRIES):
+            for index, played in enumerate(results):
+                if played.may_have_missed_controller:
+                    (results[index],) = self._play_once([played.script], settle)
+        return results
+
+    def _play_once(self, scripts: Sequence[Script], settle: float | None) -> list[Played]:
         """Play scripts, as many together as can be. One whose faults are a prefix of another's runs with that one."""
         sequences = sorted({faults_of(script) for script in scripts}, key=lambda sequence: (-len(sequence), sequence))
         batches: dict[tuple[str, ...], list[int]] = {}
@@ -621,7 +645,7 @@ class Runner:
     ) -> list[tuple[int, list[Edit]]]:
         """Keep the shortest candidates that fail in the same way. Returns all that do."""
         failing = []
-        results = self.play([edited(base[number], edits) for number, edits in candidates], settle)
+        results = self._play_once([edited(base[number], edits) for number, edits in candidates], settle)
         for (index, edits), played in zip(candidates, results, strict=True):
             if played.violation and played.violation.property == getattr(best[index].violation, "property", None):
                 failing.append((index, edits))
