@@ -58,12 +58,15 @@ def watching(world: World | None) -> Iterator[None]:
 @cache
 def install_audit_hook() -> None:
     """Install the hook that notices escapes. Python can't remove a hook, so one serves all worlds."""
+    # When Python ends, the hook still runs after the globals of this module have become None.
+    escaping_events = ESCAPING_EVENTS
+    watched = WATCHED
 
     def audit(event: str, arguments: tuple[Any, ...]) -> None:
-        if event in ESCAPING_EVENTS and WATCHED.world is not None:
-            escape(WATCHED.world, ESCAPING_EVENTS[event])
-        if event == "import" and arguments[0] == "confluent_kafka" and WATCHED.world is not None:
-            escape(WATCHED.world, LIBRDKAFKA)
+        if event in escaping_events and watched.world is not None:
+            escape(watched.world, escaping_events[event])
+        if event == "import" and arguments[0] == "confluent_kafka" and watched.world is not None:
+            escape(watched.world, LIBRDKAFKA)
 
     sys.addaudithook(audit)
 
