@@ -20,7 +20,7 @@ from dataclasses import dataclass
 from functools import partial
 from multiprocessing import forkserver
 from multiprocessing.connection import Connection, wait
-from threading import Thread, get_ident
+from threading import Lock, Thread, get_ident
 from typing import Any, Final, Generic, ParamSpec, TypeVar
 
 from logproof.checkers.host.platforms import processors as processors  # noqa: PLC0414
@@ -37,6 +37,9 @@ PRELOADED: Final = [
     "logproof.checkers.explore.symmetry.scalarsets",
 ]
 """What a worker has imported when it starts. More modules of logproof would make more checks depend on each of them."""
+READING_EXIT_CODES: Final = Lock()
+"""Held to start or join a worker. A start reads the exit codes of all processes that have ended. The fork server sends
+each only once, and `multiprocessing` gives 255 to the second of two threads that read it at the same time."""
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -111,7 +114,8 @@ class Worker:
         context = start_method()
         self._connection, other_end = context.Pipe()
         self.process = context.Process(target=serve_tasks, args=(other_end,))
-        self.process.start()
+        with READING_EXIT_CODES:
+            self.process.start()
         other_end.close()
 
     def run(self, task: Callable[[], T]) -> T:
@@ -120,8 +124,8 @@ class Worker:
             self._connection.send(task)
             result, error = self._connection.recv()
         except (EOFError, ConnectionError):
-            self.process.join()
-            raise ProcessDied(f"its process ended with exit code {self.process.exitcode}") from None
+            exit_code = self._wait_for_exit()
+            raise ProcessDied(f"its process ended with exit code {exit_code}") from None
         if error is not None:
             raise error
         return result  # type: ignore[no-any-return]
@@ -129,7 +133,14 @@ class Worker:
     def close(self) -> None:
         """Let the process end, and wait for that."""
         self._connection.close()
-        self.process.join()
+        self._wait_for_exit()
+
+    def _wait_for_exit(self) -> int | None:
+        """Wait until the process has ended, and return its exit code. Other workers can start meanwhile."""
+        wait([self.process.sentinel])
+        with READING_EXIT_CODES:
+            self.process.join()
+            return self.process.exitcode
 
 
 class FreshProcesses(Executor):

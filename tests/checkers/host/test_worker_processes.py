@@ -7,12 +7,14 @@ import signal
 import subprocess
 import sys
 from functools import partial
+from multiprocessing import forkserver
 from pathlib import Path
+from threading import Thread
 
 import pytest
 
 from logproof.checkers.host.cache_folder import cache_folder
-from logproof.checkers.host.worker_processes import FamilyTask, FreshProcesses, ProcessDied
+from logproof.checkers.host.worker_processes import FamilyTask, FreshProcesses, ProcessDied, Worker
 
 ROOT = Path(__file__).parents[3]
 PARENT = """
@@ -39,6 +41,25 @@ def test_each_task_has_its_own_process_and_its_own_fate() -> None:
             died.result()
         assert not endless.done()
     assert isinstance(endless.exception(), ProcessDied)
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only there do workers come from a fork server")
+def test_a_process_that_starts_does_not_take_the_exit_code_of_another(monkeypatch) -> None:
+    """Each start asks all other processes whether they have ended, and an exit code can be read only once."""
+    dying = Worker(None)
+    read_number = forkserver.read_signed
+    starts_another = Thread(target=lambda: Worker(None).close())
+
+    def read_after_a_start(descriptor):
+        if descriptor == dying.process.sentinel and starts_another.ident is None:
+            starts_another.start()
+            starts_another.join(0.5)  # it may rightly wait for this read
+        return read_number(descriptor)
+
+    monkeypatch.setattr(forkserver, "read_signed", read_after_a_start)
+    with pytest.raises(ProcessDied, match="exit code -9"):
+        dying.run(partial(signal.raise_signal, signal.SIGKILL))
+    starts_another.join()
 
 
 def test_only_tasks_of_one_family_share_a_process_and_only_until_one_fails() -> None:
