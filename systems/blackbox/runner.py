@@ -56,7 +56,7 @@ from logproof.systems.blackbox.steps import (
     faults_of,
 )
 from logproof.systems.blackbox.tail import Tail
-from logproof.systems.blackbox.targets import HAS_ENDED, Target
+from logproof.systems.blackbox.targets import Target
 from logproof.systems.blackbox.transactions import TransactionalProducer
 from logproof.systems.wire.codec import ErrorCode
 
@@ -126,6 +126,12 @@ class Played:
     """The feature that the broker has turned out not to have, if that is why the script is stuck or has skipped."""
     refused: dict[str, str] = field(default_factory=dict)
     """The APIs that have failed in a step that was stuck or skipped, and how."""
+    failed_steps: list[Step | None] = field(default_factory=list)
+    """The steps of `skipped` and of `stuck`. None stands for what comes before the first step."""
+    has_broker_ended: bool = False
+    """Whether a broker has ended by itself while the script was played."""
+    is_retry: bool = False
+    """Whether the script was played again, since its election had failed."""
 
     @property
     def has_passed(self) -> bool:
@@ -139,11 +145,11 @@ class Played:
         That replica's node may be the active controller. Apache Kafka's brokers then forward the election to it until
         they time out, and meanwhile a lagging replica leaves the ISR. Afterwards another node is the controller.
         """
-        if self.violation or self.lacks or HAS_ENDED in self.stuck:
+        if self.violation or self.lacks or self.has_broker_ended:
             return False
-        if self.has_passed or not any(step.fault in ISOLATIONS for step in self.script):
+        if not self.failed_steps or not any(step.fault in ISOLATIONS for step in self.script):
             return False
-        return all(problem.startswith("`admin elect ") for problem in (self.skipped, self.stuck) if problem)
+        return all(step is not None and step.action == "elect" for step in self.failed_steps)
 
     @property
     def cut_short(self) -> Script:
@@ -294,7 +300,7 @@ class Performance:
             self.stage.choose_topic()
             for step in played.script:
                 if now() > self._began + RUN_PATIENCES * self.stage.cluster.patience:
-                    played.skipped = played.skipped or f"`{step}`: the steps before it have taken too long"
+                    self._note_skip(step, f"`{step}`: the steps before it have taken too long")
                     break
                 played.story.append(self._play_step(step))
         except Violated as violated:
@@ -303,6 +309,7 @@ class Performance:
         except Stuck as stuck:
             self._note_cause(stuck)
             played.stuck = f"`{step}`: {stuck}" if step else str(stuck)
+            played.failed_steps.append(step)
         finally:
             try:
                 self._close()
@@ -310,6 +317,12 @@ class Performance:
                 while self.faults.left:
                     self.faults.wait(None)
         return played
+
+    def _note_skip(self, step: Step, reason: str) -> None:
+        """Note only the first skipped step, since the later ones may follow from it."""
+        if not self.played.skipped:
+            self.played.skipped = reason
+            self.played.failed_steps.append(step)
 
     def _note_cause(self, problem: Stuck | Skipped) -> None:
         """Note the refusals behind a step that is stuck or skipped."""
@@ -338,7 +351,7 @@ class Performance:
         stage = self.stage
         summary = FAULT_SUMMARIES.get(step.fault, "")
         stage.client.dialogue.refused.clear()
-        stage.fault = partial(self._await_fault, step.fault) if step.fault in BROKER_FAULTS else step.fault
+        stage.fault = partial(self._await_fault, step) if step.fault in BROKER_FAULTS else step.fault
         try:
             if stage.is_cut and step.client and step.action not in WITHOUT_FOLLOWERS:
                 raise Skipped("it would wait for a replica that is cut off")
@@ -347,7 +360,7 @@ class Performance:
                 summary = action(*self._arguments(step))
         except Skipped as skipped:
             self._note_cause(skipped)
-            self.played.skipped = self.played.skipped or f"`{step}`: {skipped}"
+            self._note_skip(step, f"`{step}`: {skipped}")
             summary = f"skipped: {skipped}"
         except Stuck as stuck:
             if stuck.code in UNKNOWN_TOPIC:
@@ -379,8 +392,9 @@ class Performance:
         action: Callable[..., str] = getattr(self._clients[step.client], name)
         return action
 
-    def _await_fault(self, fault: str, send: Callable[[], object]) -> None:
+    def _await_fault(self, step: Step, send: Callable[[], object]) -> None:
         """Wait for a fault. In a cluster, the first must depose the script's leader and its group's coordinator."""
+        fault = step.fault
         stage = self.stage
         faults = self.faults
         roles = []
@@ -407,8 +421,8 @@ class Performance:
             missed = NO_FAILOVER
         if missed and missed != NO_FAILOVER and not stage.is_placed:
             self._note_cause(Unsupported("replica assignments in CreateTopics"))
-        if missed and not self.played.skipped:
-            self.played.skipped = f"`{fault}` {missed}"
+        if missed:
+            self._note_skip(step, f"`{fault}` {missed}")
         stage.is_cut = fault in REPLICA_CUTS
         stage.oracle.note_fault(fault)
 
@@ -528,7 +542,8 @@ class Runner:
         for _ in range(ELECTION_RETRIES):
             for index, played in enumerate(results):
                 if played.may_have_missed_controller:
-                    (results[index],) = self._play_once([played.script], settle)
+                    (retry,) = self._play_once([played.script], settle)
+                    results[index] = replace(retry, is_retry=True)
         return results
 
     def _play_once(self, scripts: Sequence[Script], settle: float | None) -> list[Played]:
@@ -563,6 +578,7 @@ class Runner:
         results = self.at_once(runs, faults.abort)
         if failure := self.target.failure():
             for played in results:
+                played.has_broker_ended = True
                 played.refused.clear()
                 if played.stuck:
                     step, _, _ = played.stuck.partition(": ")

@@ -290,4 +290,9 @@ def scope_of(name: str, passed: Sequence[Played], others: Sequence[Script]) -> l
     untried = [fault for fault in fault_kinds(others) if fault not in faults]
     untried += sorted({text for result in passed for text in result.untried})
     untried += untried_aspects(name, scripts)
-    return [tried, f"not tried: {', '.join(untried)}"] if untried else [tried]
+    notes = [tried]
+    if retries := sum(result.is_retry for result in passed):
+        notes.append(f"{quantity(retries, 'script')} played again after a failed election")
+    if untried:
+        notes.append(f"not tried: {', '.join(untried)}")
+    return notes

@@ -6,12 +6,16 @@ import pytest
 
 from logproof.systems.blackbox.runner import Played, Runner
 from logproof.systems.blackbox.steps import parse_script
+from logproof.systems.blackbox.suite import scope_of
+from tests.systems.blackbox.test_quirks import refusing
+from tests.systems.blackbox.test_wrong_responses import play
 
 ISOLATING = parse_script("lag-1; isolate-2; admin elect 1; heal; reader read")
 LAGGING = parse_script("lag-1; admin elect 1; heal; reader read")
-NOT_ELECTED = {"skipped": "`admin elect 1`: replica 1 is not elected"}
-TIMED_OUT = {"stuck": "`admin elect 1`: AlterPartitionReassignments gets REQUEST_TIMED_OUT"}
-UNREADABLE = {"stuck": "`reader read`: Fetch gets NOT_LEADER_OR_FOLLOWER"}
+ELECT, READ = parse_script("admin elect 1; reader read")
+NOT_ELECTED = {"skipped": "replica 1 is not elected", "failed_steps": [ELECT]}
+TIMED_OUT = {"stuck": "AlterPartitionReassignments gets REQUEST_TIMED_OUT", "failed_steps": [ELECT]}
+UNREADABLE = {"stuck": "Fetch gets NOT_LEADER_OR_FOLLOWER", "failed_steps": [READ]}
 VIOLATED = {"violation": Mock()}
 PASSED = {}
 PLAYS = {
@@ -22,9 +26,10 @@ PLAYS = {
     "a violation at once": (ISOLATING, [NOT_ELECTED | VIOLATED]),
     "a violation later": (ISOLATING, [NOT_ELECTED, NOT_ELECTED | VIOLATED]),
     "a missing feature": (ISOLATING, [TIMED_OUT | {"lacks": "ElectLeaders"}]),
+    "no first step": (ISOLATING, [{"stuck": "CreateTopics is refused", "failed_steps": [None]}]),
     "another step": (ISOLATING, [UNREADABLE]),
-    "another step after the election": (ISOLATING, [NOT_ELECTED | UNREADABLE]),
-    "a crash": (ISOLATING, [{"stuck": "`admin elect 1`: node 1 has ended; out of memory"}]),
+    "another step after the election": (ISOLATING, [NOT_ELECTED | {"failed_steps": [ELECT, READ]}]),
+    "a crash": (ISOLATING, [NOT_ELECTED | {"has_broker_ended": True}]),
     "no isolation": (LAGGING, [NOT_ELECTED]),
 }
 """A script, and the outcomes of all plays that it must get."""
@@ -34,5 +39,18 @@ PLAYS = {
 def test_the_last_play_counts(script, outcomes, monkeypatch):
     play_together = Mock(side_effect=[[Played(script, **outcome)] for outcome in outcomes])
     monkeypatch.setattr(Runner, "_play_together", play_together)
-    assert Runner(Mock()).play([script]) == [Played(script, **outcomes[-1])]
+    assert Runner(Mock()).play([script]) == [Played(script, **outcomes[-1], is_retry=len(outcomes) > 1)]
     assert play_together.call_count == len(outcomes)
+
+
+@pytest.mark.slow
+def test_a_play_notes_the_first_skipped_step_and_the_stuck_one(tmp_path):
+    script = parse_script("admin trim; txn send 0; admin trim; txn commit")
+    (played,) = play(tmp_path, refusing("EndTxn", 42), [script])
+    assert list(map(str, played.failed_steps)) == ["admin trim", "txn commit"]
+
+
+def test_a_verdict_says_that_a_script_was_played_again():
+    note = "1 script played again after a failed election"
+    assert note in scope_of("REP-1", [Played(LAGGING), Played(ISOLATING, is_retry=True)], [])
+    assert note not in scope_of("REP-1", [Played(LAGGING), Played(ISOLATING)], [])
