@@ -211,7 +211,9 @@ class Result:
     def interrupted(self, progress: str) -> str:
         """What is printed after Ctrl-C."""
         if self.search is None or not (self.search.findings or self.search.planned):
-            return f"unknown: interrupted at {progress}"
+            reason = f"interrupted at {progress}"
+            report = Report(lines=lambda: [f"unknown: {reason}"], json=lambda: {"verdict": "unknown", "reason": reason})
+            return render(report, self.arguments)
         self.search.ended_by = "the search was interrupted"
         if not self.search.doubt and not self.search.findings:
             self.search.doubt = f"interrupted at {progress}"

@@ -32,11 +32,11 @@ from logproof.cli.options import (
     add_output,
     add_verbose,
 )
-from logproof.cli.report import Report, emit, shows_text
+from logproof.cli.report import Report, emit, render, shows_text
 from logproof.cli.verify_output import publish
 from logproof.reports.evidence.causes import cause_of
 from logproof.reports.evidence.live_lines import LiveLines
-from logproof.reports.evidence.machine_readable import as_json
+from logproof.reports.evidence.machine_readable import as_json, check_as_json
 from logproof.reports.evidence.text import count_problems, failures, list_statements, report
 from logproof.reports.progress import check_progress
 from logproof.specs.guarantees import AREA_WORDS, AREAS, GUARANTEES
@@ -100,9 +100,8 @@ def run(arguments: Namespace) -> int:
     resources = Resources(arguments.jobs, arguments.executor, arguments.max_seconds)
     deadline = now() + (arguments.max_seconds or inf)
     simulation_checks = frozenset(check.name for check in checks if check.may_examine)
-    results = run_all(
-        checks, resources, kept, live.add, FollowUp(simulation_checks, partial(goal_checks, effort=arguments.effort))
-    )
+    goals = FollowUp(simulation_checks, partial(goal_checks, effort=arguments.effort))
+    results = collect_results(checks, run_checks(checks, resources, kept, goals), live.add, arguments)
     results = list(with_stories(results, deadline))
     warn_of_cache(kept)
     covered = [coverage for coverage in cover(results) if coverage.guarantee.id in ids]
@@ -208,19 +207,15 @@ def select_checks(ids: frozenset[str], effort: str) -> tuple[list[GuaranteeCheck
     return checks, [check for check in supporting if check.effort not in affordable]
 
 
-def run_all(
-    checks: Sequence[GuaranteeCheck],
-    resources: Resources,
-    kept: KeptResults,
-    show: Callable[[Result], None],
-    goals: FollowUp,
+def collect_results(
+    checks: Sequence[GuaranteeCheck], arriving: Iterator[Result], show: Callable[[Result], None], arguments: Namespace
 ) -> list[Result]:
     """The results in the order of the checks. Meanwhile, show the progress."""
     places = {check.name: place for place, check in enumerate(checks)}
     results: list[Result] = []
     with check_progress(len(checks)) as progress:
-        on_interrupt(partial(summary_at_interrupt, results, len(checks)))
-        for result in run_checks(checks, resources, kept, goals):
+        on_interrupt(lambda: render(report_at_interrupt(results, len(checks)), arguments))
+        for result in arriving:
             results.append(result)
             if result.check.name in places:
                 progress.add(result)
@@ -228,7 +223,12 @@ def run_all(
     return sorted(results, key=lambda result: places.get(result.check.name, len(places)))
 
 
-def summary_at_interrupt(results: Sequence[Result], checks: int) -> str:
+def report_at_interrupt(results: Sequence[Result], checks: int) -> Report:
     """The number of checks that were run before Ctrl-C, and the failed ones."""
     counts = f"{len(results)} of {quantity(checks, 'check')} done, {count_problems(results)}"
-    return "\n".join([*failures(results), f"interrupted (Ctrl-C): {counts}"])
+    reason = f"interrupted (Ctrl-C): {counts}"
+    not_passed = [check_as_json(result) for result in results if result.outcome.problem is not None]
+    return Report(
+        lines=lambda: [*failures(results), reason],
+        json=lambda: {"verdict": "unknown", "reason": reason, "not_passed": not_passed},
+    )

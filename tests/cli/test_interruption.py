@@ -115,3 +115,35 @@ def test_a_step_that_never_ends_is_interrupted_with_the_counts_so_far(tmp_path: 
     found = json.loads(out)
     assert (code, found["verdict"], found["reason"], errors) == (130, "unknown", "interrupted (Ctrl-C)", "")
     assert (found["distinct_states"], found["notes"]) == (1, [])
+
+
+STOPS_AT_ITS_WORK = """
+import importlib, sys, time
+from logproof.cli.program import main
+
+def work_for_ever(*arguments):
+    print("begun", file=sys.stderr, flush=True)
+    time.sleep(1000)
+
+module, function, *sys.argv[1:] = sys.argv[1:]
+setattr(importlib.import_module(module), function, lambda *_: {stand_in})
+main()
+"""
+"""The program, in which the function that does a command's work gives something that never ends."""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("stand_in", "arguments"),
+    [
+        ("iter(work_for_ever, None)", "logproof.cli.verify run_checks verify --quick LOG-1 --json"),
+        ("work_for_ever", "logproof.cli.app search_of app --input in --output out --json -- true"),
+    ],
+)
+def test_an_interrupted_command_prints_json_if_it_should(stand_in: str, arguments: str) -> None:
+    child = start_program("-c", STOPS_AT_ITS_WORK.format(stand_in=stand_in), *arguments.split())
+    assert first_line(child.stderr) == "begun\n"
+    code, out, _ = interrupt(child)
+    report = json.loads(out)
+    assert (code, report["verdict"]) == (130, "unknown")
+    assert report["reason"].startswith("interrupted")
