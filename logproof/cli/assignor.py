@@ -155,8 +155,10 @@ def replay_refutations(content: object, arguments: Namespace) -> int:
         saved = msgspec.convert(content, SavedFile)
     except msgspec.ValidationError as error:
         raise UserError(f"{arguments.file}: is no saved refutation of an assignor, version 1: {error}") from error
-    if arguments.svg or arguments.itf or arguments.save or arguments.evidence:
-        raise UserError(f"{arguments.file}: is about an assignor; --svg, --itf, --save and --evidence don't apply")
+    if arguments.svg or arguments.itf or arguments.save or arguments.evidence or arguments.pdb:
+        raise UserError(
+            f"{arguments.file}: is about an assignor; --svg, --itf, --save, --evidence and --pdb don't apply"
+        )
     promises = parse_promises(refutation.promise for refutation in saved.refutations)
     groups = [from_plain(refutation.group, f"{arguments.file}: group") for refutation in saved.refutations]
     target = saved_target(saved, arguments)

@@ -179,7 +179,7 @@ def text_lines(checked: Checked, *, everything: bool) -> Iterator[str]:
 def replay_script(node: Node, arguments: Namespace) -> int:
     """Returns 1 if the script violates a property, 0 if all its steps are right, and otherwise 2."""
     saved = read_script(node)
-    for name in ("spec", "html", "svg", "itf", "evidence", "save"):
+    for name in ("spec", "html", "svg", "itf", "evidence", "save", "pdb"):
         if getattr(arguments, name):
             raise UserError(f"--{name} is not for a script of a broker")
     with running(arguments, saved.nodes) as runner:

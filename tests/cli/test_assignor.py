@@ -67,3 +67,12 @@ def test_the_command_in_a_saved_file_is_not_run(tmp_path, capsys):
     assert logproof("replay", file)[0] == 2
     assert "--consumer" in capsys.readouterr().err
     assert not (tmp_path / "ran").exists()
+
+
+def test_a_saved_refutation_refuses_the_debugger(tmp_path, capsys):
+    refutation = {"promise": "valid", "group": {"topics": {}, "members": {"a": {"topics": ["t"]}}}, "history": []}
+    saved = {"kind": "assignor", "version": 1, "is_cooperative": False, "patience": None, "refutations": [refutation]}
+    file = tmp_path / "saved.json"
+    file.write_text(json.dumps(saved | {"assignor": {"command": ["true"]}}))
+    assert logproof("replay", file, "--pdb") == (2, [])
+    assert "--pdb don't apply" in capsys.readouterr().err

@@ -155,3 +155,10 @@ def test_each_aspect_with_a_pattern_has_a_script_and_the_page_lists_them_all():
         untried = untried_aspects(name, [script for names, script in written if name in names])
         assert [*tried, *untried] == untried_aspects(name, [])
         assert f"| {name} | {'; '.join(tried)} | {'; '.join(untried)} |" in page
+
+
+def test_a_script_refuses_the_debugger(tmp_path, capsys):
+    file = tmp_path / "s.json"
+    file.write_text(json.dumps({"kind": "broker", "version": 1, "steps": ["kill"]}))
+    assert logproof("replay", file, "--pdb", "--start", "true # {port}") == (2, [])
+    assert "--pdb is not for a script" in capsys.readouterr().err
