@@ -263,25 +263,32 @@ def pair_completions(
     number = order + first
     invokes = columns.type[order] == EventType.INVOKE
     function = columns.function[order]
-    begins = np.append(True, process[1:] != process[:-1])
-    process_codes = process[begins].tolist()
-    before = [open_invokes.get(code, NONE) for code in process_codes]
+    is_first_of_process = np.append(True, process[1:] != process[:-1])
+    process_codes = process[is_first_of_process].tolist()
+    open_before = [open_invokes.get(code, NONE) for code in process_codes]
+
     # For each event, the invoke that its process has open just before it, or NONE.
     invoked = np.append(NONE, np.where(invokes[:-1], number[:-1], NONE))
-    invoked[begins] = before
+    invoked[is_first_of_process] = open_before
     invoked_function = np.append(np.int64(NONE), function[:-1])
-    invoked_function[begins] = [NONE if invoke == NONE else functions[invoke] for invoke in before]
+    invoked_function[is_first_of_process] = [NONE if invoke == NONE else functions[invoke] for invoke in open_before]
     completes = ~invokes & (invoked != NONE)
     if np.any(invokes & (invoked != NONE)) or np.any(completes & (invoked_function != function)):
         return None
+
+    # Each completion points to its invoke, and each new invoke back to its completion.
     partner = np.full(len(order), NONE)
     partner[order] = np.where(completes, invoked, NONE)
     completes_new = completes & (invoked >= first)
     completes_old = completes & (invoked < first)
     partner[invoked[completes_new] - first] = number[completes_new]
-    last = np.append(begins[1:], True)
-    opened = dict(_pairs(process[last & invokes], number[last & invokes]))
-    return CompletionPairs(partner, list(_pairs(invoked[completes_old], number[completes_old])), process_codes, opened)
+    stays_open = np.append(is_first_of_process[1:], True) & invokes
+    return CompletionPairs(
+        partner,
+        earlier=list(_pairs(invoked[completes_old], number[completes_old])),
+        processes=process_codes,
+        left_open=dict(_pairs(process[stays_open], number[stays_open])),
+    )
 
 
 def _pairs(left: NDArray[np.int64], right: NDArray[np.int64]) -> Iterable[tuple[int, int]]:

@@ -208,7 +208,7 @@ class CheckResult:
         )
         not_examined = [*self.not_examined, *undecided]
         if self.account:
-            not_examined.extend(self.account.unread)
+            not_examined.extend(self.account.omissions)
         return Scope(self.examined, tuple(not_examined))
 
 
@@ -218,45 +218,65 @@ def check_history(history: History, options: CheckOptions, others: OtherFiles | 
     With `others`, the result has no account and none of its findings, since they are about all files.
     """
     history = unify_register_operations(history)
-    models = applicable_models(history) if options.model is None else (options.model,)
-    if options.model is not None:
-        if isinstance(options.model, str):
-            require_model(options.model)
-        elif isinstance(options.model, type):
-            require_methods(history, ClassModel(options.model), options.ignored)
-        require_operations(history, options.model)
+    models = select_models(history, options)
     operations = operation_starts(history)
-    not_covered = find_uncovered_operations(history, models, options.ignored)
+    uncovered = find_uncovered_operations(history, models, options.ignored)
+
+    # Only what precedes the first uncovered operation is checked. Consumers may not have read everything by then.
+    is_cut = bool(uncovered.counts)
+    checked = set_initial_value(history, models, options.initial)
     settings = options.settings
-    covered_history = set_initial_value(history, models, options.initial)
-    if not_covered.counts:
-        covered_history = covered_history.prefix_before(not_covered.first)
+    if is_cut:
+        checked = checked.prefix_before(uncovered.first)
         settings = replace(settings, drained=False)
+
     analysis = None
     if LOG in models or OFFSETS in models:
-        analysis = analyse(separate_restarts(identify_by_field(covered_history, settings)), settings, others)
-        has_all_commits = not (settings.partial or (others and others.commit))
-        covered_history = without_the_past(analysis.history, analysis.is_foreign_key, has_all_commits=has_all_commits)
+        analysis, checked = analyse_logs(checked, settings, others)
     require_fitting_options(options, name_of_first(models), analysis)
-    isolated = apply_isolation(covered_history, settings.isolation)
+    isolated = apply_isolation(checked, settings.isolation)
+    result = check_models(isolated, models, options, is_cut=is_cut)
+
+    # Add what was examined and what was not. That is about the whole history, also if it was cut.
     result = replace(
-        check_models(isolated, models, options, is_cut=bool(not_covered.counts)),
+        result,
         operations=len(operations),
         settings=settings,
         uncovered_functions=count_uncovered_functions(history, operations, models),
-        uncovered=not_covered,
-        silent_models=tuple(
-            str(model) for model in models if isinstance(model, str) and not is_informative(history, model)
-        ),
-    )
-    examined = Examined(len(covered_history), "event", f"of {history.source}")
-    result = replace(
-        result,
+        uncovered=uncovered,
+        silent_models=find_silent_models(history, models),
         final_reads=final_reads(isolated) if "counter" in models else None,
-        examined=(examined,),
-        not_examined=(*history.unread, *unchecked_operations(result, options.ignored)),
+        examined=(Examined(len(checked), "event", f"of {history.source}"),),
     )
+    result = replace(result, not_examined=(*history.omissions, *unchecked_operations(result, options.ignored)))
     return result if analysis is None else with_anomalies(result, analysis)
+
+
+def select_models(history: History, options: CheckOptions) -> tuple[str | OwnModel, ...]:
+    """The model that the options name, or else all that apply. Raises UserError if the named one does not fit."""
+    model = options.model
+    if model is None:
+        return applicable_models(history)
+    if isinstance(model, str):
+        require_model(model)
+    elif isinstance(model, type):
+        require_methods(history, ClassModel(model), options.ignored)
+    require_operations(history, model)
+    return (model,)
+
+
+def analyse_logs(history: History, settings: Settings, others: OtherFiles | None) -> tuple[Analysis, History]:
+    """The analysis for Kafka's anomalies, and the history as the check of linearizability must see it."""
+    with_ids = identify_by_field(history, settings)
+    analysis = analyse(separate_restarts(with_ids), settings, others)
+    other_files_commit = others is not None and others.commit
+    has_all_commits = not settings.partial and not other_files_commit
+    return analysis, without_the_past(analysis.history, analysis.is_foreign_key, has_all_commits=has_all_commits)
+
+
+def find_silent_models(history: History, models: Sequence[str | OwnModel]) -> tuple[str, ...]:
+    """The built-in models about which the history says nothing, since no read or poll of theirs succeeded."""
+    return tuple(model for model in models if isinstance(model, str) and not is_informative(history, model))
 
 
 def unchecked_operations(result: CheckResult, ignored: Sequence[str]) -> Iterator[NotExamined]:
@@ -323,7 +343,8 @@ def require_fitting_options(options: CheckOptions, model: str, analysis: Analysi
     level = options.level
     if level is not None and model != LOG:
         raise UserError(f"--level {level} applies to logs only, and the model of this history is {model}")
-    if level is not None and analysis is not None and (settings.partial or analysis.is_removed.any()):
+    needs_every_message = level is not None
+    if needs_every_message and analysis is not None and may_lack_messages(settings, analysis):
         raise UserError(f"--level {level} needs every message, but this history is partial, or messages were removed")
     is_for_logs = settings.partial or settings.compacted or settings.retention or settings.id or settings.pipelines
     if is_for_logs and analysis is None and model != NO_MODEL:
@@ -331,29 +352,37 @@ def require_fitting_options(options: CheckOptions, model: str, analysis: Analysi
         raise UserError(f"{options_of_logs} apply to logs only, and the model of this history is {model}")
 
 
+def may_lack_messages(settings: Settings, analysis: Analysis) -> bool:
+    return settings.partial or bool(analysis.is_removed.any())
+
+
 def with_anomalies(result: CheckResult, analysis: Analysis) -> CheckResult:
     """The result with the anomalies and the account of its logs."""
-    account = None if analysis.others else account_for(analysis.fates, ("missed_by_group", "passed_over"))
-    allowed = allowed_anomalies(analysis.settings) if analysis.others else allowed_in(analysis.order)
+    if analysis.others:  # the account is about all files, so the caller makes it
+        account = None
+        allowed = allowed_anomalies(analysis.settings)
+    else:
+        account = account_for(analysis.fates, ("missed_by_group", "passed_over"))
+        allowed = allowed_in(analysis.order)
     anomalies = {**anomalies_in(analysis), **(account.anomalies if account else {})}
     result = replace(result, anomalies=anomalies, allowed=allowed, account=account, analysis=analysis)
     return with_polls_without_result(result, [result])
 
 
 def with_polls_without_result(result: CheckResult, parts: Sequence[CheckResult]) -> CheckResult:
-    """The result, given that the polls without a result in some histories may have returned what seems missing."""
+    """The result in which missing records are allowed if any of `parts` has polls without a recorded result."""
     histories = [part.analysis.history for part in parts if part.analysis]
     count = sum(WITHOUT_RESULT in fields for history in histories for fields in history.fields.values())
     if not count:
         return result
     missing = [name for name in result.forbidden if name in MISSING_RECORD_ANOMALIES]
-    unread = NotExamined(
+    omission = NotExamined(
         quantity(count, "poll"),
         "the history has no result for them; Maelstrom has it in history.txt, so give the directory of the test",
         "" if missing else "the other polls leave no message unexplained",
     )
     allowed = {**result.allowed, **dict.fromkeys(missing, "with polls without a result: they may have returned these")}
-    return replace(result, allowed=allowed, not_examined=(*result.not_examined, unread))
+    return replace(result, allowed=allowed, not_examined=(*result.not_examined, omission))
 
 
 def has_only_stale_ends(history: History, result: Linearizability) -> bool:
@@ -370,9 +399,14 @@ def count_shortened_logs(history: History, result: Linearizability) -> int:
     return len(np.unique(calls.key[uncorrected_ends(calls)]))
 
 
+def has_observations(history: History) -> bool:
+    """Whether the history has observations of brokers or groups, in which anomalies can be found."""
+    return any(history.functions.find(name) != NONE for name in OBSERVATIONS)
+
+
 def is_informative(history: History, model: str) -> bool:
     """Whether some operation of a model succeeded and reveals the effects of others, or an observation concerns it."""
-    if model in (LOG, OFFSETS) and any(history.functions.find(name) != NONE for name in OBSERVATIONS):
+    if model in (LOG, OFFSETS) and has_observations(history):
         return True
     rows = np.isin(history.kind, np.array(sorted(INFORMATIVE.intersection(MODELS[model].kinds)), np.int8))
     return bool(np.any(history.type[history.event[rows]] == EventType.OK))
@@ -408,7 +442,7 @@ def applicable_models(history: History) -> tuple[str, ...]:
     if Kind.ADD in present and not present & {Kind.WRITE, Kind.EXPECT}:
         models.pop("register", None)
         models |= dict.fromkeys(models_of_adds(history))
-    if not models and any(history.functions.find(name) != NONE for name in OBSERVATIONS):
+    if not models and has_observations(history):
         return (LOG,)
     return tuple(models)
 
@@ -452,15 +486,15 @@ def count_uncovered_functions(
     history: History, operations: NDArray[np.intp], models: Sequence[str | OwnModel]
 ) -> dict[str, int]:
     """The functions that none of the models covers, with the number of their operations."""
-    known = covered_functions(history, models)
+    covered = covered_functions(history, models)
     counts = np.bincount(history.function[operations], minlength=len(history.functions.names))
     named = zip(map(str, history.functions.names), counts.tolist(), strict=True)
-    return {name: count for name, count in named if count and name not in known}
+    return {name: count for name, count in named if count and name not in covered}
 
 
 def require_operations(history: History, model: str | OwnModel) -> None:
     """Raise UserError if a model covers nothing in a history."""
-    observed = model in (LOG, OFFSETS) and any(history.functions.find(name) != NONE for name in OBSERVATIONS)
+    observed = model in (LOG, OFFSETS) and has_observations(history)
     if observed or covered_functions(history, (model,)):
         return
     model_of: dict[str, str] = {}

@@ -210,19 +210,15 @@ def _check_family(
 def _check_and_suggest(check: Callable[[Settings], CheckResult], settings: Settings, rule: FailureRule) -> CheckResult:
     """The result, with the options under which it would not be violated."""
     result = check(settings)
-    names = {finding.name for finding in apply_failure_rule(result, rule).failures}
-    if not names or not names <= TOLERABLE or result.account is None or result.level is not None:
+    findings = {finding.name for finding in apply_failure_rule(result, rule).failures}
+    if not findings or not findings <= TOLERABLE or result.account is None or result.level is not None:
         return result
     if any(
         linearizability.verdict == "violated" and linearizability.model not in (LOG, OFFSETS)
         for linearizability in result.linearizabilities
     ):
         return result
-    keys = {evidence.get("key") for name in names for evidence in result.anomalies.get(name, [])[:SAMPLED_EVIDENCE_MAX]}
-    topics = sorted(
-        {row.topic for row in result.account.balances if row.missed} | {topic_of(key) for key in keys - {None}}
-    )
-    topics = [topic for topic in topics if topic not in settings.compacted]
+    topics = [topic for topic in _affected_topics(result, findings) if topic not in settings.compacted]
     partial = () if settings.partial else ("--partial",)
     compacted = tuple(word for topic in topics for word in ("--compacted", topic))
 
@@ -237,6 +233,16 @@ def _check_and_suggest(check: Callable[[Settings], CheckResult], settings: Setti
     if not options and partial and compacted and removes_violation(partial + compacted):
         options = [partial + compacted]
     return replace(result, suggested_options=tuple(options))
+
+
+def _affected_topics(result: CheckResult, findings: Collection[str]) -> list[str]:
+    """The topics in the evidence of some findings, and those of which a group has missed messages."""
+    assert result.account is not None
+    keys = {
+        evidence.get("key") for name in findings for evidence in result.anomalies.get(name, [])[:SAMPLED_EVIDENCE_MAX]
+    }
+    with_missed_messages = {row.topic for row in result.account.balances if row.missed}
+    return sorted(with_missed_messages | {topic_of(key) for key in keys - {None}})
 
 
 def _other_files(order: Order, file: int, histories: Mapping[int, History]) -> OtherFiles:
@@ -280,8 +286,10 @@ def _check_ledger(order: Order, parts: Sequence[CheckResult]) -> CheckResult:
     account = account_for(order.fates)
     allowed = allowed_in(order)
     of_order = {name: evidence for name, find in ORDER_ANOMALIES.items() if len(evidence := find(order))}
-    not_linear = [part for part in parts if any(checked.verdict == "violated" for checked in part.linearizabilities)]
-    names = [part.analysis.history.source for part in not_linear if part.analysis]
+    not_linearizable = [
+        part for part in parts if any(checked.verdict == "violated" for checked in part.linearizabilities)
+    ]
+    names = [part.analysis.history.source for part in not_linearizable if part.analysis]
     notes = (f"{name} is not linearizable by itself. Check it alone to see why." for name in names)
     result = CheckResult(
         model=LOG,
@@ -291,9 +299,9 @@ def _check_ledger(order: Order, parts: Sequence[CheckResult]) -> CheckResult:
         allowed=allowed,
         linearizability=Linearizability("unknown", LOG, operations=0, partitions=()),
         others=tuple(
-            checked for part in not_linear for checked in part.linearizabilities if checked.verdict == "violated"
+            checked for part in not_linearizable for checked in part.linearizabilities if checked.verdict == "violated"
         ),
-        only_ends_are_stale=bool(not_linear) and all(part.only_ends_are_stale for part in not_linear),
+        only_ends_are_stale=bool(not_linearizable) and all(part.only_ends_are_stale for part in not_linearizable),
         shortened_logs=sum(part.shortened_logs for part in parts),
         account=replace(account, notes=(*account.notes, *notes)),
         has_one_order=False,
@@ -320,7 +328,7 @@ def _not_examined(ledger: Ledger, parts: Sequence[CheckResult]) -> tuple[NotExam
     """What the checks of the histories have left out, and what several files can't show."""
     is_read = bool(np.any(ledger.deliveries.status != Status.POSITION))
     # A single history need not read or show anything, since another file may do so.
-    unread = [
+    omissions = [
         omission
         for part in parts
         for omission in part.not_examined
@@ -328,8 +336,8 @@ def _not_examined(ledger: Ledger, parts: Sequence[CheckResult]) -> tuple[NotExam
     ]
     if not is_read:
         why = "No file has a message that was read, so the files don't show what became of any."
-        unread.append(NotExamined("what became of the messages", why))
-    unread += (
+        omissions.append(NotExamined("what became of the messages", why))
+    omissions += (
         NotExamined(
             f"the linearizability of the model {linearizability.model}", linearizability.reason or "it is not decided"
         )
@@ -339,8 +347,8 @@ def _not_examined(ledger: Ledger, parts: Sequence[CheckResult]) -> tuple[NotExam
     )
     if parts:
         rule = "no verdict rests on them"
-        unread.append(NotExamined("the order of events in different files", "their clocks may differ", rule))
-    return tuple(unread)
+        omissions.append(NotExamined("the order of events in different files", "their clocks may differ", rule))
+    return tuple(omissions)
 
 
 def _require_comparable_payloads(fates: Fates) -> None:

@@ -21,7 +21,7 @@ from dataclasses import dataclass, field, replace
 import numpy as np
 from numpy.typing import NDArray
 
-from logproof.checkers.history.history import INTERNED, NIL, NONE, EventType, History, Kind
+from logproof.checkers.history.history import NONE, EventType, History, Kind
 from logproof.checkers.history.linearizability.calls import operations_of
 from logproof.checkers.history.linearizability.models.catalogue import MODELS
 from logproof.checkers.history.linearizability.models.own_model import OwnModel, functions_of
@@ -92,13 +92,13 @@ def find_uncovered_operations(
 ) -> UncoveredOperations:
     """The operations that none of the models covers, except those that can't influence others."""
     operations = operations_of(history)
-    unknown = _has_uncovered_rows(history, models)
+    has_uncovered_row = _has_uncovered_rows(history, models)
     completion = history.partner[operations.event]
-    wanted = unknown[operations.event] | ((completion != NONE) & unknown[completion])
-    if not wanted.any():
+    is_uncovered = has_uncovered_row[operations.event] | ((completion != NONE) & has_uncovered_row[completion])
+    if not is_uncovered.any():
         return UncoveredOperations()
-    event = operations.event[wanted]
-    invoke = operations.invoke[wanted]
+    event = operations.event[is_uncovered]
+    invoke = operations.invoke[is_uncovered]
     matters = ~_is_note(history, event)
     matters &= ~np.isin(history.function[event], _function_codes(history, (*HARMLESS_FUNCTIONS, *ignored)))
     matters &= ~np.isin(event, understood_events(history))
@@ -122,23 +122,24 @@ def _has_uncovered_rows(history: History, models: Sequence[str | OwnModel]) -> N
         actions = [name for model in custom_models for name in functions_of(model)]
         return ~np.isin(history.function, _function_codes(history, actions))
     covered = {kind for model in models for kind in MODELS[str(model)].kinds} - {Kind.DELETE}
-    known = set(covered)
+    accepted_kinds = set(covered)
     # Objects that no selected model is about can't influence those that are checked.
     for kinds in KINDS_BY_OBJECT:
         if kinds == LOG_KINDS or not kinds & covered:
-            known |= kinds
+            accepted_kinds |= kinds
     present = set(map(Kind, np.unique(history.kind).tolist()))
+    # The kinds of objects that a delete may belong to.
     owners = [kinds for kinds in (REGISTER_KINDS, STORE_KINDS) if kinds & present]
     if len(owners) == 2:
         # Registers or a store that are only read, or only written, may be the same objects as the others.
         for kinds in owners:
             if not _has_reads_and_writes(kinds & present):
-                known -= kinds
+                accepted_kinds -= kinds
     if len(owners) == 1 and (not owners[0] & covered or _covers_deletes(models, owners[0])):
-        known.add(Kind.DELETE)
-    unknown = np.zeros(len(history), bool)
-    unknown[history.event[~np.isin(history.kind, np.array(sorted(known), np.int8))]] = True
-    return unknown
+        accepted_kinds.add(Kind.DELETE)
+    has_uncovered_row = np.zeros(len(history), bool)
+    has_uncovered_row[history.event[~np.isin(history.kind, np.array(sorted(accepted_kinds), np.int8))]] = True
+    return has_uncovered_row
 
 
 def _has_reads_and_writes(kinds: Collection[Kind]) -> bool:
@@ -165,9 +166,9 @@ def unify_register_operations(history: History) -> History:
     value = history.value
     for old_kind, new_kind in replacements.items():
         kind[history.kind == old_kind] = new_kind
-    if Kind.GET in replacements and history.values.find("") != NONE:
+    if Kind.GET in replacements:
         # A store has the empty text where a register has nothing.
-        value = np.where(value == INTERNED + history.values.find(""), NIL, value)
+        value = history.with_nil_for_empty_text(value)
     return replace(history, kind=kind, value=value)
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, fields
-from typing import Any, Self, overload
+from typing import Any, NamedTuple, Self, overload
 
 import numpy as np
 from numpy.typing import NDArray
@@ -147,12 +147,20 @@ def last_in_groups(groups: NDArray[Any], size: int, rows: NDArray[Any], none: in
     return last
 
 
-def highest_in_pairs(major: NDArray[Any], minor: NDArray[Any], value: Ints) -> tuple[Ints, Ints, Ints]:
+class HighestInPairs(NamedTuple):
+    """Distinct pairs, and the highest value of each."""
+
+    major: Ints
+    minor: Ints
+    highest: Ints
+
+
+def highest_in_pairs(major: NDArray[Any], minor: NDArray[Any], value: Ints) -> HighestInPairs:
     """The distinct pairs of two columns in ascending order, and the highest value of each."""
     pairs = number_pairs(major, minor)
     highest = np.full(len(pairs), np.iinfo(np.int64).min)
     np.maximum.at(highest, pairs.number, value)
-    return pairs.major, pairs.minor, highest
+    return HighestInPairs(pairs.major, pairs.minor, highest)
 
 
 def sort_order(column: NDArray[Any]) -> Ints | None:

@@ -84,7 +84,8 @@ class Codes:
         hashable = name if type(name) in (int, str) else ("json", json.dumps(name, sort_keys=True))
         code = self._codes.get(hashable)
         if code is None:
-            code = self._codes[hashable] = len(self.names)
+            code = len(self.names)
+            self._codes[hashable] = code
             self.names.append(name)
         return code
 
@@ -163,7 +164,7 @@ class History:
     """The initial value of registers, counters, sets and the keys of a store; None if they start empty."""
     notes: tuple[str, ...] = ()
     """What the reader of the file left out."""
-    unread: tuple[NotExamined, ...] = ()
+    omissions: tuple[NotExamined, ...] = ()
     """What the reader of the file left out, in the form that the scope of a verdict lists."""
     deleted: Mapping[int, int] = field(default_factory=dict)
     """Key -> the event at which the deletion of its topic began; see `checkers.history.restarts`."""
@@ -190,6 +191,13 @@ class History:
     def encode_value(self, value: Json) -> int:
         """The code of a value; a new one if the value is new."""
         return encode_value(value, self.values)
+
+    def with_nil_for_empty_text(self, codes: NDArray[np.int64]) -> NDArray[np.int64]:
+        """Codes of values, with NIL in place of the empty text. In a store, that text stands for nothing."""
+        entry = self.values.find("")
+        if entry == NONE:  # INTERNED + NONE would be the code of an integer
+            return codes
+        return np.where(codes == INTERNED + entry, NIL, codes)
 
     def prefix_before(self, event: int) -> History:
         """The recording as it was just before an event. Operations that complete later are still open in it."""

@@ -135,7 +135,9 @@ def _group_rows(history: History, event: int) -> list[list[int]]:
     for row in history.rows_of(event):
         kind = Kind(history.kind[row])
         part_kind = Kind(history.kind[parts[-1][0]]) if parts else None
-        if part_kind is not None and (part_kind == _CONTINUES.get(kind) or (kind in _LISTS and part_kind == kind)):
+        continues_part = part_kind is not None and part_kind == _CONTINUES.get(kind)
+        continues_list = kind in _LISTS and part_kind == kind
+        if continues_part or continues_list:
             parts[-1].append(row)
         else:
             parts.append([row])

@@ -18,9 +18,9 @@ def outcomes(history: History) -> Outcomes:
 
     All other events have INVOKE.
     """
-    known = np.array(history.type)
-    known[(known == EventType.INVOKE) & (history.partner == NONE)] = EventType.INFO
-    return known
+    outcome = np.array(history.type)
+    outcome[(outcome == EventType.INVOKE) & (history.partner == NONE)] = EventType.INFO
+    return outcome
 
 
 def rows_at_outcomes(history: History, kinds: Sequence[Kind]) -> tuple[Ints, NDArray[np.int32]]:
@@ -34,9 +34,9 @@ def rows_at_outcomes(history: History, kinds: Sequence[Kind]) -> tuple[Ints, NDA
     invoked = (history.type[owner] == EventType.INVOKE) & (partner != NONE)
     has_rows = np.zeros(len(history) + 1, bool)  # a partner of NONE (-1) selects the extra entry
     has_rows[owner[~invoked]] = True
-    kept = ~invoked | ~has_rows[partner]
-    rows = rows[kept]
-    owner = np.where(invoked, partner, owner)[kept]
+    is_used = ~invoked | ~has_rows[partner]
+    rows = rows[is_used]
+    owner = np.where(invoked, partner, owner)[is_used]
     if np.any(owner[1:] < owner[:-1]):
         order = np.argsort(owner, kind="stable")
         rows = rows[order]

@@ -49,6 +49,11 @@ class ReadOptions:
     progress: Progress | None = None
 
 
+def _has_structured_value(record: Mapping[str, object]) -> bool:
+    value_column = find_columns(record).get("value", "")
+    return isinstance(record.get(value_column), dict | list)
+
+
 class Recordings:
     """Files whose formats are known. Raises UserError if one can't be opened, or an option names none of them."""
 
@@ -108,9 +113,13 @@ class Recordings:
 
     def has_structured_values(self) -> bool:
         """Whether an export begins with values that are JSON objects or arrays, and not texts."""
-        starts = (first_objects(file.start) for _, file in self.tool_files() if file.format in ("json-export", "kcat"))
-        records = (record for objects in starts for decoded, _ in objects for record in records_in(decoded))
-        return any(isinstance(record.get(find_columns(record).get("value", "")), dict | list) for record in records)
+        for _, file in self.tool_files():
+            if file.format not in ("json-export", "kcat"):
+                continue
+            for decoded, _ in first_objects(file.start):
+                if any(map(_has_structured_value, records_in(decoded))):
+                    return True
+        return False
 
     def read_tools(self, builder: LedgerBuilder, common: FileOptions) -> None:
         """Add the files that are no histories to a ledger. Raises UserError."""

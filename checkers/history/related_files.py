@@ -49,8 +49,8 @@ def families_of(names: Mapping[int, Collection[str]], settings: Settings) -> lis
     any_names = next(filter(None, names.values()), ("",))
     singles = [Family(frozenset([file]), frozenset(file_names or any_names)) for file, file_names in names.items()]
     pipelines = [
-        Family(files=frozenset(), names=frozenset((source, output)))
-        for source, output, _ in map(parse_pipeline, settings.pipelines)
+        Family(files=frozenset(), names=frozenset((pipeline.input, pipeline.output)))
+        for pipeline in map(parse_pipeline, settings.pipelines)
     ]
     families: list[Family] = []
     for new in (*singles, *pipelines):
@@ -65,11 +65,7 @@ def families_of(names: Mapping[int, Collection[str]], settings: Settings) -> lis
 
 def settings_for(settings: Settings, foreign: Collection[str]) -> Settings:
     """The settings without those that name the topics of other families. A name that no file has stays."""
-    pipelines = []
-    for pipeline in settings.pipelines:
-        source, _, _ = parse_pipeline(pipeline)
-        if source not in foreign:
-            pipelines.append(pipeline)
+    pipelines = [text for text in settings.pipelines if parse_pipeline(text).input not in foreign]
     return replace(
         settings,
         compacted=tuple(name for name in settings.compacted if name not in foreign),
@@ -113,7 +109,7 @@ def join_results(parts: Sequence[CheckResult]) -> CheckResult:
     """The result for several families."""
     anomalies, allowed = join_anomalies(parts)
     violated = [part for part in parts if part.verdict == "violated"]
-    not_linear = [
+    not_linearizable = [
         part
         for part in parts
         if any(linearizability.verdict == "violated" for linearizability in part.linearizabilities)
@@ -126,7 +122,7 @@ def join_results(parts: Sequence[CheckResult]) -> CheckResult:
         allowed=allowed,
         linearizability=Linearizability("unknown", LOG, operations=0, partitions=()),
         others=tuple(linearizability for part in parts for linearizability in part.linearizabilities),
-        only_ends_are_stale=bool(not_linear) and all(result.only_ends_are_stale for result in not_linear),
+        only_ends_are_stale=bool(not_linearizable) and all(result.only_ends_are_stale for result in not_linearizable),
         shortened_logs=sum(part.shortened_logs for part in parts),
         account=join_accounts([part.account for part in parts if part.account is not None]),
         suggested_options=violated[0].suggested_options if len(violated) == 1 else (),

@@ -87,13 +87,15 @@ def _mention(history: History, row: int, periods: list[tuple[int, int]]) -> Ment
 
 def _lifetimes(history: History, mentions: list[Mention]) -> Iterator[tuple[int, int | None]]:
     """The rows of one key, each with the number of deletions before it, or with None if that is not known."""
-    sent: dict[tuple[int, int], list[Mention]] = {}
+    sends_by_content: dict[tuple[int, int], list[Mention]] = {}
     for mention in mentions:
         if mention.kind == Kind.SEND and mention.content[OFFSET] != NIL:
-            sent.setdefault(mention.content, []).append(mention)
-    placed = {send.begin for sends in sent.values() for send in sends}
+            sends_by_content.setdefault(mention.content, []).append(mention)
+    placed = {send.begin for sends in sends_by_content.values() for send in sends}
     unplaced = [mention for mention in mentions if mention.kind == Kind.SEND and mention.begin not in placed]
-    matched = dict(_match_records(history, mentions, sent, {mention.content[VALUE] for mention in unplaced}))
+    matched = dict(
+        _match_records(history, mentions, sends_by_content, {mention.content[VALUE] for mention in unplaced})
+    )
     unmatched = [mention for mention in mentions if mention.kind == Kind.RECORD and mention.row not in matched]
     unsure = _unsure(unplaced, unmatched, VALUE)
     commits = [mention for mention in mentions if mention.kind == Kind.COMMIT]
@@ -141,8 +143,11 @@ def _unsure(writes: list[Mention], reads: list[Mention], part: int) -> set[int]:
 
     def may_cross(write: Mention) -> bool:
         is_seen_elsewhere = bool(seen_in.get(write.content[part], set()) - {write.lifetime})
-        is_open = write.kind == Kind.SEND or write.outcome == EventType.INFO
-        return write.outcome != EventType.FAIL and (write.lifetime is None or (is_open and is_seen_elsewhere))
+        may_take_effect_later = write.kind == Kind.SEND or write.outcome == EventType.INFO
+        ran_during_deletion = write.lifetime is None
+        if write.outcome == EventType.FAIL:
+            return False
+        return ran_during_deletion or (may_take_effect_later and is_seen_elsewhere)
 
     crossing = {write.content[part] for write in writes if may_cross(write)}
     return {mention.row for mention in (*writes, *reads) if mention.content[part] in crossing}

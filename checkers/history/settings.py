@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Literal
+from typing import Literal, NamedTuple
 
 import numpy as np
 
@@ -41,13 +41,21 @@ class Settings:
     """How often the pipelines must write the output of an input: "at-least-once" or "exactly-once"."""
 
 
-def parse_pipeline(text: str) -> tuple[str, str, str | None]:
-    """The input, the output, and the group if it is named; an empty name says that there is none. Raises UserError."""
+class PipelineNames(NamedTuple):
+    """The topics of a pipeline, and its group. That is None if it is not named, and empty if there is none."""
+
+    input: str
+    output: str
+    group: str | None
+
+
+def parse_pipeline(text: str) -> PipelineNames:
+    """Parse IN:OUT or IN:OUT:GROUP. Raises UserError."""
     first, _, rest = text.partition(":")
     second, has_group, group = rest.partition(":")
     if not first or not second or first == second:
         raise UserError(f"--pipeline {text}: must be two different topics, as in:out, or in:out:group")
-    return first, second, group if has_group else None
+    return PipelineNames(first, second, group if has_group else None)
 
 
 def settings_of(history: History) -> Settings:

@@ -102,14 +102,14 @@ def understood_events(history: History) -> list[int]:
 def compacted_topics(history: History) -> frozenset[str]:
     """The topics that the history says are compacted."""
 
-    def says_so(operation: TopicOperation) -> bool:
+    def turns_on_compaction(operation: TopicOperation) -> bool:
         policies = (history.fields.get(event, {}).get("cleanup_policy") for event in (operation.begin, operation.end))
         return operation.function == COMPACT or (
             operation.function == CREATE and any("compact" in str(text) for text in policies)
         )
 
     return frozenset(
-        topic for operation in topic_operations(history) if says_so(operation) for topic in operation.topics
+        topic for operation in topic_operations(history) if turns_on_compaction(operation) for topic in operation.topics
     )
 
 
@@ -119,7 +119,7 @@ def log_starts(history: History) -> Iterator[tuple[int, int, int]]:
     for operation in topic_operations(history):
         for key, offset in operation.offsets.items():
             # What an observation finds removed may have gone at any time since the previous observation.
-            since = operation.begin if operation.function == DELETE_RECORDS else observed.get(key, 0)
-            yield key, offset, since
+            gone_from = operation.begin if operation.function == DELETE_RECORDS else observed.get(key, 0)
+            yield key, offset, gone_from
             if operation.function == LOG_START:
                 observed[key] = operation.begin

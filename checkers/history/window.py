@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
 
 import numpy as np
@@ -27,8 +28,14 @@ def without_the_past(history: History, is_foreign_key: Bools, *, has_all_commits
     slot = number_pairs(history.key[both], np.maximum(history.offset[both], NONE)).number
     record_slot, send_slot = np.split(slot, [len(records)])
     kind[records[~np.isin(record_slot, send_slot)]] = Kind.OBSERVE
-    if has_all_commits:
-        return replace(history, kind=kind)
+    if not has_all_commits:
+        kind[list(_fetches_of_unrecorded_commits(history, is_ok))] = Kind.OBSERVE
+    return replace(history, kind=kind)
+
+
+def _fetches_of_unrecorded_commits(history: History, is_ok: Bools) -> Iterator[int]:
+    """Yield the rows of fetches that began before the group's first commit, or returned an offset of no commit."""
+    kind = history.kind
     first_commit: dict[tuple[str | None, int], int] = {}
     committed: set[tuple[str | None, int, int]] = set()
     for row in np.flatnonzero((kind == Kind.COMMIT) | (kind == Kind.FETCH)).tolist():
@@ -42,5 +49,4 @@ def without_the_past(history: History, is_foreign_key: Bools, *, has_all_commits
             history.partner[event] < first_commit.get(register, len(history))
             or (*register, int(history.offset[row])) not in committed
         ):
-            kind[row] = Kind.OBSERVE
-    return replace(history, kind=kind)
+            yield row

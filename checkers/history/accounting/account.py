@@ -20,7 +20,16 @@ from logproof.checkers.history.accounting.placement import (
     separate_lifetimes,
 )
 from logproof.checkers.history.accounting.table import Balance, balances_of
-from logproof.checkers.history.grouping import Evidence, Findings, chain_findings, count_in, descending_order
+from logproof.checkers.history.grouping import (
+    Bools,
+    Columns,
+    Evidence,
+    Findings,
+    Ints,
+    chain_findings,
+    count_in,
+    descending_order,
+)
 from logproof.checkers.history.open_transactions import HANGING
 from logproof.checkers.history.settings import Settings
 from logproof.checkers.results.scope import NotExamined
@@ -47,11 +56,11 @@ class Account:
     never_read: int
     """The acknowledged messages that nobody has read, and that are not known to be gone."""
     removable: int
-    """The unread messages that the broker may have removed on purpose."""
+    """Those of `never_read` that the broker may have removed on purpose."""
     unknown_sends: int
     """The sends whose outcome is unknown."""
     sources: tuple[Source, ...]
-    unread: tuple[NotExamined, ...]
+    omissions: tuple[NotExamined, ...]
     """What the files leave open, whatever the options are."""
     notes: tuple[str, ...]
 
@@ -63,7 +72,7 @@ class Account:
     @property
     def doubts(self) -> tuple[str, ...]:
         """What the files leave open, so that the verdict can't be "holds" even without a finding."""
-        return tuple(str(part) for part in self.unread if not part.rule)
+        return tuple(str(part) for part in self.omissions if not part.rule)
 
     @cached_property
     def balances(self) -> tuple[Balance, ...]:
@@ -94,7 +103,8 @@ class Account:
     def hanging_transactions(self) -> Sequence[str]:
         """A sentence for each transaction that hangs in a dump."""
         sentences = []
-        for ledger in (fates.ledger for fates in self.parts):
+        for fates in self.parts:
+            ledger = fates.ledger
             for transaction in ledger.open_transactions:
                 kind, text = transaction.finding()
                 if kind == HANGING:
@@ -140,7 +150,7 @@ def account_for(fates: Fates, names: Collection[str] = tuple(FINDERS)) -> Accoun
             [(pipeline.repeated, pipeline.show_repeated) for pipeline in pipelines]
         )
     sends_by_status = np.bincount(ledger.sends.status, minlength=len(Status)).tolist()
-    is_unread = messages.is_acknowledged & ~fates.is_read & ~fates.is_gone
+    is_never_read = messages.is_acknowledged & ~fates.is_read & ~fates.is_gone
     doubts = [NotExamined("a pipeline", text) for pipeline in pipelines if (text := pipeline.doubt())]
     if len(ledger.batches):
         doubts += batches.undecided_differences(ledger)
@@ -150,12 +160,12 @@ def account_for(fates: Fates, names: Collection[str] = tuple(FINDERS)) -> Accoun
         anomalies={name: evidence for name, evidence in anomalies.items() if len(evidence)},
         acknowledged=sends_by_status[Status.CERTAIN],
         gone=int(np.count_nonzero(fates.is_gone)),
-        never_read=int(np.count_nonzero(is_unread)) + len(fates.unplaced),
-        removable=int(np.count_nonzero(is_unread & removal.is_removable))
+        never_read=int(np.count_nonzero(is_never_read)) + len(fates.unplaced),
+        removable=int(np.count_nonzero(is_never_read & removal.is_removable))
         + int(np.count_nonzero(removal.logs[ledger.sends.log[fates.unplaced]])),
         unknown_sends=sends_by_status[Status.UNCERTAIN] + sends_by_status[Status.PROVED],
         sources=tuple(source for source in ledger.sources if source.format),
-        unread=(*ledger.unread, *limits.doubts(fates), *doubts),
+        omissions=(*ledger.omissions, *limits.doubts(fates), *doubts),
         notes=ledger.notes,
     )
 
@@ -172,7 +182,7 @@ def join_accounts(parts: Sequence[Account]) -> Account:
         removable=sum(part.removable for part in parts),
         unknown_sends=sum(part.unknown_sends for part in parts),
         sources=tuple(source for part in parts for source in part.sources),
-        unread=tuple(item for part in parts for item in part.unread),
+        omissions=tuple(item for part in parts for item in part.omissions),
         notes=tuple(note for part in parts for note in part.notes),
     )
 
@@ -204,6 +214,60 @@ def causes_of_jump(fates: Fates, run: int, between: slice, count: int) -> str:
     return ONE_OFFSET if count == 1 else MANY_OFFSETS
 
 
+@dataclass(frozen=True, eq=False)
+class Jumps(Columns):
+    """Gaps in the offsets of readers. Each lies between a run and the one before it."""
+
+    run: Ints  # the run after the gap
+    first_offset: Ints
+    last_offset: Ints
+    low: Ints  # the known messages in the gap, from `low` to `high`, exclusive
+    high: Ints
+
+
+def find_jumps(fates: Fates) -> Jumps:
+    """The gaps between consecutive runs, in the logs whose sends may not all be recorded."""
+    runs = fates.runs
+    ledger = fates.ledger
+    may_lack_sends = ledger.logs_with(Offsets.EXACT)
+    if not fates.settings.partial:
+        may_lack_sends[ledger.sends.log[ledger.sends.status != Status.FAILED]] = False
+    follows_gap = runs.first_offset - 1 > np.roll(runs.last_offset, 1)
+    run = np.flatnonzero(runs.goes_forward & may_lack_sends[runs.log] & follows_gap)
+    return Jumps(
+        run,
+        first_offset=runs.last_offset[run - 1] + 1,
+        last_offset=runs.first_offset[run] - 1,
+        low=runs.high[run - 1],
+        high=runs.low[run],
+    )
+
+
+def is_unexplained(fates: Fates, jumps: Jumps) -> Bools:
+    """Whether nothing in the recordings accounts for each jump."""
+    runs = fates.runs
+    messages = fates.messages
+    run = jumps.run
+
+    # An offset is accounted for if it has a marker, an aborted record, or a message that another finding reports.
+    is_accounted_for = messages.is_void
+    if len(run):  # `is_passed` is only computed if there is a jump
+        is_accounted_for = is_accounted_for | (fates.is_passed & messages.is_acknowledged)
+    offsets_accounted_for = count_in(is_accounted_for & ~messages.is_rival, jumps.low, jumps.high)
+    has_unknown_offset = offsets_accounted_for <= jumps.last_offset - jumps.first_offset
+
+    # A line that gives only the first and the last of several offsets is no jump.
+    summarises = np.array([client.summarises for client in fates.ledger.clients], bool)[runs.client[run]]
+    is_within_summary = summarises & (runs.end[run - 1] == runs.begin[run])
+
+    # Another member of the group may have had the partition in between.
+    may_have_moved = runs.may_be_shared[run] | ~runs.keeps_assignment[run]
+    base = fates.group_of[runs.client[run]] * fates.size
+    is_given_to_group = fates.given_to_groups.count_between(base + jumps.low, base + jumps.high) != 0
+    unexplained: Bools = has_unknown_offset & ~is_within_summary & ~(may_have_moved & is_given_to_group)
+    return unexplained
+
+
 def offset_jump(fates: Fates) -> Findings:
     """The jumps, the longest first. Left out are those whose offsets are all known, or that other members have read.
 
@@ -212,30 +276,14 @@ def offset_jump(fates: Fates) -> Findings:
     runs = fates.runs
     messages = fates.messages
     ledger = fates.ledger
-    may_lack_sends = ledger.logs_with(Offsets.EXACT)
-    if not fates.settings.partial:
-        may_lack_sends[ledger.sends.log[ledger.sends.status != Status.FAILED]] = False
-    follows_gap = runs.first_offset - 1 > np.roll(runs.last_offset, 1)
-    rows = np.flatnonzero(runs.goes_forward & may_lack_sends[runs.log] & follows_gap)
-    first = runs.last_offset[rows - 1] + 1
-    last = runs.first_offset[rows] - 1
-    low = runs.high[rows - 1]
-    high = runs.low[rows]
-    group = fates.group_of[runs.client[rows]]
-    is_reported = messages.is_void
-    if len(rows):  # `is_passed` is only computed if there is a jump
-        is_reported = is_reported | (fates.is_passed & messages.is_acknowledged)
-    has_unknown_offset = count_in(is_reported & ~messages.is_rival, low, high) <= last - first
-    summarises = np.array([client.summarises for client in ledger.clients], bool)[runs.client[rows]]
-    is_within_summary = summarises & (runs.end[rows - 1] == runs.begin[rows])
-    shares = runs.shares[rows] | ~runs.keeps_assignment[rows]
-    given_to_group = fates.given_to_groups.count_between(group * fates.size + low, group * fates.size + high)
-    kept = has_unknown_offset & ~is_within_summary & (~shares | (given_to_group == 0))
-    rows, first, last, low, high = (column[kept] for column in (rows, first, last, low, high))
+    jumps = find_jumps(fates)
+    jumps = jumps.where(is_unexplained(fates, jumps))
+    first = jumps.first_offset
+    last = jumps.last_offset
 
     def show(number: int) -> Evidence:
-        run = int(rows[number])
-        between = slice(low[number], high[number])
+        run = int(jumps.run[number])
+        between = slice(jumps.low[number], jumps.high[number])
         count = int(last[number] - first[number]) + 1
         return {
             "process": ledger.clients[runs.client[run]].name,

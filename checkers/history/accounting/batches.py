@@ -7,16 +7,17 @@ Left out: the checksums of batches that compaction has rewritten; gaps between s
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import NamedTuple
 
 import numpy as np
 
-from logproof.checkers.history.accounting.ledger import Ledger, Offsets
+from logproof.checkers.history.accounting.ledger import BATCH_COLUMNS, Ledger, Offsets
 from logproof.checkers.history.batch_order import sequence_goes_back
 from logproof.checkers.history.grouping import Bools, Evidence, Findings, Ints, last_in_groups
 from logproof.checkers.history.history import NONE
 from logproof.checkers.results.scope import NotExamined
 
-COPY, LOG, BASE, LAST, EPOCH, CRC, PRODUCER, PRODUCER_EPOCH, SEQUENCE, TIME, PLACE = range(11)
+COPY, LOG, BASE, LAST, EPOCH, CRC, PRODUCER, PRODUCER_EPOCH, SEQUENCE, TIME, PLACE = range(BATCH_COLUMNS)
 """The columns of `Ledger.batches`. COPY tells the replicas apart. CRC is NONE if it can't be compared."""
 
 
@@ -27,7 +28,13 @@ def _comparable_batches(ledger: Ledger) -> Ints:
     return rows
 
 
-def _differences(ledger: Ledger) -> tuple[Ints, Ints, Bools]:
+class _Differences(NamedTuple):
+    one: Ints  # these two: rows of `Ledger.batches`
+    other: Ints
+    is_fault: Bools
+
+
+def _differences(ledger: Ledger) -> _Differences:
     """Pairs of different batches with a common offset, and whether each is certainly a fault.
 
     A replica may have a tail of an older epoch, which it will truncate. It is no tail if the replicas agree behind it.
@@ -48,7 +55,7 @@ def _differences(ledger: Ledger) -> tuple[Ints, Ints, Bools]:
     copies = np.bincount(log_of_copy, minlength=len(ledger.logs))
     # With more than two replicas, those that agree later may not be the two that differ here.
     has_met_again = (one[:, BASE] < last_agreed[one[:, LOG]]) & (copies[one[:, LOG]] == 2)
-    return one, other, (one[:, EPOCH] == other[:, EPOCH]) | has_met_again
+    return _Differences(one, other, is_fault=(one[:, EPOCH] == other[:, EPOCH]) | has_met_again)
 
 
 def divergent_leaders(ledger: Ledger) -> Findings:

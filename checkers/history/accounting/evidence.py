@@ -88,7 +88,7 @@ def _largest_first(fates: Fates, ranges: Ranges, chosen: Bools) -> Ints:
 def missed_by_group(fates: Fates) -> list[Evidence] | Findings:
     """For each group and log, the acknowledged messages that it committed beyond and was never given. Most first."""
     messages = fates.messages
-    counts = fates.messages.count(fates.is_due, fates.missed)
+    counts = fates.messages.count(fates.must_be_delivered, fates.missed)
     if not counts.any():
         return []
     group, low = np.divmod(fates.missed.low[counts > 0], fates.size)
@@ -97,7 +97,7 @@ def missed_by_group(fates: Fates) -> list[Evidence] | Findings:
 
     def show(pair: int) -> Evidence:
         in_pair = pairs.number == pair
-        numbers = np.flatnonzero(Ranges(low[in_pair], high[in_pair]).fold(len(messages)) & fates.is_due)
+        numbers = np.flatnonzero(Ranges(low[in_pair], high[in_pair]).fold(len(messages)) & fates.must_be_delivered)
         beyond = (fates.group_of[fates.commits.client] == pairs.major[pair]) & (fates.commits.log == pairs.minor[pair])
         rows = np.flatnonzero(beyond & (fates.committed > numbers[0]))
         commit = rows[np.lexsort((fates.commits.place[rows], fates.committed[rows]))[0]]
@@ -118,18 +118,19 @@ def passed_over(fates: Fates) -> list[Evidence] | Findings:
     steps = fates.steps
     if len(fates.skipped_by_clients) == 0 and len(fates.skipped_by_groups) == 0:
         return []
-    chosen = messages.is_seen & fates.is_committed & ~fates.removal.is_compacted & ~fates.is_contested
+    is_there = messages.is_seen & fates.is_committed & ~fates.removal.is_compacted & ~fates.is_contested
     # The index NONE (-1) selects the appended value.
-    first_seen = np.append(ledger.deliveries.place, np.iinfo(np.int64).max)[np.where(chosen, messages.sighting, NONE)]
-    steps = steps.where(count_in(chosen, steps.low, steps.high) > 0)
+    first_seen = np.append(ledger.deliveries.place, np.iinfo(np.int64).max)[np.where(is_there, messages.sighting, NONE)]
+    steps = steps.where(count_in(is_there, steps.low, steps.high) > 0)
     if len(ledger.sources) == 1 and len(steps.low):
+        # Within one file, a step counts only if one of its messages had been seen before it.
         order = np.argsort(steps.low)  # so that the ranges between two steps, which are reduced too, don't overlap
         bounds = np.column_stack((steps.low[order], steps.high[order]))
         steps = steps.where(order)
         earliest_sighting = np.minimum.reduceat(first_seen, bounds.ravel())[::2]  # odd entries lie between steps
         steps = steps.where(earliest_sighting < steps.place)
-    alone = steps.where(~steps.shares)
-    shared = steps.where(steps.shares)
+    alone = steps.where(~steps.may_be_shared)
+    shared = steps.where(steps.may_be_shared)
     by_clients = fates.of_clients(alone.client, alone.low, alone.high) & fates.skipped_by_clients
     by_groups = fates.of_groups(shared.client, shared.low, shared.high) & fates.skipped_by_groups
     low = np.append(by_clients.low, by_groups.low)
@@ -137,7 +138,7 @@ def passed_over(fates: Fates) -> list[Evidence] | Findings:
 
     def show(row: int) -> Evidence:
         client_or_group, first = divmod(int(low[row]), fates.size)
-        numbers = first + np.flatnonzero(chosen[first : high[row] % fates.size])
+        numbers = first + np.flatnonzero(is_there[first : high[row] % fates.size])
         first = int(numbers[0])
         described = _describe_all(fates, numbers)
         name: Evidence
@@ -150,4 +151,4 @@ def passed_over(fates: Fates) -> list[Evidence] | Findings:
         reader = first_move(fates, first, steps.where(clients[steps.client]))
         return {**name, **described, "seen": seen_at(fates, first), "reader": reader}
 
-    return Findings(_largest_first(fates, Ranges(low, high), chosen), show)
+    return Findings(_largest_first(fates, Ranges(low, high), is_there), show)

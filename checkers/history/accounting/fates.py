@@ -62,7 +62,7 @@ class Moves(Columns):
     high: Ints
     after: Ints
     place: Ints
-    shares: Bools  # whether other members may have had the partition meanwhile, by an unrecorded rebalance
+    may_be_shared: Bools  # whether other members may have had the partition meanwhile, by an unrecorded rebalance
 
 
 class Fates:
@@ -74,6 +74,7 @@ class Fates:
         self.settings = settings
         self.messages: Messages = other.messages if other else number_messages(ledger)
         self.size = max(len(self.messages), 1)
+        """The factor by which a group or a client is packed with a message: `group * size + message`."""
         self.removal = find_removal(ledger, self.messages, settings)
         self.runs: Runs = other.runs if other else find_runs(ledger, self.messages)
         self.group_of = np.array([client.group for client in ledger.clients], np.int64)
@@ -81,9 +82,10 @@ class Fates:
         is_reader[self.group_of[np.append(self.runs.client, ledger.assignments.client)]] = True
         is_reader[[group for group, _ in self._namesakes]] = True
         commits = Marks.join([ledger.commits, ledger.fetches])
-        kept = is_reader[self.group_of[commits.client]]
-        self.is_fetched = (np.arange(len(commits)) >= len(ledger.commits))[kept]
-        self.commits = commits.where(kept)
+        has_reader = is_reader[self.group_of[commits.client]]
+        self.is_fetched = (np.arange(len(commits)) >= len(ledger.commits))[has_reader]
+        """For each commit, whether it is only known because a client fetched the committed offset."""
+        self.commits = commits.where(has_reader)
         """The commits of the groups that have a recorded reader."""
         self.committed = self.messages.find(self.commits.log, self.commits.offset)
         """For each commit, the first message that it does not include."""
@@ -141,26 +143,33 @@ class Fates:
         runs = self.runs
         is_step = runs.goes_forward & runs.keeps_assignment & (runs.low > np.roll(runs.high, 1))
         rows = np.flatnonzero(is_step & self.ledger.logs_with(offsets)[runs.log])
-        shares = runs.shares[rows] | runs.shares[rows - 1]
-        low = runs.high[rows - 1]
-        after = runs.end[rows - 1]
-        return self._unexplained_moves(Moves(runs.client[rows], low, runs.low[rows], after, runs.begin[rows], shares))
+        moves = Moves(
+            client=runs.client[rows],
+            low=runs.high[rows - 1],
+            high=runs.low[rows],
+            after=runs.end[rows - 1],
+            place=runs.begin[rows],
+            may_be_shared=runs.may_be_shared[rows] | runs.may_be_shared[rows - 1],
+        )
+        return self._unexplained_moves(moves)
 
     def _unexplained_moves(self, moves: Moves) -> Moves:
         """Moves without what had been removed, and without those that an unrecorded transaction may explain."""
         start = self.removal.log_start_at(self.messages.log[moves.low], moves.place)
         moves = replace(moves, low=np.maximum(moves.low, start))
         moves = moves.where(moves.low < moves.high)
+        return self._outside_blind_spots(moves)
+
+    def _outside_blind_spots(self, moves: Moves) -> Moves:
+        """The moves during which no member of the group ran a transaction whose polls are unknown."""
         spots = self.ledger.blind_spots
         group = self.group_of[moves.client]
         if len(spots) == 0:
             return moves
         base = group * self.size
         is_blind = np.zeros(len(group), bool)
-        rows = np.flatnonzero(
-            self.given_to_groups.count_between(base + moves.low, base + moves.high) < moves.high - moves.low
-        )
-        rows = rows[moves.shares[rows]]
+        given = self.given_to_groups.count_between(base + moves.low, base + moves.high)
+        rows = np.flatnonzero((given < moves.high - moves.low) & moves.may_be_shared)
         # A blind spot is a transaction whose polls are unknown. It lasts from `place` to the place in its `offset`, and
         # counts as simultaneous with whatever is in another file.
         for client, begin, end in zip(spots.client.tolist(), spots.place.tolist(), spots.offset.tolist(), strict=True):
@@ -185,14 +194,14 @@ class Fates:
         commits = self.commits
         ranges = NO_RANGES
         group = self.group_of[runs.client]
-        committing = self.group_of[commits.client]
+        group_of_commit = self.group_of[commits.client]
         has_no_group = ~np.array([entry.is_group for entry in groups], bool)[group]
         names_no_members = ~np.array([entry.names_members for entry in groups], bool)[group]
-        chosen = np.append(group[names_no_members | (has_no_group & runs.shares)], committing)
+        candidate_groups = np.append(group[names_no_members | (has_no_group & runs.may_be_shared)], group_of_commit)
         if not has_no_group.any():
             return ranges
-        for number in np.unique(chosen).tolist():
-            is_own = committing == number
+        for number in np.unique(candidate_groups).tolist():
+            is_own = group_of_commit == number
             latest = np.zeros(len(self.ledger.logs), np.int64)
             if not groups[number].is_group:  # a reader without a group may belong to any group that names no members
                 rows = names_no_members
@@ -210,15 +219,15 @@ class Fates:
 
     def _passed_by_groups(self, moves: Moves, unrecorded: Ranges) -> Ranges:
         """What no member received. `unrecorded` explains only the moves of readers that share their partitions."""
-        alone = moves.where(~moves.shares)
-        shared = moves.where(moves.shares)
+        alone = moves.where(~moves.may_be_shared)
+        shared = moves.where(moves.may_be_shared)
         passed = self.of_groups(shared.client, shared.low, shared.high) - unrecorded - self._of_possible_members
         return (passed | self.of_groups(alone.client, alone.low, alone.high)) - self.given_to_groups
 
     @cached_property
     def skipped_by_clients(self) -> Ranges:
         """What each client that has its partitions for itself went past, and was never given."""
-        steps = self.steps.where(~self.steps.shares)
+        steps = self.steps.where(~self.steps.may_be_shared)
         passed = self.of_clients(steps.client, steps.low, steps.high)
         return passed - self.of_clients(self.runs.client, self.runs.low, self.runs.high) if len(passed) else passed
 
@@ -263,8 +272,8 @@ class Fates:
     @cached_property
     def run_of_commit(self) -> tuple[Ints, Ints]:
         """For each commit, the run that its client was reading, or NONE; and the line of the assignment."""
-        run, since = run_before(self.ledger, self.runs, self.commits)
-        return np.where(self.is_fetched, NONE, run), since
+        run, assigned_at = run_before(self.ledger, self.runs, self.commits)
+        return np.where(self.is_fetched, NONE, run), assigned_at
 
     @cached_property
     def own_commits(self) -> Moves:
@@ -274,10 +283,15 @@ class Fates:
         run = run_of_commit[rows]
         runs = self.runs
         place = self.commits.place[rows]
-        after = np.minimum(runs.end[run], place)
-        return self._unexplained_moves(
-            Moves(runs.client[run], runs.high[run], self.committed[rows], after, place, runs.shares[run])
+        moves = Moves(
+            client=runs.client[run],
+            low=runs.high[run],
+            high=self.committed[rows],
+            after=np.minimum(runs.end[run], place),
+            place=place,
+            may_be_shared=runs.may_be_shared[run],
         )
+        return self._unexplained_moves(moves)
 
     @cached_property
     def group_commits(self) -> Moves:
@@ -297,7 +311,7 @@ class Fates:
         # A move begins at the next lower commit, but not before the group began.
         low = np.maximum(np.minimum(start - base, high), np.where(is_first, 0, np.roll(high, 1)))
         after = np.where(is_first, NONE, np.roll(place, 1))
-        moves = Moves(client, low, high, after, place, shares=np.ones(len(low), bool))
+        moves = Moves(client, low, high, after, place, may_be_shared=np.ones(len(low), bool))
         if self.settings.partial:
             members = np.bincount(self.group_of[np.unique(self.runs.client)], minlength=len(self.ledger.groups))
             moves = moves.where(members[self.group_of[client]] > 1)
@@ -309,9 +323,9 @@ class Fates:
         if not self.settings.partial:
             return NO_RANGES
         runs = self.runs
-        run, since = self.run_of_commit
-        is_initial_run = ~runs.follows & (runs.since == NONE)
-        is_initial_commit = (run == NONE) & (since == NONE) & ~self.is_fetched
+        run, assigned_at = self.run_of_commit
+        is_initial_run = ~runs.follows & (runs.assigned_at == NONE)
+        is_initial_commit = (run == NONE) & (assigned_at == NONE) & ~self.is_fetched
         client = np.append(runs.client[is_initial_run], self.commits.client[is_initial_commit])
         points = self.group_of[client] * self.size + np.append(
             runs.low[is_initial_run], self.committed[is_initial_commit]
@@ -409,7 +423,7 @@ class Fates:
     # --------------------------------------------------------------------------------------------------------- messages
 
     @cached_property
-    def is_due(self) -> Bools:
+    def must_be_delivered(self) -> Bools:
         """Whether a message was acknowledged, and compaction can't have removed it."""
         return self.messages.is_acknowledged & ~self.removal.is_compacted
 

@@ -24,6 +24,7 @@ from logproof.checkers.history.accounting.ledger import (
     Group,
     Ledger,
     Log,
+    MarkRow,
     Marks,
     Records,
     Reset,
@@ -77,21 +78,23 @@ def ledger_of(history: History, settings: Settings) -> Ledger:
     outcome = outcomes(history)
     delivered = np.flatnonzero((history.kind == Kind.RECORD) & (outcome[history.event] != EventType.INVOKE))
     polls = history.event[delivered]
-    shares = is_subscribed(history, polls, history.key[delivered], partial=settings.partial)
-    clients = _Clients(history, polls[shares], polls, settings)
+    may_be_shared = is_subscribed(history, polls, history.key[delivered], partial=settings.partial)
+    clients = _Clients(history, polls[may_be_shared], polls, settings)
 
     def marks(rows: Ints, events: NDArray[Any]) -> Marks:
         return Marks(clients.of_event[events], history.key[rows], history.offset[rows], events.astype(np.int64))
 
     def successful(kind: Kind) -> Marks:
         rows, events = rows_at_outcomes(history, [kind])
-        kept = (outcome[events] == EventType.OK) & (history.offset[rows] != NIL)
-        return marks(rows, events).where(kept)
+        has_offset = (outcome[events] == EventType.OK) & (history.offset[rows] != NIL)
+        return marks(rows, events).where(has_offset)
 
     sent, senders = rows_at_outcomes(history, [Kind.SEND])
     sends = records_of(marks(sent, senders), _payloads(history, settings, sent), STATUS[outcome[senders]])
     status = np.where(_may_read_aborted(history, settings, polls), Status.UNCERTAIN, Status.CERTAIN)
-    deliveries = records_of(marks(delivered, polls), _payloads(history, settings, delivered), status, shares=shares)
+    deliveries = records_of(
+        marks(delivered, polls), _payloads(history, settings, delivered), status, may_be_shared=may_be_shared
+    )
     compacted = compacted_topics(history)
     if compacted or settings.compacted:
         sends = _with_keys(history, sends, sent)
@@ -124,6 +127,17 @@ def _payloads(history: History, settings: Settings, rows: Ints) -> Ints:
     return np.full(len(rows), UNKNOWN) if settings.id == OFFSET else history.value[rows]  # a null has no id
 
 
+def _named_groups(history: History, names: Codes) -> Ints:
+    """For each event, the code of the group that its operation names, or NONE. New groups are added to `names`."""
+    label = np.full(len(history) + 1, NONE)  # a partner of NONE (-1) writes to the extra entry
+    for event, fields in history.fields.items():
+        if isinstance(fields.get("group"), str):
+            code = names.code(fields["group"])
+            label[event] = code
+            label[history.partner[event]] = code
+    return label[:-1]
+
+
 class _Clients:
     """The clients of a history, which are its processes in each of their groups, and the client of each event."""
 
@@ -133,22 +147,22 @@ class _Clients:
         self._polls = polls
         self._shared_polls = shared
         names = Codes()
-        label = np.full(len(history) + 1, NONE)  # a partner of NONE (-1) writes to the extra entry
-        for event, fields in history.fields.items():
-            if isinstance(fields.get("group"), str):
-                label[event] = label[history.partner[event]] = names.code(fields["group"])
-        label = label[:-1]
+        label = _named_groups(history, names)
         commits = np.unique(history.event[(history.kind == Kind.COMMIT) | (history.kind == Kind.FETCH)])
         group = self._inherit(label)
         commits_without_group = commits[group[commits] == NONE]
         if len(commits_without_group):
             label[commits_without_group] = names.code(UNNAMED_GROUP)
             group = self._inherit(label)
+
+        # A group names its members if they give its name when they poll, or when they subscribe.
         naming = set(np.unique(label[polls]).tolist())
         subscribing = set[int]() if settings.partial else set(label[choices_of_partitions(history)].tolist()) - naming
         naming |= subscribing
         self._adopt(group, commits, naming, subscribing)
         self.groups = [Group(str(name), names_members=code in naming) for code, name in enumerate(names.names)]
+
+        # A few readers without a group each count as one. All other events that have none share NO_GROUP.
         alone = np.unique(history.process[polls[group[polls] == NONE]])
         if len(alone) <= SINGLE_READERS_MAX and not (group[shared] == NONE).any():
             for process in alone.tolist():
@@ -239,10 +253,10 @@ def _starts_and_ends(history: History) -> tuple[set[int], set[int]]:
     return set(np.flatnonzero(starts).tolist()), set(np.flatnonzero(ends).tolist())
 
 
-def _assignments(history: History, outcome: Outcomes, clients: _Clients) -> Iterator[tuple[int, int, int, int]]:
+def _assignments(history: History, outcome: Outcomes, clients: _Clients) -> Iterator[MarkRow]:
     """Yield the marks of all events after which a process may have another position."""
 
-    def marks_of_process(event: int, key: int = NONE, delay: int = 0) -> Iterator[tuple[int, int, int, int]]:
+    def marks_of_process(event: int, key: int = NONE, delay: int = 0) -> Iterator[MarkRow]:
         return ((client, key, 0, event + delay) for client in clients.of_process[history.process[event]])
 
     is_over = (outcome != EventType.INVOKE) & (history.type != EventType.INVOKE)
@@ -273,15 +287,15 @@ def _resets(history: History, outcome: Outcomes, clients: _Clients) -> Marks:
     is_effective = (outcome == EventType.OK) | (outcome == EventType.INFO)
     replacing = np.flatnonzero(events_of(history, *ASSIGNING) & is_effective)
     rows, naming = rows_at_outcomes(history, [Kind.ASSIGN, Kind.SUBSCRIBE])
-    kept = is_effective[naming] & ~np.isin(naming, seeks_to_beginning(history))
+    is_kept = is_effective[naming] & ~np.isin(naming, seeks_to_beginning(history))
     rebalances = [
         (int(clients.of_event[event]), key, Reset.REBALANCES, event)
         for event, fields in history.fields.items()
         for name in rebalanced_keys(fields)
         for key in history.keys.namesakes(name)
     ]
-    event = np.append(replacing, naming[kept])
-    key = np.append(np.full(len(replacing), NONE, np.int32), history.key[rows[kept]])
+    event = np.append(replacing, naming[is_kept])
+    key = np.append(np.full(len(replacing), NONE, np.int32), history.key[rows[is_kept]])
     kind = np.where(np.arange(len(event)) < len(replacing), Reset.DISCARDS, Reset.KEEPS)
     return Marks.join([Marks(clients.of_event[event], key, kind, event), marks_of(rebalances)])
 
@@ -295,7 +309,7 @@ def _is_blind(history: History, outcome: Outcomes) -> Bools:
     return blind
 
 
-def _blind_spots(history: History, outcome: Outcomes, clients: _Clients) -> Iterator[tuple[int, int, int, int]]:
+def _blind_spots(history: History, outcome: Outcomes, clients: _Clients) -> Iterator[MarkRow]:
     """Yield the marks for `Ledger.blind_spots`: the offset is where a transaction ends, the place where it begins."""
     is_unknown = events_of(history, "txn") & (outcome == EventType.INFO)
     if not is_unknown.any():

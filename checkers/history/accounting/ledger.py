@@ -28,9 +28,11 @@ UNKNOWN = NIL
 NULL = NIL + 1
 """The payload null in the ledger of one history."""
 BATCH_COLUMNS = 11
+"""The number of columns of `Ledger.batches`. `checkers.history.accounting.batches` names them."""
+SHOWN_TOPICS_MAX = 20
 LINE_BITS = 40
 """A place is the number of its file, shifted by this many bits, plus its line, or its event in a history."""
-LINES = (1 << LINE_BITS) - 1
+LINE_MASK = (1 << LINE_BITS) - 1
 """The mask for the line of a place."""
 EVERYTHING = (1 << 63) - 1
 """The log start offset of a partition that may have lost every message."""
@@ -153,8 +155,12 @@ class Marks(Columns):
         return len(self.log)
 
 
-def marks_of(rows: Sequence[tuple[int, int, int, int]]) -> Marks:
-    """Marks from tuples of a client, a log, an offset and a place."""
+MarkRow = tuple[int, int, int, int]
+"""A row of `Marks`: client, log, offset, place. It is a plain tuple, since a file may have one on each line."""
+
+
+def marks_of(rows: Sequence[MarkRow]) -> Marks:
+    """Marks from their rows."""
     client, log, offset, place = np.array(rows, np.int64).reshape(len(rows), 4).T
     return Marks(client.astype(np.int32), log.astype(np.int32), offset, place)
 
@@ -165,22 +171,25 @@ class Records(Marks):
 
     payload: Ints  # equal numbers for equal payloads, or for equal ids
     status: NDArray[np.int8]
-    shares: Bools  # whether the partition may go to other members and come back, without a recorded assignment
+    may_be_shared: Bools  # whether the partition may go to other members and come back, without a recorded assignment
     key: Ints  # the key by which compaction goes
     is_tombstone: Bools
     turn: NDArray[np.int32]  # rises with the order of a client's sends, if this is not the order of the rows
     is_guessed: Bools  # whether the offset was not recorded, and is that of an equal payload
 
 
+# No file has more than LINE_MASK lines, so these are long enough for any.
 DEFAULT_COLUMNS: dict[str, NDArray[Any]] = {
-    "key": np.broadcast_to(np.int64(UNKNOWN), LINES),
-    "turn": np.broadcast_to(np.int32(0), LINES),
-    "is_guessed": np.broadcast_to(np.False_, LINES),
+    "key": np.broadcast_to(np.int64(UNKNOWN), LINE_MASK),
+    "turn": np.broadcast_to(np.int32(0), LINE_MASK),
+    "is_guessed": np.broadcast_to(np.False_, LINE_MASK),
 }
 """The columns of records that most files don't fill, with the value that they have then. They take no memory."""
 
 
-def records_of(marks: Marks, payload: Ints, status: Status | NDArray[Any], *, shares: bool | Bools = False) -> Records:
+def records_of(
+    marks: Marks, payload: Ints, status: Status | NDArray[Any], *, may_be_shared: bool | Bools = False
+) -> Records:
     """Records whose keys are not known."""
     count = len(marks)
     return Records(
@@ -190,7 +199,7 @@ def records_of(marks: Marks, payload: Ints, status: Status | NDArray[Any], *, sh
         marks.place,
         payload,
         status=np.full(count, status, np.int8),
-        shares=np.full(count, shares, bool),
+        may_be_shared=np.full(count, may_be_shared, bool),
         is_tombstone=np.zeros(count, bool),
         **{name: column[:count] for name, column in DEFAULT_COLUMNS.items()},
     )
@@ -220,7 +229,7 @@ class Ledger:
     """The topics that the recordings themselves say are compacted."""
     value_at: Callable[[int, int], Json]
     """The value for a place and a payload. A long one may be shortened."""
-    unread: tuple[NotExamined, ...] = ()
+    omissions: tuple[NotExamined, ...] = ()
     """What the readers of the files have left out."""
     notes: tuple[str, ...] = ()
     resets: Marks = field(default_factory=lambda: marks_of([]))
@@ -266,7 +275,7 @@ class Ledger:
             topics = sorted(
                 {self.logs[log].topic for rows in (self.sends, self.deliveries) for log in np.unique(rows.log)}
             )
-            known_topics = ", ".join(topics[:20]) + (", ..." if len(topics) > 20 else "")
+            known_topics = ", ".join(topics[:SHOWN_TOPICS_MAX]) + (", ..." if len(topics) > SHOWN_TOPICS_MAX else "")
             raise UserError(
                 f"{option}: no topic or partition is called {name}; the topics are {known_topics or 'none'}"
             )
@@ -279,7 +288,7 @@ class Ledger:
     def locate(self, place: int) -> int | str:
         """A place for evidence: the index of an event if there is just one history, otherwise with its file."""
         source = self.sources[int(place) >> LINE_BITS]
-        line = int(place) & LINES
+        line = int(place) & LINE_MASK
         if source.index is None:
             return f"{source.name}:{line}"
         index = int(source.index[line])

@@ -6,7 +6,7 @@ from array import array
 from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, fields, replace
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -14,7 +14,7 @@ from logproof.checkers.history.accounting.ledger import (
     BATCH_COLUMNS,
     DEFAULT_COLUMNS,
     LINE_BITS,
-    LINES,
+    LINE_MASK,
     UNKNOWN,
     Client,
     Group,
@@ -47,6 +47,14 @@ class Summary:
     last: int
     count: int
     place: int
+
+
+class DumpGap(NamedTuple):
+    """Offsets for which a dump has no batch, and the place of the batch after them."""
+
+    place: int
+    first_offset: int
+    last_offset: int
 
 
 class RecordColumns:
@@ -92,13 +100,13 @@ class LedgerBuilder:
         self.summaries: list[Summary] = []
         self.values: dict[int, Callable[[int, int], Json]] = {}
         """For each file, the function that finds a value; see `Ledger.value_at`."""
-        self.unread: list[NotExamined] = []
+        self.omissions: list[NotExamined] = []
         self.batches = array("q")
         self.log_ends: dict[int, int] = {}
         self.open_transactions: list[OpenTransaction] = []
         self.damage: list[str] = []
-        self.gaps: dict[int, tuple[int, int, int]] = {}
-        """For each log, the place, the first and the last offset of the first gap in a dump."""
+        self.gaps: dict[int, DumpGap] = {}
+        """For each log, the first gap in a dump."""
         self.rewritten: set[int] = set()
         """The logs of which a dump has a batch that compaction has changed."""
         self.unlabelled: dict[int, bool] = {}
@@ -189,7 +197,7 @@ class LedgerBuilder:
         values = self.values
         for client, has_columns in self.unlabelled.items():
             self._compare_columns(client, sends, deliveries, has_columns=has_columns)
-        self.unread += (self._describe_gap(log, removable) for log in self.gaps)
+        self.omissions += (self._describe_gap(log, removable) for log in self.gaps)
         if self.summaries:
             deliveries = self._with_summaries(sends, deliveries, removable)
         sources = [
@@ -199,12 +207,12 @@ class LedgerBuilder:
         self._note_assumed_groups(deliveries)
         marks = {name: Marks.join(self.marks[name]) for name in MARKS}
         return Ledger(
-            sources,
-            self.logs,
-            self.groups,
-            self.clients,
-            sends,
-            deliveries,
+            sources=sources,
+            logs=self.logs,
+            groups=self.groups,
+            clients=self.clients,
+            sends=sends,
+            deliveries=deliveries,
             commits=marks["commits"],
             fetches=marks["fetches"],
             assignments=marks["assignments"],
@@ -212,7 +220,7 @@ class LedgerBuilder:
             blind_spots=marks["blind_spots"],
             compacted=frozenset(self._compacted),
             value_at=lambda place, payload: values[place >> LINE_BITS](place, payload),
-            unread=tuple(self.unread),
+            omissions=tuple(self.omissions),
             notes=tuple(dict.fromkeys(self.notes)),
             resets=marks["resets"],
             ends=marks["ends"],
@@ -237,7 +245,7 @@ class LedgerBuilder:
         name = self.logs[log].name
         is_compacted = log in self.rewritten or removable(self.logs[log]) or self.logs[log].topic.startswith("__")
         subject = f"offsets {first} to {last} of {name}"
-        reason = f"{self.sources[place >> LINE_BITS].name} has no batch for them before line {place & LINES}"
+        reason = f"{self.sources[place >> LINE_BITS].name} has no batch for them before line {place & LINE_MASK}"
         if is_compacted:
             return NotExamined(subject, reason, "the topic is compacted")
         return NotExamined(subject, f"{reason}; if compaction explains that, use --compacted {self.logs[log].topic}")
@@ -264,7 +272,7 @@ class LedgerBuilder:
             reason = "its last column is never the value of the other files; print the value, and no key or headers"
             name = self.sources[self.clients[client].file].name
             if not has_keys:
-                self.unread.append(NotExamined(f"the payloads of {name}", reason))
+                self.omissions.append(NotExamined(f"the payloads of {name}", reason))
 
     def _contents(self, file: int, sends: Records, deliveries: Records) -> str:
         is_own = np.array([client.file == file for client in self.clients], bool)
@@ -288,15 +296,26 @@ class LedgerBuilder:
             phrases.append(self.sources[file].contents)
         return " and ".join(phrases) or "no messages"
 
+    def _describe_short_summary(self, summary: Summary) -> NotExamined:
+        """The doubt about a summary that counts fewer messages than were acknowledged between its offsets."""
+        name = self.sources[summary.place >> LINE_BITS].name
+        reason = (
+            f"{name} has {quantity(summary.count, 'message')} from offset {summary.first} to {summary.last} of "
+            f"{self.logs[summary.log].name}, but more were acknowledged. To see which are missing, run the tool with "
+            "--verbose or --deep-iteration. If the topic is compacted, use --compacted."
+        )
+        return NotExamined("which messages a reader received", reason)
+
     def _with_summaries(self, sends: Records, deliveries: Records, removable: Callable[[Log], bool]) -> Records:
         """The deliveries, and for each summary all messages that are known between its first and its last."""
+        # The known offsets of all logs, ascending. Those of log n are `offset[bounds[n] : bounds[n + 1]]`.
         acknowledged = sends.where((sends.status == Status.CERTAIN) & (sends.offset != NIL))
         known = Records.join([acknowledged, deliveries.where(deliveries.status != Status.POSITION)])
         _, rows = np.unique(number_tuples(known.log, known.offset), return_index=True)
         offset = known.offset[rows]
         bounds = np.searchsorted(known.log[rows], np.arange(len(self.logs) + 1))
         marks = []
-        unknown = 0
+        uncounted = 0
         short_summaries = []
         for summary in self.summaries:
             begin, end = bounds[summary.log : summary.log + 2]
@@ -305,22 +324,15 @@ class LedgerBuilder:
                 (summary.client, summary.log, known_offset, summary.place) for known_offset in offset[low:high].tolist()
             ]
             # The count includes the first and the last message, whose offsets were printed.
-            unknown += max(summary.count - 2 - int(high - low), 0)
+            uncounted += max(summary.count - 2 - int(high - low), 0)
             acknowledged_between = np.count_nonzero(rows[low:high] < len(acknowledged))
             if acknowledged_between > summary.count - 2 and not removable(self.logs[summary.log]):
                 short_summaries.append(summary)
         if short_summaries:
-            first = short_summaries[0]
-            name = self.sources[first.place >> LINE_BITS].name
-            reason = (
-                f"{name} has {quantity(first.count, 'message')} from offset {first.first} to {first.last} of "
-                f"{self.logs[first.log].name}, but more were acknowledged. To see which are missing, run the tool with "
-                "--verbose or --deep-iteration. If the topic is compacted, use --compacted."
-            )
-            self.unread.append(NotExamined("which messages a reader received", reason))
-        if unknown:
+            self.omissions.append(self._describe_short_summary(short_summaries[0]))
+        if uncounted:
             self.notes.append(
-                f"Not counted: {quantity(unknown, 'delivered message')} of which only ranges were printed."
+                f"Not counted: {quantity(uncounted, 'delivered message')} of which only ranges were printed."
             )
         both = Records.join([deliveries, records_of(marks_of(marks), np.full(len(marks), UNKNOWN), Status.UNCERTAIN)])
         is_summarised = np.isin(both.client, [summary.client for summary in self.summaries])

@@ -36,17 +36,7 @@ def doubts(fates: Fates) -> Iterator[NotExamined]:
     if fates.ledger.log_ends and (fates.is_beyond_end & messages.is_seen).any():
         why = "messages were read beyond them. These are gone, unless the end offsets are older: get them again"
         yield NotExamined("the end offsets", why)
-    is_assumed = np.array([group.is_assumed for group in fates.ledger.groups], bool)
-    if is_assumed.any():
-        moves = fates.own_commits.where(is_assumed[fates.group_of[fates.own_commits.client]])
-        beyond = fates.of_clients(moves.client, moves.low, moves.high)
-        beyond -= fates.of_clients(fates.runs.client, fates.runs.low, fates.runs.high)
-        if messages.count(fates.is_due, fates.to_groups(beyond) & fates.given_to_groups).any():
-            yield NotExamined(
-                GROUPS_SUBJECT,
-                "A consumer committed beyond messages that only the consumer of another file received. That is a loss "
-                "if they are in different groups: name the group of each file with --group FILE=NAME.",
-            )
+    yield from _doubt_about_assumed_groups(fates)
     yield from _describe_gap(
         fates,
         fates.perhaps_missed,
@@ -63,6 +53,23 @@ def doubts(fates: Fates) -> Iterator[NotExamined]:
             fates,
             fates.perhaps_passed,
             "But the topic may have been created again just then. Check the parts before and after that separately.",
+        )
+
+
+def _doubt_about_assumed_groups(fates: Fates) -> Iterator[NotExamined]:
+    """Yield a doubt if messages would be missed, were it not assumed that some consumers are one group."""
+    is_assumed = np.array([group.is_assumed for group in fates.ledger.groups], bool)
+    if not is_assumed.any():
+        return
+    moves = fates.own_commits.where(is_assumed[fates.group_of[fates.own_commits.client]])
+    committed_unread = fates.of_clients(moves.client, moves.low, moves.high)
+    committed_unread -= fates.of_clients(fates.runs.client, fates.runs.low, fates.runs.high)
+    given_to_others = fates.to_groups(committed_unread) & fates.given_to_groups
+    if fates.messages.count(fates.must_be_delivered, given_to_others).any():
+        yield NotExamined(
+            GROUPS_SUBJECT,
+            "A consumer committed beyond messages that only the consumer of another file received. That is a loss "
+            "if they are in different groups: name the group of each file with --group FILE=NAME.",
         )
 
 
@@ -194,7 +201,7 @@ def _late_deliveries(fates: Fates) -> Iterator[NotExamined]:
     is_tool = np.array(
         [ledger.sources[client.file].index is None and not client.shows_order for client in ledger.clients], bool
     )
-    steps = fates.steps.where(np.flatnonzero(is_tool[fates.steps.client] & ~fates.steps.shares))
+    steps = fates.steps.where(np.flatnonzero(is_tool[fates.steps.client] & ~fates.steps.may_be_shared))
     late = fates.of_clients(steps.client, steps.low, steps.high)
     if len(late):
         late &= fates.of_clients(runs.client, runs.low, runs.high)
@@ -210,10 +217,10 @@ def _late_deliveries(fates: Fates) -> Iterator[NotExamined]:
 
 def _describe_gap(fates: Fates, ranges: Ranges, reason: str) -> Iterator[NotExamined]:
     """Yield a doubt if groups went past acknowledged messages in some ranges."""
-    counts = fates.messages.count(fates.is_due, ranges)
+    counts = fates.messages.count(fates.must_be_delivered, ranges)
     if counts.any():
         group, message = divmod(int(ranges.low[np.argmax(counts > 0)]), fates.size)
-        first = evidence.describe(fates, message + int(np.argmax(fates.is_due[message:])))
+        first = evidence.describe(fates, message + int(np.argmax(fates.must_be_delivered[message:])))
         yield NotExamined(
             GROUPS_SUBJECT,
             f"{fates.ledger.groups[group].label} skipped {quantity(int(counts.sum()), 'acknowledged message')} "

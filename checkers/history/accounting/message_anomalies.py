@@ -98,11 +98,11 @@ def phantom_read(fates: Fates) -> Sequence[Evidence]:
     if payloads is None:
         return []
     is_unsent = payloads.has_all_sends & (np.bincount(payloads.of_send, minlength=len(payloads)) == 0)
-    kept = is_unsent[payloads.of_copy] & ~messages.is_void[payloads.copies]
-    if not kept.any():
+    is_phantom = is_unsent[payloads.of_copy] & ~messages.is_void[payloads.copies]
+    if not is_phantom.any():
         return []
     number = np.full(len(messages) + 1, NONE)  # the index NONE (-1) selects the extra entry
-    number[payloads.copies[kept]] = payloads.of_copy[kept]
+    number[payloads.copies[is_phantom]] = payloads.of_copy[is_phantom]
     rows = np.flatnonzero(number[messages.of_delivery] != NONE)
     _, first, count = np.unique(number[messages.of_delivery[rows]], return_index=True, return_counts=True)
 
@@ -123,16 +123,18 @@ def aborted_read(fates: Fates) -> Sequence[Evidence]:
     is_aborted = messages.is_void & messages.is_seen
     failed_send_of: dict[int, int] = {}
     if payloads is not None and payloads.is_failed.any():
-        spare = payloads.count_sends(~payloads.is_failed)
+        spare_sends = payloads.count_sends(~payloads.is_failed)
         # A failed send can be blamed for a copy if it has no offset, or if all sends of its payload failed.
-        is_suspect = (messages.of_send[payloads.sends] == NONE) | (spare == 0)[payloads.of_send]
+        is_suspect = (messages.of_send[payloads.sends] == NONE) | (spare_sends == 0)[payloads.of_send]
         rows = np.flatnonzero(payloads.is_failed & is_suspect)
         failed = first_in_groups(payloads.of_send[rows], len(payloads), payloads.sends[rows], NONE)
-        spare -= payloads.count_copies(messages.is_written)  # leaves the sends that explain no copy yet
+        spare_sends -= payloads.count_copies(messages.is_written)  # leaves the sends that explain no copy yet
         has_no_send = ~(messages.is_written | messages.is_void)[payloads.copies]
         copies = payloads.copies[has_no_send]
         number = payloads.of_copy[has_no_send]
-        is_surplus = (rank_in_groups(number) >= spare[number]) & (payloads.has_all_sends & (failed != NONE))[number]
+        is_surplus = (rank_in_groups(number) >= spare_sends[number]) & (payloads.has_all_sends & (failed != NONE))[
+            number
+        ]
         is_aborted[copies[is_surplus]] = True
         failed_send_of = dict(zip(copies[is_surplus].tolist(), failed[number[is_surplus]].tolist(), strict=True))
     if not is_aborted.any():

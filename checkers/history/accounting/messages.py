@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from functools import cached_property
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -81,7 +81,21 @@ class Messages:
         return count_in(chosen, ranges.low % len(self), ranges.high % len(self))
 
 
-def _lay_out(log_count: int, slot_log: Ints, slot_offset: Ints, rival_slot: Ints) -> tuple[Ints, Ints, Bools]:
+class _Layout(NamedTuple):
+    """These columns of `Messages`."""
+
+    begin: Ints
+    offset: Ints
+    is_rival: Bools
+
+
+class _Slots(NamedTuple):
+    of_row: Ints
+    log: Ints  # these two: by slot
+    offset: Ints
+
+
+def _lay_out(log_count: int, slot_log: Ints, slot_offset: Ints, rival_slot: Ints) -> _Layout:
     """Where the messages of each log begin, and for each message its offset and whether it is a rival."""
     first, rival_number = _numbers_of(slot_log, rival_slot)
     logs = np.arange(log_count + 1)
@@ -92,7 +106,7 @@ def _lay_out(log_count: int, slot_log: Ints, slot_offset: Ints, rival_slot: Ints
     offset[first] = slot_offset
     offset[rival_number] = slot_offset[rival_slot]
     is_rival[rival_number] = True
-    return begin, offset, is_rival
+    return _Layout(begin, offset, is_rival)
 
 
 def _numbers_of(slot_log: Ints, rival_slot: Ints) -> tuple[Ints, Ints]:
@@ -113,11 +127,13 @@ def number_messages(ledger: Ledger) -> Messages:
     is_delivered = deliveries.status != Status.POSITION
     send_count = int(np.count_nonzero(has_offset))
 
-    def both(name: str) -> Ints:
+    def of_sends_and_deliveries(name: str) -> Ints:
         return np.concatenate((getattr(sends, name)[has_offset], getattr(deliveries, name)[is_delivered]))
 
-    slot, slot_log, slot_offset = _number_slots(both("log"), both("offset"), len(ledger.logs))
-    payload = both("payload")
+    slot, slot_log, slot_offset = _number_slots(
+        of_sends_and_deliveries("log"), of_sends_and_deliveries("offset"), len(ledger.logs)
+    )
+    payload = of_sends_and_deliveries("payload")
     acknowledged = np.flatnonzero(sends.status[has_offset] == Status.CERTAIN)
     rival_rows, rival_of_row = _find_rivals(slot, payload, acknowledged, send_count, len(slot_log))
     rival_slot = np.zeros(rival_of_row.max(initial=NONE) + 1, np.int64)
@@ -137,12 +153,12 @@ def number_messages(ledger: Ledger) -> Messages:
     acknowledgement = last_in_groups(number[acknowledged], size, np.flatnonzero(has_offset)[acknowledged], NONE)
     is_written = acknowledgement != NONE
     is_written[of_send[has_offset & (sends.status == Status.PROVED)]] = True
-    known = payload != UNKNOWN
+    has_payload = payload != UNKNOWN
     return Messages(
         begin=begin,
         log=np.repeat(np.arange(len(ledger.logs), dtype=np.int32), np.diff(begin)),
         offset=offset,
-        payload=last_in_groups(number[known], size, payload[known], UNKNOWN),
+        payload=last_in_groups(number[has_payload], size, payload[has_payload], UNKNOWN),
         is_rival=is_rival,
         of_send=of_send,
         of_delivery=of_delivery,
@@ -153,7 +169,7 @@ def number_messages(ledger: Ledger) -> Messages:
     )
 
 
-def _number_slots(log: Ints, offset: Ints, logs: int) -> tuple[Ints, Ints, Ints]:
+def _number_slots(log: Ints, offset: Ints, logs: int) -> _Slots:
     """The number of each row's pair of a log and an offset, and the log and the offset of each number."""
     low = np.full(logs, np.iinfo(np.int64).max)
     high = np.full(logs, -1)
@@ -162,13 +178,13 @@ def _number_slots(log: Ints, offset: Ints, logs: int) -> tuple[Ints, Ints, Ints]
     low = np.minimum(low, np.maximum(high, 0))  # a log without rows spans 0 to -1, which is empty
     if (high.astype(float) - low).sum() >= CELLS_MAX:
         pairs = number_pairs(log, offset)
-        return pairs.number, pairs.major, pairs.minor
+        return _Slots(pairs.number, pairs.major, pairs.minor)
     sizes = high - low + 1
     base = np.cumsum(sizes) - sizes
     offset -= (low - base)[log]  # so the logs follow each other without gaps, wherever their offsets begin
     cells = number_pairs(np.zeros(len(log), np.int8), offset)
     slot_log = np.repeat(np.arange(logs), np.diff(np.searchsorted(cells.minor, base), append=len(cells)))
-    return cells.number, slot_log, cells.minor + (low - base)[slot_log]
+    return _Slots(cells.number, slot_log, cells.minor + (low - base)[slot_log])
 
 
 def _find_rivals(slot: Ints, payload: Ints, acknowledged: Ints, sent: int, slots: int) -> tuple[Ints, Ints]:

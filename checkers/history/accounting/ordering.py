@@ -86,16 +86,18 @@ class Order:
         if len(steps.delta) == 0:
             return steps
         messages = fates.messages
-        is_due = messages.is_written.copy()
-        is_due[messages.of_delivery[rows.status == Status.CERTAIN]] = True
-        is_due = (np.bincount(fates.first_at_offset[is_due], minlength=len(messages)) > 0) & ~fates.is_removed
-        is_due &= messages.offset >= 0
-        is_first = count_in(is_due, messages.begin[messages.log[steps.end]], steps.end) == 0
+        must_be_polled = messages.is_written.copy()
+        must_be_polled[messages.of_delivery[rows.status == Status.CERTAIN]] = True
+        must_be_polled = (
+            np.bincount(fates.first_at_offset[must_be_polled], minlength=len(messages)) > 0
+        ) & ~fates.is_removed
+        must_be_polled &= messages.offset >= 0
+        is_first = count_in(must_be_polled, messages.begin[messages.log[steps.end]], steps.end) == 0
         starts_over = is_first & (self._count_resets(Reset.DISCARDS, rows, steps, in_all_logs=True) > 0)
         is_moved = np.where(steps.is_internal, self._count_resets(Reset.REBALANCES, rows, steps) > 0, starts_over)
         goes_back = steps.delta < 1
-        skips_due_message = count_in(is_due, steps.start + 1, steps.end) > 0
-        return steps.where(~is_moved & (goes_back | skips_due_message))
+        skips_message = count_in(must_be_polled, steps.start + 1, steps.end) > 0
+        return steps.where(~is_moved & (goes_back | skips_message))
 
     @cached_property
     def sends(self) -> Steps:
@@ -114,7 +116,9 @@ class Order:
         consumer = rows.client[steps.after]
         is_undeclared = np.array([is_subscribed is None for is_subscribed in subscribed], bool)[consumer]
         is_declared = np.array([is_subscribed is True for is_subscribed in subscribed], bool)[consumer]
-        explained: Bools = is_declared | (is_undeclared & (rows.shares[steps.before] | rows.shares[steps.after]))
+        explained: Bools = is_declared | (
+            is_undeclared & (rows.may_be_shared[steps.before] | rows.may_be_shared[steps.after])
+        )
         return explained & ~steps.is_internal
 
     def gravest_polls(self, *, skips: bool) -> tuple[Steps, bool]:
@@ -158,9 +162,9 @@ class Order:
             here = np.flatnonzero(follows)
             last_success = np.maximum.accumulate(np.where(is_failed[order], NONE, np.arange(len(order))))[here - 1]
             previous = np.where(rows.place[order[here]] == rows.place[order[here - 1]], here - 1, last_success)
-            kept = (previous != NONE) & (track[previous] == track[here]) & (position[here] - position[previous] != 1)
-            here = here[kept]
-            previous = previous[kept]
+            is_step = (previous != NONE) & (track[previous] == track[here]) & (position[here] - position[previous] != 1)
+            here = here[is_step]
+            previous = previous[is_step]
         before = order[previous]
         after = order[here]
         start = position[previous]
@@ -185,10 +189,11 @@ class Order:
         positions = np.where(is_loose, NONE, message)
         wanted = rows.payload[is_loose & (rows.payload != UNKNOWN)]
         if fates.payloads is not None:
-            repeated, _, _ = fates.payloads.equals
-            wanted = np.append(wanted, messages.payload[repeated])
+            wanted = np.append(wanted, messages.payload[fates.payloads.equals.copies])
         if len(wanted) == 0:
             return positions
+
+        # The rows, the sends and the messages with these payloads get a number for each pair of a log and a payload.
         own = np.flatnonzero(np.isin(rows.payload, wanted))
         sent = np.flatnonzero(np.isin(sends.payload, wanted))
         copies = np.flatnonzero(is_there[:-1] & np.isin(messages.payload, wanted))
@@ -197,11 +202,13 @@ class Order:
             np.concatenate((rows.payload[own], sends.payload[sent], messages.payload[copies])),
         )
         of_row, of_send, of_copy = np.split(content, (len(own), len(own) + len(sent)))
+
+        # A row moves to the last copy of its payload, if that certainly comes from a single send.
         last = np.full(len(content), NONE)
         last[of_copy] = copies
         is_sure = has_all_sends(self._ledger, messages, fates.settings)[last[of_row]]
-        is_numbered = ~self._in_history[rows.client[own]] & rows.is_guessed[own]
-        is_sure |= is_numbered & (np.bincount(of_copy, minlength=len(content))[of_row] == 1)
+        is_guessed_for_tool = ~self._in_history[rows.client[own]] & rows.is_guessed[own]
+        is_sure |= is_guessed_for_tool & (np.bincount(of_copy, minlength=len(content))[of_row] == 1)
         is_sure &= np.bincount(of_send, minlength=len(content))[of_row] <= 1
         positions[own[is_sure]] = last[of_row[is_sure]]
         return positions

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from functools import cached_property
+from typing import NamedTuple
 
 import numpy as np
 
@@ -18,6 +19,14 @@ from logproof.checkers.history.accounting.messages import Messages
 from logproof.checkers.history.grouping import Bools, Ints, first_in_groups, last_in_groups, number_tuples
 from logproof.checkers.history.history import NONE
 from logproof.checkers.history.settings import Settings, parse_pipeline
+
+
+class EqualCopies(NamedTuple):
+    """The copies that are one message with others, and for each the first and the last of them."""
+
+    copies: Ints
+    first: Ints
+    last: Ints
 
 
 @dataclass(frozen=True, eq=False)
@@ -43,15 +52,15 @@ class Payloads:
         return np.bincount(self.of_send[chosen], minlength=len(self))
 
     @cached_property
-    def equals(self) -> tuple[Ints, Ints, Ints]:
-        """The copies that are one message with others, and for each the first and the last of them."""
+    def equals(self) -> EqualCopies:
+        """The copies of the payloads that are at several offsets, and were sent once at most."""
         is_one = self.has_all_sends & (np.bincount(self.of_send, minlength=len(self)) <= 1)
-        kept = (is_one & (np.bincount(self.of_copy, minlength=len(self)) > 1))[self.of_copy]
-        copies = self.copies[kept]
-        number = self.of_copy[kept]
+        has_equals = (is_one & (np.bincount(self.of_copy, minlength=len(self)) > 1))[self.of_copy]
+        copies = self.copies[has_equals]
+        number = self.of_copy[has_equals]
         first = first_in_groups(number, len(self), copies, NONE)[number]
         last = last_in_groups(number, len(self), copies, NONE)[number]
-        return copies, first, last
+        return EqualCopies(copies, first, last)
 
     def with_equals(self, chosen: Bools) -> Bools:
         """A mask by message, with the other copies of each message that it has."""
@@ -63,7 +72,7 @@ class Payloads:
 
 def pipeline_outputs(ledger: Ledger, settings: Settings) -> Bools:
     """The logs that pipelines write."""
-    outputs = [output for _, output, _ in map(parse_pipeline, settings.pipelines)]
+    outputs = [parse_pipeline(text).output for text in settings.pipelines]
     return np.array([any(map(log.is_named, outputs)) for log in ledger.logs], bool)
 
 
@@ -75,15 +84,17 @@ def find_payloads(ledger: Ledger, messages: Messages, settings: Settings) -> Pay
     sends = ledger.sends
     topic = ledger.topic_of_log
     is_there &= ~ledger.logs_with(Offsets.RESTARTED)[messages.log]
-    is_stray = is_there & ~messages.is_acknowledged
+    is_unacknowledged = is_there & ~messages.is_acknowledged
     is_whole = has_all_sends(ledger, messages, settings)
-    wanted = messages.payload[is_stray]
+    wanted = messages.payload[is_unacknowledged]
     if settings.id is None:
-        wanted = wanted[is_whole[is_stray] | np.isin(wanted, sends.payload)]
+        wanted = wanted[is_whole[is_unacknowledged] | np.isin(wanted, sends.payload)]
     if not len(wanted):
         return None
     copies = np.flatnonzero(is_there & np.isin(messages.payload, wanted))
     sent = np.flatnonzero(np.isin(sends.payload, wanted))
+
+    # Number the payloads of the copies and then of the sends: by topic, and also by partition where that is known.
     log_of_row = np.append(messages.log[copies], sends.log[sent])
     in_topic = number_tuples(topic[log_of_row], np.append(messages.payload[copies], sends.payload[sent]))
     partitioned = {log.topic for log in ledger.logs if str(log.name) != log.topic}

@@ -74,13 +74,13 @@ class Pipeline:
         self._input_counts = np.bincount(self._number, minlength=len(self._payloads))
         has_equal_inputs = bool((self._input_counts > 1).any())
         self._is_ambiguous = fates.settings.partial and fates.settings.id is None and has_equal_inputs
-        is_due = self._find_due()[self._inputs]
-        order = np.argsort(~is_due, kind="stable")  # the inputs that must have an output take the outputs first
+        needs_output = self._find_inputs_needing_output()[self._inputs]
+        order = np.argsort(~needs_output, kind="stable")  # the inputs that must have an output take the outputs first
         rank = np.empty(len(order), np.int64)
         rank[order] = rank_in_groups(self._number[order])
         self._has_output = rank < present[self._number]
-        self._due_count = int(np.count_nonzero(is_due))
-        missing = self._inputs[is_due & (rank >= (present + uncertain)[self._number])]
+        self._needed_outputs = int(np.count_nonzero(needs_output))
+        missing = self._inputs[needs_output & (rank >= (present + uncertain)[self._number])]
         # Outputs whose payloads are not recorded may be the missing ones, if there are enough of them.
         lacks_payload = self._out_logs[messages.log] & messages.is_known & ~messages.is_void & ~is_known
         self._may_be_unrecorded = 0 < len(missing) <= np.count_nonzero(lacks_payload)
@@ -124,21 +124,22 @@ class Pipeline:
         numbers = self._payload_numbers(payload)
         return np.bincount(numbers[numbers != NONE], minlength=len(self._payloads))
 
-    def _find_due(self) -> Bools:
+    def _find_inputs_needing_output(self) -> Bools:
         """The messages that must have their output."""
         fates = self._fates
         size = len(self._fates.messages)
         settings = fates.settings
-        is_due = ~fates.removal.is_removable
+        needs_output = ~fates.removal.is_removable
         if self._group != NONE:
             group_range = union(np.array([self._group * size]), np.array([self._group * size + size - 1]))
             committed = (fates.below_commits & group_range) - fates.below(fates.starts)
-            is_due = committed.fold(size) & (is_due | (fates.given_to_groups & group_range).fold(size))
+            needs_output = committed.fold(size) & (needs_output | (fates.given_to_groups & group_range).fold(size))
         has_senders = bool(self._sends_outputs.any())
         has_all_outputs = has_senders or (settings.drained and not fates.removal.is_removable[self._outputs].any())
-        if not settings.partial and has_all_outputs and (settings.drained or self._group != NONE):
-            return is_due
-        return is_due & (self._processed_inputs() | self._enclosed_inputs())
+        had_time_to_finish = settings.drained or self._group != NONE  # a group's commit proves it
+        if not settings.partial and has_all_outputs and had_time_to_finish:
+            return needs_output
+        return needs_output & (self._processed_inputs() | self._enclosed_inputs())
 
     def _processed_inputs(self) -> Bools:
         """The inputs that a recorded process which sends outputs was given, and committed under one assignment."""
@@ -159,9 +160,9 @@ class Pipeline:
         source = np.full(len(self._payloads) + 1, NONE)
         source[self._number] = np.where(self._input_counts[self._number] == 1, self._inputs, NONE)
         origin = source[self._payload_numbers(messages.payload[self._outputs])]
-        kept = (origin != NONE) & fates.is_committed[self._outputs]
-        output = self._outputs[kept]
-        origin = origin[kept]
+        has_origin = (origin != NONE) & fates.is_committed[self._outputs]
+        output = self._outputs[has_origin]
+        origin = origin[has_origin]
         if self._is_ambiguous or len(output) == 0 or fates.removal.is_removable[self._outputs].any():
             return np.zeros(len(messages), bool)
         # Under each assignment, a reader went over `output[low:high]`.
@@ -177,7 +178,9 @@ class Pipeline:
             output_log = int(messages.log[output[begin]])
             by_log.setdefault(output_log, []).append(np.stack((inputs[is_first], inputs[is_last] + 1)))
         enclosed = [union(*np.concatenate(ranges, axis=1)) for ranges in by_log.values()]
-        partitions = np.array([str(log.name).rpartition("-")[2] for log in fates.ledger.logs])
+
+        # Unless each input stays in its partition, it must be enclosed in every partition of the output.
+        partitions = np.array([str(log.name).rsplit("-", maxsplit=1)[-1] for log in fates.ledger.logs])
         used_logs = np.flatnonzero(self._out_logs & (np.diff(messages.begin) > 1))  # an empty log has one number
         from_log, to_log = np.unique(np.column_stack((messages.log[origin], messages.log[output])), axis=0).T
         keeps_partitions = np.array_equal(partitions[from_log], partitions[to_log])
@@ -212,7 +215,7 @@ class Pipeline:
             return f"{self._option}: inputs have equal payloads, and the recording is partial. Name their id with --id."
         if self._may_be_unrecorded:
             return f"{self._option}: some inputs have no output, unless it is one whose payload or id is not recorded."
-        if self._due_count == 0 and (counts.pending or not counts.inputs):
+        if self._needed_outputs == 0 and (counts.pending or not counts.inputs):
             reason = (
                 f"{self._option}: the recording does not show that any input was processed. If outputs have other "
                 "payloads than their inputs, use --id."

@@ -11,6 +11,8 @@ from logproof.checkers.history.accounting.ledger import UNKNOWN, Ledger, Marks, 
 from logproof.checkers.history.grouping import Bools, Ints, is_group_start, number_tuples, rank_in_groups
 from logproof.checkers.history.history import NIL
 
+SHOWN_LOGS_MAX = 5
+
 
 def prove_sends(ledger: Ledger, *, partial: bool) -> Ledger:
     """Mark the sends with an unknown outcome that took effect, because a message of their operation was read.
@@ -51,13 +53,13 @@ def invent_offsets(ledger: Ledger) -> Ledger:
     """
     if not (ledger.deliveries.offset == NIL).any():
         return ledger
-    lacking = np.zeros(len(ledger.logs), bool)
-    lacking[ledger.deliveries.log[ledger.deliveries.offset == NIL]] = True
+    lacks_offsets = np.zeros(len(ledger.logs), bool)
+    lacks_offsets[ledger.deliveries.log[ledger.deliveries.offset == NIL]] = True
     deliveries = ledger.deliveries.where(
-        ~lacking[ledger.deliveries.log] | (ledger.deliveries.status != Status.POSITION)
+        ~lacks_offsets[ledger.deliveries.log] | (ledger.deliveries.status != Status.POSITION)
     )
-    sent = ledger.sends.where(lacking[ledger.sends.log] & (ledger.sends.status != Status.FAILED))
-    given = np.flatnonzero(lacking[deliveries.log])
+    sent = ledger.sends.where(lacks_offsets[ledger.sends.log] & (ledger.sends.status != Status.FAILED))
+    given = np.flatnonzero(lacks_offsets[deliveries.log])
     both = Records.join([replace(sent, offset=np.where(_is_written(sent), sent.offset, NIL)), deliveries.where(given)])
     content = number_tuples(both.log, both.payload)
     placed = np.flatnonzero(both.offset != NIL)
@@ -75,11 +77,12 @@ def invent_offsets(ledger: Ledger) -> Ledger:
     offsets[is_known] = both.offset[placed[placed_index[is_known]]]
     offset = deliveries.offset.copy()
     offset[given] = np.where(offset[given] == NIL, offsets, offset[given])
-    names = ", ".join(str(ledger.logs[log].name) for log in np.flatnonzero(lacking)[:5])
+    names = ", ".join(str(ledger.logs[log].name) for log in np.flatnonzero(lacks_offsets)[:SHOWN_LOGS_MAX])
     return replace(
-        _without_commits(ledger, lacking),
+        _without_commits(ledger, lacks_offsets),
         logs=[
-            replace(log, offsets=Offsets.INVENTED) if lacking[number] else log for number, log in enumerate(ledger.logs)
+            replace(log, offsets=Offsets.INVENTED) if lacks_offsets[number] else log
+            for number, log in enumerate(ledger.logs)
         ],
         deliveries=replace(deliveries, offset=offset, is_guessed=deliveries.offset == NIL),
         notes=(*ledger.notes, f"Records of {names} have no offsets, so it is not known whether a group missed any."),
@@ -126,7 +129,7 @@ def separate_lifetimes(ledger: Ledger, topics: Sequence[str]) -> Ledger:
     """
     if not topics:
         return ledger
-    chosen = np.any([ledger.logs_named(topic, f"--recreated {topic}") for topic in topics], axis=0)
+    is_recreated = np.any([ledger.logs_named(topic, f"--recreated {topic}") for topic in topics], axis=0)
     sends = ledger.sends
     deliveries = ledger.deliveries
     logs = list(ledger.logs)
@@ -140,11 +143,11 @@ def separate_lifetimes(ledger: Ledger, topics: Sequence[str]) -> Ledger:
         )
         return replace(rows, log=log)
 
-    is_split = chosen[sends.log] & (sends.offset != NIL)
+    is_split = is_recreated[sends.log] & (sends.offset != NIL)
     unsplit = sends.where(is_split)
     unsplit = unsplit.where(np.lexsort((unsplit.log, unsplit.client)))
     sent = split(unsplit)
-    given = deliveries.where(chosen[deliveries.log] & (deliveries.status != Status.POSITION))
+    given = deliveries.where(is_recreated[deliveries.log] & (deliveries.status != Status.POSITION))
     delivery, send = _equal_records(given, unsplit)
     matches = np.bincount(delivery, minlength=len(given))
     unsure = given.where((matches > 1) | _may_cross(given, unsplit))
@@ -154,10 +157,10 @@ def separate_lifetimes(ledger: Ledger, topics: Sequence[str]) -> Ledger:
     matched = replace(given.where(delivery), log=sent.log[send])
     unmatched = split(given.where(matches == 0))
     return replace(
-        _without_commits(ledger, chosen),
+        _without_commits(ledger, is_recreated),
         logs=logs,
         sends=Records.join([sends.where(~is_split), sent]),
-        deliveries=Records.join([deliveries.where(~chosen[deliveries.log]), matched, unmatched]),
+        deliveries=Records.join([deliveries.where(~is_recreated[deliveries.log]), matched, unmatched]),
         assignments=Marks.join([ledger.assignments, cuts]),
     )
 

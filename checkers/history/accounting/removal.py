@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 from logproof.checkers.history.accounting.ledger import (
     EVERYTHING,
     LINE_BITS,
-    LINES,
+    LINE_MASK,
     UNKNOWN,
     Ledger,
     Marks,
@@ -49,8 +49,8 @@ class Removal:
             rows = np.flatnonzero(files == file)
             rows = rows[np.lexsort((self.marks.place[rows], self.marks.log[rows]))]
             # Files have no order among each other, so all marks of another file count as earlier.
-            line = np.where(place >> LINE_BITS == file, place & LINES, LINES)
-            row = last_before(log, line, self.marks.log[rows], self.marks.place[rows] & LINES)
+            line = np.where(place >> LINE_BITS == file, place & LINE_MASK, LINE_MASK)
+            row = last_before(log, line, self.marks.log[rows], self.marks.place[rows] & LINE_MASK)
             starts = np.maximum(starts, np.append(np.maximum.accumulate(self.start[rows]), 0)[row])
         return starts
 
@@ -78,7 +78,8 @@ def find_removal(ledger: Ledger, messages: Messages, settings: Settings) -> Remo
 
 def _parse_retention(ledger: Ledger, text: str) -> Marks:
     name, has_offset, digits = text.partition("=")
-    if has_offset and not (digits.isascii() and digits.isdigit() and len(digits) < 19):  # 18 digits fit an int64
+    is_offset = digits.isascii() and digits.isdigit() and len(digits) < 19  # 18 digits fit an int64
+    if has_offset and not is_offset:
         raise UserError(
             f"--retention {text}: must be TOPIC, or PARTITION=OFFSET with its log start offset: orders-0=500"
         )

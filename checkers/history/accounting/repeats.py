@@ -10,7 +10,7 @@ import numpy as np
 
 from logproof.checkers.history.accounting.evidence import VALUES_MAX, describe
 from logproof.checkers.history.accounting.fates import Fates
-from logproof.checkers.history.accounting.ledger import LINE_BITS, LINES, NULL, Offsets, digest
+from logproof.checkers.history.accounting.ledger import LINE_BITS, LINE_MASK, NULL, Offsets, digest
 from logproof.checkers.history.grouping import Evidence, Findings, Ints, descending_order, last_before, number_tuples
 from logproof.checkers.history.history import NONE
 
@@ -28,8 +28,8 @@ def offset_rewind(fates: Fates) -> Findings:
     # Each (group, log, file) gets a number. Those of the runs come first, then those of the commits.
     key = number_tuples(fates.group_of[client], np.append(runs.log[rows], commits.log), place >> LINE_BITS)
     run_key, commit_key = np.split(key, [len(rows)])
-    in_force_from = (commits.place & LINES) + 1  # a commit does not count for a poll of its own event
-    commit = last_before(run_key, runs.begin[rows] & LINES, commit_key, in_force_from)
+    in_force_from = (commits.place & LINE_MASK) + 1  # a commit does not count for a poll of its own event
+    commit = last_before(run_key, runs.begin[rows] & LINE_MASK, commit_key, in_force_from)
     # The index NONE (-1) selects the appended value.
     distance = np.append(commits.offset, NONE)[commit] - runs.first_offset[rows]
 

@@ -12,7 +12,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from logproof.checkers.history.accounting.ledger import LINES, Ledger, Marks, Offsets, Status
+from logproof.checkers.history.accounting.ledger import LINE_MASK, Ledger, Marks, Offsets, Status
 from logproof.checkers.history.accounting.messages import Messages
 from logproof.checkers.history.grouping import Bools, Ints, is_group_start, last_before, sort_order
 from logproof.checkers.history.history import NONE
@@ -30,8 +30,8 @@ class Runs:
     last_offset: Ints
     begin: Ints  # the places of the first and the last delivery
     end: Ints
-    since: Ints  # the line of the assignment under which it was read; NONE if that was before the recording
-    shares: Bools  # whether other members may have had the partition meanwhile, by an unrecorded rebalance
+    assigned_at: Ints  # the line of the assignment under which it was read; NONE if that was before the recording
+    may_be_shared: Bools  # whether other members may have had the partition meanwhile, by an unrecorded rebalance
     is_ordered: Bools  # whether the offsets say anything about the order
 
     def __len__(self) -> int:
@@ -50,7 +50,7 @@ class Runs:
     @cached_property
     def keeps_assignment(self) -> Bools:
         """Whether no assignment is recorded between a run and the one that it follows."""
-        return self.follows & np.equal(self.since, np.roll(self.since, 1))
+        return self.follows & np.equal(self.assigned_at, np.roll(self.assigned_at, 1))
 
     @cached_property
     def turn(self) -> Ints:
@@ -58,9 +58,9 @@ class Runs:
         return np.cumsum(~(self.goes_forward & self.keeps_assignment)) - 1
 
 
-def assigned_since(ledger: Ledger, client: NDArray[Any], log: NDArray[Any], line: Ints) -> Ints:
+def last_assignment_line(ledger: Ledger, client: NDArray[Any], log: NDArray[Any], line: Ints) -> Ints:
     """The line of the last assignment of each client that concerns a log, at or before a line, or NONE."""
-    since = np.full(len(line), NONE)
+    assigned_at = np.full(len(line), NONE)
     logs = len(ledger.logs)
     if ledger.logs_with(Offsets.RESTARTED).any():
         log = np.array(
@@ -71,10 +71,12 @@ def assigned_since(ledger: Ledger, client: NDArray[Any], log: NDArray[Any], line
         if len(marks):
             wanted = client if for_all_logs else client.astype(np.int64) * logs + log
             mark_keys = marks.client if for_all_logs else marks.client.astype(np.int64) * logs + marks.log
-            lines = marks.place & LINES
+            lines = marks.place & LINE_MASK
             # The index NONE (-1) selects the appended value.
-            np.maximum(since, np.append(lines, NONE)[last_before(wanted, line, mark_keys, lines)], out=since)
-    return since
+            np.maximum(
+                assigned_at, np.append(lines, NONE)[last_before(wanted, line, mark_keys, lines)], out=assigned_at
+            )
+    return assigned_at
 
 
 def find_runs(ledger: Ledger, messages: Messages) -> Runs:
@@ -84,10 +86,12 @@ def find_runs(ledger: Ledger, messages: Messages) -> Runs:
     order = sort_order(pair)
     if order is None:
         order = np.arange(len(rows))
-    since = assigned_since(ledger, rows.client, rows.log, rows.place & LINES)[order]
+    assigned_at = last_assignment_line(ledger, rows.client, rows.log, rows.place & LINE_MASK)[order]
     message = messages.of_delivery[order]
     offset = rows.offset[order]
-    is_first = is_group_start(pair[order], since, rows.shares[order]) | (message == NONE)
+
+    # A run ends where the client, the log or the assignment changes, or the messages are not consecutive.
+    is_first = is_group_start(pair[order], assigned_at, rows.may_be_shared[order]) | (message == NONE)
     is_first[1:] |= (np.diff(message) != 1) | (np.diff(offset) != 1) | (message[:-1] == NONE)
     first = np.flatnonzero(is_first)
     last = np.append(first, len(rows))[1:] - 1
@@ -95,7 +99,9 @@ def find_runs(ledger: Ledger, messages: Messages) -> Runs:
     is_position = heads.status == Status.POSITION
     low = message[first]
     high = message[last] + 1
-    low[is_position] = high[is_position] = messages.find(heads.log[is_position], heads.offset[is_position])
+    next_message = messages.find(heads.log[is_position], heads.offset[is_position])
+    low[is_position] = next_message
+    high[is_position] = next_message
     is_share_consumer = np.array([client.is_share_consumer for client in ledger.clients], bool)
     return Runs(
         client=heads.client.astype(np.int64),
@@ -106,17 +112,20 @@ def find_runs(ledger: Ledger, messages: Messages) -> Runs:
         last_offset=offset[last] - is_position,  # a position ends just before its offset
         begin=heads.place,
         end=rows.place[order[last]],
-        since=since[first],
-        shares=heads.shares,
+        assigned_at=assigned_at[first],
+        may_be_shared=heads.may_be_shared,
         is_ordered=~ledger.logs_with(Offsets.INVENTED)[heads.log] & ~is_share_consumer[heads.client],
     )
 
 
 def run_before(ledger: Ledger, runs: Runs, marks: Marks) -> tuple[Ints, Ints]:
-    """For each mark, the last run of its client and log under the same assignment or NONE; and `assigned_since`."""
+    """For each mark, the last run of its client and log under the same assignment, or NONE.
+
+    Also returns the line of each mark's assignment.
+    """
     logs = len(ledger.logs)
-    line = marks.place & LINES
-    since = assigned_since(ledger, marks.client, marks.log, line)
+    line = marks.place & LINE_MASK
+    assigned_at = last_assignment_line(ledger, marks.client, marks.log, line)
     pair = marks.client.astype(np.int64) * logs + marks.log
-    run = last_before(pair, line, runs.client * logs + runs.log, runs.begin & LINES)
-    return np.where(np.append(runs.since, NONE)[run] == since, run, NONE), since
+    run = last_before(pair, line, runs.client * logs + runs.log, runs.begin & LINE_MASK)
+    return np.where(np.append(runs.assigned_at, NONE)[run] == assigned_at, run, NONE), assigned_at

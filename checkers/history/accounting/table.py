@@ -49,35 +49,37 @@ def balances_of(fates: Fates) -> tuple[Balance, ...]:
     everything = _whole_topics(fates, readers)
     from_start = everything - fates.below(fates.starts) if fates.settings.partial else everything
     passed = fates.missed | fates.skipped_by_groups
-    rest = everything - given - passed
+    untouched = everything - given - passed
     reached = fates.below(given.high) | fates.below_commits
     survives = messages.is_acknowledged & ~fates.is_gone
     acknowledged = _acknowledged_by_topic(fates)
-    delivered = _count(fates, given, None)
-    again = _count(fates, _given_again(fates), None)
-    confirmed = _count(fates, given, messages.is_acknowledged)
-    missed = _count(fates, passed, fates.is_due | fates.is_gone) + _count(fates, rest & from_start, fates.is_gone)
+    delivered = _count(fates, given, chosen=None)
+    delivered_again = _count(fates, _given_again(fates), chosen=None)
+    delivered_and_acknowledged = _count(fates, given, messages.is_acknowledged)
+    missed = _count(fates, passed, fates.must_be_delivered | fates.is_gone) + _count(
+        fates, untouched & from_start, fates.is_gone
+    )
     removed = _count(fates, passed, survives & removal.is_compacted)
-    removed += _count(fates, rest & reached, survives & removal.is_removable)
-    removed += _count(fates, rest - reached, survives & removal.is_deleted)
-    early = _count(fates, rest & fates.below(fates.starts), survives & ~removal.is_removable)
-    early += _count(fates, rest - from_start, fates.is_gone)
+    removed += _count(fates, untouched & reached, survives & removal.is_removable)
+    removed += _count(fates, untouched - reached, survives & removal.is_deleted)
+    before_start = _count(fates, untouched & fates.below(fates.starts), survives & ~removal.is_removable)
+    before_start += _count(fates, untouched - from_start, fates.is_gone)
     rows = []
     for group, topic in readers:
         cell = (group, topic)
         total = acknowledged[topic]
-        waiting = total - confirmed[cell] - missed[cell] - removed[cell] - early[cell]
+        not_read_yet = total - delivered_and_acknowledged[cell] - missed[cell] - removed[cell] - before_start[cell]
         balance = Balance(
             topic,
             ledger.groups[group].label,
             acknowledged=total,
             delivered=delivered[cell],
-            delivered_more_than_once=again[cell],
+            delivered_more_than_once=delivered_again[cell],
             missed=missed[cell],
-            not_read_yet=waiting,
-            before_start=early[cell],
+            not_read_yet=not_read_yet,
+            before_start=before_start[cell],
             removed=removed[cell],
-            unacknowledged=delivered[cell] - confirmed[cell],
+            unacknowledged=delivered[cell] - delivered_and_acknowledged[cell],
         )
         rows.append(balance)
     unread_topics = acknowledged.keys() - {topic for _, topic in readers}

@@ -11,17 +11,18 @@ which are those with a lower leader epoch than a batch at the same or a lower of
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
 from logproof.checkers.history.anomalies.analysis import Analysis
 from logproof.checkers.history.anomalies.event_fields import int_field_column, observation_rows
+from logproof.checkers.history.batch_order import SEQUENCE_MAX
 from logproof.checkers.history.grouping import Bools, Evidence, Findings, Ints, first_in_groups, number_pairs
 from logproof.checkers.history.history import NIL, NONE, Json
 
-SEQUENCES = 1 << 31
+SEQUENCE_COUNT = SEQUENCE_MAX + 1
 FIELDS = ("producer_id", "producer_epoch", "base_sequence", "leader_epoch")
 
 
@@ -34,10 +35,12 @@ class Batches:
         events = history.event[rows]
         columns = {name: int_field_column(history, events.tolist(), name) for name in FIELDS}
         base = columns["base_sequence"]
-        known = (columns["producer_id"] >= 0) & (columns["producer_epoch"] >= 0) & (base >= 0) & (base < SEQUENCES)
+        has_sequence = (
+            (columns["producer_id"] >= 0) & (columns["producer_epoch"] >= 0) & (base >= 0) & (base < SEQUENCE_COUNT)
+        )
         log = number_pairs(history.process[events], history.key[rows]).number
         offset = history.offset[rows]
-        kept = np.flatnonzero(is_retained(log, offset, columns["leader_epoch"]) & known)
+        kept = np.flatnonzero(is_retained(log, offset, columns["leader_epoch"]) & has_sequence)
         rows = rows[kept]
         log = log[kept]
         offset = offset[kept]
@@ -50,7 +53,7 @@ class Batches:
         self.offset = offset[self._order]
         self._columns = {name: column[self._order] for name, column in columns.items()}
         self.base = self._columns["base_sequence"]
-        self.count = np.minimum(history.value[self.row], SEQUENCES)
+        self.count = np.minimum(history.value[self.row], SEQUENCE_COUNT)
 
     def __len__(self) -> int:
         return len(self.row)
@@ -71,7 +74,7 @@ class Batches:
 
     def last(self, batch: int) -> int:
         """The last sequence number of a batch."""
-        return int(self.base[batch] + self.count[batch] - 1) % SEQUENCES
+        return int(self.base[batch] + self.count[batch] - 1) % SEQUENCE_COUNT
 
 
 def is_retained(log: Ints, offset: Ints, leader_epoch: Ints) -> Bools:
@@ -80,41 +83,46 @@ def is_retained(log: Ints, offset: Ints, leader_epoch: Ints) -> Bools:
     log = log[order]
     offset = offset[order]
     epoch = leader_epoch[order]
-    kept = np.ones(len(log), bool)
-    kept[:-1] = (log[1:] != log[:-1]) | (offset[1:] != offset[:-1])
+    is_kept = np.ones(len(log), bool)
+    is_kept[:-1] = (log[1:] != log[:-1]) | (offset[1:] != offset[:-1])
     ranks = number_pairs(np.zeros(len(epoch), np.int64), epoch).number
     # With the log in the high digits, one running maximum serves all logs.
     packed = log * (int(ranks.max(initial=0)) + 1) + ranks
-    kept &= packed >= np.maximum.accumulate(packed)
+    is_kept &= packed >= np.maximum.accumulate(packed)
     result = np.zeros(len(log), bool)
-    result[order] = kept
+    result[order] = is_kept
     return result
 
 
-def sequence_steps(batches: Batches, among: Ints) -> tuple[Ints, Ints, Ints]:
-    """The batches whose sequence numbers don't continue those of the producer's previous batch.
+class SequenceSteps(NamedTuple):
+    """Batches, the previous batch of the producer of each, and by how much the sequence number is off."""
 
-    Returns these batches, the previous ones, and by how much the sequence number is off.
-    """
+    after: Ints
+    before: Ints
+    delta: Ints
+
+
+def sequence_steps(batches: Batches, among: Ints) -> SequenceSteps:
+    """The batches whose sequence numbers don't continue those of the producer's previous batch."""
     same_producer = np.flatnonzero(batches.producer[among[1:]] == batches.producer[among[:-1]])
     before = among[same_producer]
     after = among[same_producer + 1]
-    expected = (batches.base[before] + batches.count[before]) % SEQUENCES
+    expected = (batches.base[before] + batches.count[before]) % SEQUENCE_COUNT
     # Sequence numbers wrap around, so the signed difference is taken the shorter way.
-    delta = (batches.base[after] - expected + SEQUENCES // 2) % SEQUENCES - SEQUENCES // 2
+    delta = (batches.base[after] - expected + SEQUENCE_COUNT // 2) % SEQUENCE_COUNT - SEQUENCE_COUNT // 2
     is_gap = delta != 0
-    return after[is_gap], before[is_gap], delta[is_gap]
+    return SequenceSteps(after[is_gap], before[is_gap], delta[is_gap])
 
 
 def find_repeats(batches: Batches) -> tuple[Ints, Ints]:
     """The batches with a sequence number that an earlier batch of their producer has, and those earlier batches."""
-    after, _, delta = sequence_steps(batches, np.arange(len(batches)))
-    suspect = np.unique(batches.producer[after[delta < 0]])
+    steps = sequence_steps(batches, np.arange(len(batches)))
+    suspect = np.unique(batches.producer[steps.after[steps.delta < 0]])
     rows = np.flatnonzero(np.isin(batches.producer, suspect))
     rows = rows[np.lexsort((batches.offset[rows], batches.base[rows], batches.producer[rows]))]
     end = batches.base[rows] + batches.count[rows]
     # With the producer in the high digits, one running maximum serves all producers.
-    shift = batches.producer[rows] * (2 * SEQUENCES)
+    shift = batches.producer[rows] * (2 * SEQUENCE_COUNT)
     reach = np.maximum.accumulate(shift + end)
     farthest = np.maximum.accumulate(np.where(shift + end == reach, np.arange(len(rows)), 0))  # who set the reach
     repeats = np.flatnonzero((shift + batches.base[rows])[1:] < reach[:-1]) + 1
@@ -236,11 +244,11 @@ def clash_evidence(kind: str, analysis: Analysis, rows: Ints) -> Evidence:
 
 
 def find_clashes(where: NDArray[Any], epoch: Ints, what: NDArray[Any]) -> list[Ints]:
-    """Each place and epoch at which different things were observed, with the first row of each thing."""
+    """Each place and epoch at which different values of `what` were observed, with the first row of each value."""
     places = number_pairs(where, epoch)
-    things = number_pairs(places.number, what)
-    first = first_in_groups(things.number, len(things), np.arange(len(where)), NONE)
-    several = np.flatnonzero(np.bincount(things.major) > 1)
-    begin = np.searchsorted(things.major, several)
-    end = np.searchsorted(things.major, several, "right")
+    observations = number_pairs(places.number, what)
+    first = first_in_groups(observations.number, len(observations), np.arange(len(where)), NONE)
+    several = np.flatnonzero(np.bincount(observations.major) > 1)
+    begin = np.searchsorted(observations.major, several)
+    end = np.searchsorted(observations.major, several, "right")
     return [np.sort(first[low:high]) for low, high in zip(begin, end, strict=True)]

@@ -83,9 +83,9 @@ def position_operations(analysis: Analysis) -> Iterator[tuple[tuple[str | None, 
     for kind in (Kind.COMMIT, Kind.FETCH):
         rows, owner = rows_at_outcomes(history, [kind])
         outcome = analysis.outcome[owner]
-        kept = (outcome == EventType.OK) | ((outcome == EventType.INFO) & (kind == Kind.COMMIT))
+        may_have_happened = (outcome == EventType.OK) | ((outcome == EventType.INFO) & (kind == Kind.COMMIT))
         reader_of_event = first_readers(analysis) if kind == Kind.COMMIT and len(rows) else np.empty(0, np.int64)
-        for row, event in zip(rows[kept].tolist(), owner[kept].tolist(), strict=True):
+        for row, event in zip(rows[may_have_happened].tolist(), owner[may_have_happened].tolist(), strict=True):
             begin = int(history.partner[event])
             ok = analysis.outcome[event] == EventType.OK
             offset = int(history.offset[row])

@@ -17,6 +17,7 @@ from collections import deque
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache, partial
+from typing import NamedTuple
 
 import numpy as np
 
@@ -231,15 +232,23 @@ def reconstruct_walk(came_from: Mapping[int, tuple[int, Hop]], start: int, goal:
     return walk[::-1]
 
 
+class FocusEdge(NamedTuple):
+    """An edge through which a cycle is searched, with its row in the graph."""
+
+    source: int
+    target: int
+    row: int
+
+
 def shortest_cycle(parts: FocusComponents, number: int) -> tuple[list[tuple[int, Hop]], int]:
     """A shortest cycle through an edge in focus of a component, and the number of operations in the component."""
     edges = parts.graph.edges
     rows = parts.rows(number)
     walker = ComponentWalker(parts.graph, rows)
     pairs = set(zip(edges.source[rows].tolist(), edges.target[rows].tolist(), strict=True))
-    focus = [(int(edges.source[row]), int(edges.target[row]), row) for row in parts.focus(number).tolist()]
+    focus = [FocusEdge(int(edges.source[row]), int(edges.target[row]), row) for row in parts.focus(number).tolist()]
     # An edge whose reverse exists comes first, since no cycle is shorter than these two.
-    focus.sort(key=lambda edge: (edge[1], edge[0]) not in pairs)
+    focus.sort(key=lambda edge: (edge.target, edge.source) not in pairs)
     best: list[tuple[int, Hop]] = []
     for source, target, row in focus:
         limit = len(best) - 1 if best else walker.size + 1  # with its edge in focus, a walk must beat the best cycle

@@ -74,7 +74,7 @@ def dependency_graph(analysis: Analysis) -> Graph:
     edges = [Edges(node[part.source], node[part.target], part.kind, part.message) for part in data]
     edges.append(process_edges(analysis.history.process[event], is_over))
     edges.append(real_time_edges(event, begin, is_over))
-    return Graph(event, begin, is_over, Edges.join(edges), len(event) + int(is_over.sum()))
+    return Graph(event, begin, is_over, Edges.join(edges), size=len(event) + int(is_over.sum()))
 
 
 def between_writers(kind: Edge, source: Ints, target: Ints, message: Ints) -> Edges:

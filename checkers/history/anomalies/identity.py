@@ -22,7 +22,7 @@ def foreign_keys(history: History, settings: Settings, foreign_topics: Collectio
 
     These are all in a partial history, those of a mirror, and those of the topics to which other files send.
     """
-    outputs = {output for _, output, _ in map(parse_pipeline, settings.pipelines)}
+    outputs = {parse_pipeline(text).output for text in settings.pipelines}
     names = history.keys.names
     is_foreign = np.full(len(names), settings.partial)
     if outputs and not settings.partial:

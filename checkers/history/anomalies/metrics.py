@@ -12,7 +12,14 @@ from dataclasses import dataclass
 import numpy as np
 
 from logproof.checkers.history.anomalies.analysis import Analysis, MessageRefs
-from logproof.checkers.history.grouping import Ints, first_in_groups, group_starts, highest_in_pairs, number_pairs
+from logproof.checkers.history.grouping import (
+    HighestInPairs,
+    Ints,
+    first_in_groups,
+    group_starts,
+    highest_in_pairs,
+    number_pairs,
+)
 from logproof.checkers.history.history import NIL, NONE, EventType, Json, Kind
 from logproof.checkers.history.outcomes import rows_at_outcomes
 
@@ -40,11 +47,11 @@ class Unseen:
     count: int
 
 
-def highest_offsets(analysis: Analysis, refs: MessageRefs) -> tuple[Ints, Ints, Ints]:
+def highest_offsets(analysis: Analysis, refs: MessageRefs) -> HighestInPairs:
     """The highest offset of each key in each ok or info operation, as columns of events, keys and offsets."""
     is_ok_or_info = np.isin(analysis.outcome, (EventType.OK, EventType.INFO))
-    kept = is_ok_or_info[refs.event] & (refs.offset != NIL)
-    return highest_in_pairs(refs.event[kept], refs.key[kept], refs.offset[kept])
+    has_offset = is_ok_or_info[refs.event] & (refs.offset != NIL)
+    return highest_in_pairs(refs.event[has_offset], refs.key[has_offset], refs.offset[has_offset])
 
 
 class OffsetTimes:
@@ -142,9 +149,9 @@ def consume_counts(analysis: Analysis) -> ConsumeCounts:
     reads = analysis.reads
     code = history.functions.find("subscribe")
     subscribed = np.flatnonzero((history.function == code) & (analysis.outcome == EventType.OK))
-    since = first_in_groups(history.process[subscribed], len(history.processes.names), subscribed, len(history))
+    subscribed_at = first_in_groups(history.process[subscribed], len(history.processes.names), subscribed, len(history))
     process = history.process[reads.event]
-    rows = np.flatnonzero((analysis.outcome[reads.event] == EventType.OK) & (reads.event > since[process]))
+    rows = np.flatnonzero((analysis.outcome[reads.event] == EventType.OK) & (reads.event > subscribed_at[process]))
     pairs = number_pairs(process[rows], reads.message[rows])
     times = np.bincount(pairs.number, minlength=len(pairs))
     count, pairs_with = np.unique(times, return_counts=True)
@@ -169,6 +176,8 @@ def unseen_over_time(analysis: Analysis) -> list[Unseen]:
     never = len(analysis.history)
     sent = first_in_groups(sends.message[ok], len(messages), sends.event[ok].astype(np.int64), never)
     polled = np.where(analysis.reader_of == NONE, never, analysis.reader_of)
+
+    # A message adds one to the count of its key when it is acknowledged, and takes one off when it is polled.
     waited = np.flatnonzero(sent < polled)
     seen = waited[polled[waited] < never]
     event = np.concatenate((sent[waited], polled[seen]))

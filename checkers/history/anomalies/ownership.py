@@ -33,7 +33,7 @@ Member = tuple[str | None, str | None]
 class Holding:
     """A member's ownership of a key: the generation and event of its assignment, and the latest generation known."""
 
-    since: int | None
+    first: int | None
     event: int
     latest: int | None
 
@@ -49,7 +49,7 @@ class Holders:
     def continue_in(self, member: Member, generation: int) -> list[Member]:
         """Move an owner on to a generation. Returns the other members that own the key in this generation."""
         holding = self.of[member]
-        if holding.latest != holding.since:
+        if holding.latest != holding.first:
             self.by_generation[holding.latest].pop(member, None)
         holding.latest = generation
         owners = self.by_generation.setdefault(generation, {})
@@ -60,7 +60,7 @@ class Holders:
         """Remove a member from the owners of the key, if it is one."""
         holding = self.of.pop(member, None)
         if holding:
-            for generation in (holding.since, holding.latest):
+            for generation in (holding.first, holding.latest):
                 self.by_generation.get(generation, {}).pop(member, None)
 
 
@@ -88,7 +88,7 @@ class Owners:
                 # Only a sole owner needs to be marked: if there are several, they share the key already.
                 for other in (member, next(iter(holders.of))):
                     self.shared.setdefault(other, {})[key] = None
-            holders.of[member] = Holding(generation, event, generation)
+            holders.of[member] = Holding(first=generation, event=event, latest=generation)
             if generation is not None:
                 yield from ((other, key) for other in holders.continue_in(member, generation))
         for key in [*self.shared.get(member, {})]:
@@ -141,14 +141,14 @@ def two_owners(analysis: Analysis) -> list[Evidence]:
         generation = int_field(history, event, "generation")
         for other, key in owners.assign((group, member), generation, keys, event):
             _, other_name = other
-            since = owners.holders[group, key].of[other].event
+            assigned_at = owners.holders[group, key].of[other].event
             evidence.append(
                 {
                     "group": group,
                     "generation": generation,
                     "key": history.decode_key(key),
                     "members": [other_name, member],
-                    "operations": [analysis.index(since), analysis.index(event)],
+                    "operations": [analysis.index(assigned_at), analysis.index(event)],
                 }
             )
     return evidence

@@ -20,7 +20,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from logproof.checkers.history.accounting.ledger import LINE_BITS, LINES
+from logproof.checkers.history.accounting.ledger import LINE_BITS, LINE_MASK
 from logproof.checkers.history.accounting.ranges import NO_RANGES, Ranges, union
 from logproof.checkers.history.anomalies.analysis import Analysis
 from logproof.checkers.history.grouping import (
@@ -70,11 +70,11 @@ def skipped_ranges(analysis: Analysis) -> Ranges:
     messages = analysis.fates.messages
     place = analysis.fates.ledger.deliveries.place[steps.after]
     file = analysis.others.file if analysis.others else 0
-    kept = (steps.delta > 1) & (place >> LINE_BITS == file)
-    kept &= ~analysis.order.is_explained_by_subscription(steps)
-    if not kept.any():
+    is_skip = (steps.delta > 1) & (place >> LINE_BITS == file)
+    is_skip &= ~analysis.order.is_explained_by_subscription(steps)
+    if not is_skip.any():
         return NO_RANGES
-    ends = np.append(steps.start[kept], steps.end[kept])
+    ends = np.append(steps.start[is_skip], steps.end[is_skip])
     size = len(orders.key)
     key = last_in_groups(analysis.log_of_key, len(messages.begin), np.arange(len(analysis.log_of_key)), NONE)
     # Slots and the ends of steps are numbered together by key and offset, so that one can be searched in the other.
@@ -83,7 +83,7 @@ def skipped_ranges(analysis: Analysis) -> Ranges:
     )
     slots = number[:size]
     before, after = np.split(number[size:], 2)
-    base = analysis.history.process[place[kept] & LINES].astype(np.int64) * (size + 1)
+    base = analysis.history.process[place[is_skip] & LINE_MASK].astype(np.int64) * (size + 1)
     return union(base + np.searchsorted(slots, before, "right"), base + np.searchsorted(slots, after))
 
 
@@ -131,8 +131,8 @@ def lost_parts(analysis: Analysis) -> TornMessages:
     seen = np.flatnonzero(analysis.reader_of[sends.message] != NONE)
     reader = first_in_groups(sends.event[seen], len(analysis.history), analysis.reader_of[sends.message[seen]], NONE)
     proof = reader[analysis.writer_of[lost]]
-    kept = proof != NONE
-    return TornMessages(np.full(int(kept.sum()), NONE, np.int64), lost[kept], proof[kept])
+    is_proved = proof != NONE
+    return TornMessages(np.full(int(is_proved.sum()), NONE, np.int64), lost[is_proved], proof[is_proved])
 
 
 def torn_transaction(analysis: Analysis) -> Sequence[Evidence]:

@@ -39,8 +39,8 @@ def causal(observed: ObservedLogs) -> Iterator[Inconsistency]:
 def _cyclic_parts(order: Order, part: Graph) -> Iterator[Graph]:
     """Yield the cyclic parts of a component, once for each process without the "missed" edges of all others."""
     first_read = order.first_read
-    source = part.name[part.source]
-    target = part.name[part.target]
+    source = part.original_node[part.source]
+    target = part.original_node[part.target]
     # A "missed" edge leads from a read to a write. The nodes of writes come first, then those of reads, then events.
     missed = (source >= first_read) & (source < order.first_event) & (target < first_read)
     has_common_cycle = False

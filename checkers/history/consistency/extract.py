@@ -15,28 +15,32 @@ from logproof.checkers.history.history import NIL, NONE, EventType, History, Kin
 def observe_logs(history: History) -> ObservedLogs:
     """Extract what the operations of a history reveal about its logs. The cost is that of sorting its rows."""
     sends = _sends(history)
-    rows = _rows(history, Kind.RECORD)
-    ends = _rows(history, Kind.END)
-    known = np.flatnonzero(sends.offset >= 0)
-    key = np.concatenate([sends.key[known], history.key[rows], history.key[ends]]).astype(np.int64)
-    offset = np.concatenate([sends.offset[known], history.offset[rows], history.offset[ends] - 1])
+    record_rows = _rows(history, Kind.RECORD)
+    end_rows = _rows(history, Kind.END)
+    placed_sends = np.flatnonzero(sends.offset >= 0)
+
+    # Number the entries that sends, records and ends mention. An end mentions the offset before it.
+    key = np.concatenate([sends.key[placed_sends], history.key[record_rows], history.key[end_rows]]).astype(np.int64)
+    offset = np.concatenate([sends.offset[placed_sends], history.offset[record_rows], history.offset[end_rows] - 1])
     has_offset = offset >= 0
     entry = np.full(len(key), NONE, np.int64)
     entry[has_offset] = number_tuples(key[has_offset], offset[has_offset])
     distinct_entries, position = np.unique(entry[has_offset], return_index=True)
-    of_sends, of_records, of_ends = np.split(entry, [len(known), len(known) + len(rows)])
+    of_sends, of_records, of_ends = np.split(entry, [len(placed_sends), len(placed_sends) + len(record_rows)])
     is_record = np.zeros(len(distinct_entries), np.bool_)
     is_record[of_sends] = True
     is_record[of_records] = True
-    records = _records(history, rows, of_records)
+
+    # A send has the entry of its offset, or else the one at which a poll returned its value.
+    records = _records(history, record_rows, of_records)
     entry_of_send = np.full(len(sends.row), NONE, np.int64)
-    entry_of_send[known] = of_sends
+    entry_of_send[placed_sends] = of_sends
     sends = replace(sends, entry=entry_of_send)
     sends = replace(sends, entry=_place_by_value(sends, records))
     entries = Entries(
         key[has_offset][position], offset[has_offset][position], is_record, _writers(sends, len(distinct_entries))
     )
-    reads = _reads(history, entries, records, ends, of_ends)
+    reads = _reads(history, entries, records, end_rows, of_ends)
     return ObservedLogs(history, sends, records, entries, reads, _gaps(history, entries, records, reads))
 
 

@@ -14,6 +14,7 @@ import numpy as np
 from logproof.checkers.history.consistency.columns import Bools, Ints
 from logproof.checkers.history.strong_components import strong_components
 
+ON_NO_CYCLE = -1
 STARTS_TRIED = 1024
 """A cycle is searched from the first nodes of its component. Their number is this one, divided by the component's size.
 """
@@ -23,52 +24,63 @@ STARTS_TRIED = 1024
 class Graph:
     """Edges from `source` to `target`.
 
-    Nodes are numbered from 0, and `name` has the number of each in the whole graph.
+    Nodes are numbered from 0, and `original_node` has the number of each in the whole graph.
     """
 
-    name: Ints
+    original_node: Ints
     source: Ints
     target: Ints
 
     def only(self, edges: Bools) -> Graph:
         """The graph with only some of its edges."""
-        return Graph(self.name, self.source[edges], self.target[edges])
+        return Graph(self.original_node, self.source[edges], self.target[edges])
 
     def cyclic_parts(self) -> Iterator[Graph]:
         """Yield the strongly connected components that have more than one node, in the order of their first nodes."""
-        label = strong_components(len(self.name), self.source, self.target)
-        nodes = np.flatnonzero(np.bincount(label)[label] > 1)
+        part = self._number_cyclic_parts()
+        nodes = np.flatnonzero(part != ON_NO_CYCLE)
         if not len(nodes):
             return
-        # The cyclic parts are numbered from 1. Nodes that are on no cycle have part 0.
-        _, first = np.unique(label[nodes], return_index=True)
-        rank = np.zeros(label.max() + 1, np.int64)
-        rank[label[nodes][np.sort(first)]] = np.arange(1, len(first) + 1)
-        part = rank[label]
+
+        # Sort the nodes of the parts, and the edges within them, by part. Then each part is a slice of both.
         nodes = nodes[np.argsort(part[nodes], kind="stable")]
-        inner = np.flatnonzero((part[self.source] == part[self.target]) & (part[self.source] > 0))
-        inner = inner[np.argsort(part[self.source[inner]], kind="stable")]
-        bounds = np.arange(1, len(first) + 2)
-        node_starts = np.searchsorted(part[nodes], bounds)
-        edge_starts = np.searchsorted(part[self.source[inner]], bounds)
-        number = np.zeros(len(label), np.int64)
-        for index in range(len(first)):
+        edges = np.flatnonzero((part[self.source] == part[self.target]) & (part[self.source] != ON_NO_CYCLE))
+        edges = edges[np.argsort(part[self.source[edges]], kind="stable")]
+        part_count = int(part.max()) + 1
+        node_starts = np.searchsorted(part[nodes], np.arange(part_count + 1))
+        edge_starts = np.searchsorted(part[self.source[edges]], np.arange(part_count + 1))
+
+        number_in_part = np.zeros(len(part), np.int64)
+        for index in range(part_count):
             part_nodes = nodes[node_starts[index] : node_starts[index + 1]]
-            edges = inner[edge_starts[index] : edge_starts[index + 1]]
-            number[part_nodes] = np.arange(len(part_nodes))
-            yield Graph(self.name[part_nodes], number[self.source[edges]], number[self.target[edges]])
+            part_edges = edges[edge_starts[index] : edge_starts[index + 1]]
+            number_in_part[part_nodes] = np.arange(len(part_nodes))
+            yield Graph(
+                self.original_node[part_nodes],
+                source=number_in_part[self.source[part_edges]],
+                target=number_in_part[self.target[part_edges]],
+            )
+
+    def _number_cyclic_parts(self) -> Ints:
+        """For each node, the number of its cyclic part, or ON_NO_CYCLE. Parts are ordered by their first nodes."""
+        component = strong_components(len(self.original_node), self.source, self.target)
+        cyclic_components = component[np.bincount(component)[component] > 1]  # one entry for each node on a cycle
+        _, first_entries = np.unique(cyclic_components, return_index=True)
+        part_of_component = np.full(len(component), ON_NO_CYCLE, np.int64)
+        part_of_component[cyclic_components[np.sort(first_entries)]] = np.arange(len(first_entries))
+        return part_of_component[component]
 
     def cycle(self) -> list[int]:
-        """The names of the nodes along a short cycle of a cyclic part.
+        """The original nodes along a short cycle of a cyclic part.
 
         Each occurs once, and the last one leads to the first.
         """
-        followers: list[list[int]] = [[] for _ in self.name]
+        followers: list[list[int]] = [[] for _ in self.original_node]
         for node, other in zip(self.source.tolist(), self.target.tolist(), strict=True):
             followers[node].append(other)
-        starts = range(max(1, min(STARTS_TRIED // len(self.name), len(self.name))))
+        starts = range(max(1, min(STARTS_TRIED // len(self.original_node), len(self.original_node))))
         shortest = min((_shortest_cycle(followers, start) for start in starts), key=len)
-        return [int(self.name[node]) for node in shortest]
+        return [int(self.original_node[node]) for node in shortest]
 
 
 def _shortest_cycle(followers: list[list[int]], start: int) -> list[int]:

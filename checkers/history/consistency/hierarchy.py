@@ -39,13 +39,9 @@ class Level:
     implies: tuple[str, ...] = ()
 
 
-def _levels(*levels: Level) -> dict[str, Level]:
-    return {level.name: level for level in levels}
-
-
 _SESSIONS = ("read_your_writes", "monotonic_reads", "monotonic_writes", "writes_follow_reads")
 
-LEVELS = _levels(
+_STRONGEST_FIRST = (
     Level("linearizable", "A total order respects real time.", total_order.linearizable, ("sequential",)),
     Level("sequential", "A total order respects the order of each process.", total_order.sequential, ("causal",)),
     Level("causal", "No process sees an effect without its cause.", causal, ("prefix", *_SESSIONS)),
@@ -60,6 +56,7 @@ LEVELS = _levels(
     ),
     Level("one_log", "Each offset has one record, which was sent.", single_log),
 )
+LEVELS = {level.name: level for level in _STRONGEST_FIRST}
 """All levels, from the strongest to the weakest. A level comes before those that it implies."""
 EVIDENCE_MAX = 1000
 """The largest number of violations of a level that are reported."""

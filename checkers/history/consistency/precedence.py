@@ -19,6 +19,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
+from typing import NamedTuple
 
 import numpy as np
 
@@ -149,6 +150,14 @@ def _real_time_edges(observed: ObservedLogs, operations: _Operations) -> Iterato
 # ----------------------------------------------------------------------------------------------- descriptions of cycles
 
 
+class _Step(NamedTuple):
+    """The node `start` must come before the node `end`."""
+
+    start: int
+    why: str
+    end: int
+
+
 def contradiction(order: Order, level: str, cycle: list[int]) -> Inconsistency:
     """Describe a cycle: why each of its operations must come before the next one, and the last before the first."""
     observed = order.observed
@@ -156,7 +165,7 @@ def contradiction(order: Order, level: str, cycle: list[int]) -> Inconsistency:
     sentences = [
         f"{_format_node(order, node)} before {_format_node(order, other)}: {why}" for node, why, other in steps
     ]
-    nodes = [node for node, _, _ in steps]
+    nodes = [step.start for step in steps]
     entries = [node for node in nodes if node < order.first_read]
     events = [_node_event(order, node) for node in nodes]
     key = observed.history.decode_key(int(observed.entries.key[entries[0]]))
@@ -169,7 +178,7 @@ def contradiction(order: Order, level: str, cycle: list[int]) -> Inconsistency:
     )
 
 
-def _steps(order: Order, cycle: list[int]) -> list[tuple[int, str, int]]:
+def _steps(order: Order, cycle: list[int]) -> list[_Step]:
     """The cycle as steps between operations, beginning with the one invoked first.
 
     Consecutive log edges become one step.
@@ -179,7 +188,7 @@ def _steps(order: Order, cycle: list[int]) -> list[tuple[int, str, int]]:
     ]
     _, first = min((event, position) for event, position in invocations if event is not None)
     rotated = [*cycle[first:], *cycle[:first], cycle[first]]
-    steps: list[tuple[int, str, int]] = []
+    steps: list[_Step] = []
     start = rotated[0]
     between = list[int]()
     for node in rotated[1:]:
@@ -187,12 +196,9 @@ def _steps(order: Order, cycle: list[int]) -> list[tuple[int, str, int]]:
             between.append(node)
             continue
         why = _edge_reason(order, start, node, between)
-        if steps:
-            previous_start, previous_why, _ = steps[-1]
-            if why == previous_why == IN_THE_LOG:
-                steps.pop()
-                start = previous_start
-        steps.append((start, why, node))
+        if steps and why == steps[-1].why == IN_THE_LOG:
+            start = steps.pop().start
+        steps.append(_Step(start, why, node))
         start = node
         between = []
     return steps

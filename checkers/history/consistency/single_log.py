@@ -66,19 +66,21 @@ def _unsent_records(observed: ObservedLogs) -> Iterator[Inconsistency]:
     count = int(code.max(initial=0)) + 1
     is_possible = sends.state != EventType.FAIL
     placed = sends.entry != NONE
-    sent = np.bincount(of_sends[is_possible], minlength=count)
+    times_sent = np.bincount(of_sends[is_possible], minlength=count)
+
+    # The distinct entries that hold each pair of a key and a value are `entry[first[code] : first[code + 1]]`.
     stored_codes, entry = _distinct(
         np.concatenate([of_sends[placed], of_records]), np.concatenate([sends.entry[placed], records.entry])
     )
     first = np.searchsorted(stored_codes, np.arange(count + 1))
     failed = np.full(count, NONE, np.int64)
     failed[of_sends[~is_possible]] = sends.event[~is_possible]
-    surplus = np.flatnonzero(np.diff(first)[of_records] > sent[of_records])
+    surplus = np.flatnonzero(np.diff(first)[of_records] > times_sent[of_records])
     _, firsts = np.unique(of_records[surplus], return_index=True)
     for record in surplus[np.sort(firsts)]:
         number = int(of_records[record])
         entries = entry[first[number] : first[number + 1]].tolist()
-        yield _unsent_violation(observed, int(record), entries, int(sent[number]), int(failed[number]))
+        yield _unsent_violation(observed, int(record), entries, int(times_sent[number]), int(failed[number]))
 
 
 def _distinct(code: Ints, entry: Ints) -> tuple[Ints, Ints]:

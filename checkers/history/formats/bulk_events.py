@@ -133,9 +133,9 @@ class BulkEvents:
         without_error = errors.count(msgspec.UNSET)
         rows = rows_of(list(lines), types)
         # A line has the names process, type and f, and may have error, index and time.
-        names = 3 * len(lines) + (len(lines) - without_error)
-        names += int(np.count_nonzero(index != NO_INDEX) + np.count_nonzero(time != NIL))
-        if colons != names + rows.names or np.any(index < NO_INDEX):
+        name_count = 3 * len(lines) + (len(lines) - without_error)
+        name_count += int(np.count_nonzero(index != NO_INDEX) + np.count_nonzero(time != NIL))
+        if colons != name_count + rows.names or np.any(index < NO_INDEX):
             return False
         columns = EventColumns(
             index=np.where(index == NO_INDEX, np.arange(len(lines)) + len(builder), index),
@@ -309,6 +309,9 @@ def _offset_column(offsets: list[Any]) -> NDArray[np.int64]:
     """The offsets, with NIL for each None. A negative offset needs the general reader."""
     types = value_types(offsets)
     require(types <= {int, NoneType})
-    column = int_column(offsets if NoneType not in types else [-1 if offset is None else offset for offset in offsets])
+    numbers = offsets
+    if NoneType in types:
+        numbers = [-1 if offset is None else offset for offset in offsets]
+    column = int_column(numbers)
     require(int(np.count_nonzero(column < 0)) == offsets.count(None))
     return np.where(column < 0, NIL, column)

@@ -266,7 +266,7 @@ class Completions:
         if cells["kind"][row] == Kind.SEND:
             place, operation = _find_operation(value, number)
             place = f"{place}[2]"
-            returned = operation[2]
+            _, _, returned = operation  # ["send", key, content]
             if type(returned) is list and INTERNED + self._builder.values.find(returned) == cells["value"][invoke_row]:
                 # What was read as [offset, value] is the list that was sent.
                 cells["offset"][row] = NIL
@@ -296,7 +296,8 @@ class Completions:
             elif kinds == QUERY_KINDS:
                 fits = after.keys() <= before.keys()
             else:
-                fits = before == after or not before or not (after or happened)
+                leaves_all_out = not after and not happened  # as a fail or an info may
+                fits = before == after or not before or leaves_all_out
             if not fits:
                 positions = {names[key]: offset for key, offset in before.items()}
                 requirement = shorten_value(positions if kinds == COMMIT_KINDS else list(positions))

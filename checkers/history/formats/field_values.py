@@ -75,7 +75,8 @@ class FieldEncoder:
                 self.refuse(place, key, f"{AMBIGUOUS_KEY}; here {shorten_value(text)} was a name before")
             if self.builder.keys.names[code] != name:
                 self.builder.keys.rename(code, name)
-        self.key_codes[name] = code = self.builder.keys.code(name)
+        code = self.builder.keys.code(name)
+        self.key_codes[name] = code
         return code
 
     def encode_member(self, name: str, place: str) -> int:
@@ -86,7 +87,8 @@ class FieldEncoder:
             if number is not None and number in self.key_codes and name in self.key_codes:
                 self.refuse(place, name, AMBIGUOUS_KEY)
             is_text = number is None or name in self.key_codes
-            code = self.member_codes[name] = self.builder.keys.code(name if is_text else number)
+            code = self.builder.keys.code(name if is_text else number)
+            self.member_codes[name] = code
         return code
 
     def check_offset(self, offset: Json, place: str, requirement: str = MUST_BE_OFFSET) -> int:

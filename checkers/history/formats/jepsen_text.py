@@ -27,9 +27,11 @@ from logproof.checkers.host.files.decompress import numbered_lines
 from logproof.checkers.host.files.json_input import shorten_value
 from logproof.checkers.results.verdict import UserError
 
-EVENT = re.compile(r"([0-9]+|:[\w-]+)\s+(:(?:invoke|ok|fail|info)\s.*)", re.DOTALL)
+EVENT = re.compile(r"(?P<process>[0-9]+|:[\w-]+)\s+(?P<rest>:(?:invoke|ok|fail|info)\s.*)", re.DOTALL)
 """An event in `history.txt`: the process, and the rest of the line."""
-LOGGED_EVENT = re.compile(r"\bjepsen\.(?:util|print)(?:\s+-|:)?\s+([0-9]+|:[\w-]+)\s+(:.*)", re.DOTALL)
+LOGGED_EVENT = re.compile(
+    r"\bjepsen\.(?:util|print)(?:\s+-|:)?\s+(?P<process>[0-9]+|:[\w-]+)\s+(?P<rest>:.*)", re.DOTALL
+)
 """An event in a log."""
 TYPE_AND_FUNCTION = re.compile(r"(:\S+)\s+(\S+)\s+(?=\S)")
 """The type and the function, which come before the value."""
@@ -52,7 +54,7 @@ def events_of_text(chunks: Iterable[bytes], name: str) -> Iterator[tuple[int, di
         text = _decode(line, f"{name}, line {number}")
         match = EVENT.fullmatch(text)
         if match is not None:
-            event = _parse_event(match[1], match[2], f"{name}, line {number}")
+            event = _parse_event(match["process"], match["rest"], f"{name}, line {number}")
             error_may_continue = event.get("error") is not None
             yield number, event
         elif text.strip() and not error_may_continue:
@@ -68,7 +70,7 @@ def read_log(chunks: Iterable[bytes], name: str) -> History:
             place = f"{name}, line {number}"
             match = LOGGED_EVENT.search(_log_message(_decode(line, place)))
             if match is not None:
-                events.add(_parse_event(match[1], match[2], place), number)
+                events.add(_parse_event(match["process"], match["rest"], place), number)
     return events.build()
 
 

@@ -63,7 +63,7 @@ class JsonLinesReader:
     def _finish(self) -> History:
         self._keys.finish()
         history = self._builder.build()
-        return replace(history, notes=self._skipped.notes, unread=tuple(self._skipped.not_examined(history.source)))
+        return replace(history, notes=self._skipped.notes, omissions=tuple(self._skipped.not_examined(history.source)))
 
     def _add_block(self, block: bytes) -> bool:
         """Add the events of a block with the bulk reader. Returns False if the general reader is needed."""

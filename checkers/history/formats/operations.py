@@ -321,8 +321,7 @@ class MicroOperations:
 
 def has_offset(content: Json) -> TypeGuard[list[Any]]:
     """Whether the content of a completed send is [offset or null, value]."""
-    return (
-        type(content) is list
-        and len(content) == 2
-        and (content[0] is None or type(without_fraction(content[0])) is int)
-    )
+    if type(content) is not list or len(content) != 2:
+        return False
+    offset = content[0]
+    return offset is None or type(without_fraction(offset)) is int

@@ -19,7 +19,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
-from typing import Any, NoReturn
+from typing import Any, NamedTuple, NoReturn
 
 import msgspec
 
@@ -42,8 +42,14 @@ NEVER_RETURNED = (None, -1, MAX_INTEGER)
 """The values of `Return` that mean that an operation has not returned."""
 CALL, RETURN = range(2)
 """At the same time, calls sort before returns, so that their operations overlap."""
-Instant = tuple[int, int, int]
-"""A time, CALL or RETURN, and the number of the operation."""
+
+
+class Instant(NamedTuple):
+    """The call or the return of an operation. Events are sorted by these fields."""
+
+    time: int
+    phase: int  # CALL or RETURN
+    operation: int
 
 
 class Operations:
@@ -57,7 +63,7 @@ class Operations:
     def add(self, text: bytes, line: int) -> None:
         self._line = line
         try:
-            operation = self._normalise_fields(msgspec.json.decode(text), None, "the operation")
+            operation = self._normalise_fields(msgspec.json.decode(text), known=None, place="the operation")
         except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
             self._refuse(f"is not JSON: {error}")
         input_fields = self._normalise_fields(operation.get("input"), INPUT, "Input")
@@ -81,7 +87,7 @@ class Operations:
         )
         call = self._parse_time(operation, "call")
         number = len(self._events)
-        self._events.append(((call, CALL, number), line, event | {"type": "invoke", "value": value}))
+        self._events.append((Instant(call, CALL, number), line, event | {"type": "invoke", "value": value}))
         if operation.get("return") in NEVER_RETURNED:
             return
         end = self._parse_time(operation, "return")
@@ -94,7 +100,7 @@ class Operations:
         if is_read and kind == "ok":
             value = None if output_fields.get("exists") is False else output_fields.get("value")
         completion = event | {"type": kind, "value": value}
-        self._events.append(((end, RETURN, number), line, completion))
+        self._events.append((Instant(end, RETURN, number), line, completion))
 
     def _refuse(self, problem: str) -> NoReturn:
         raise UserError(f"{self._name}, line {self._line}: {problem}")
@@ -159,7 +165,7 @@ def read_porcupine(chunks: Iterable[bytes], name: str) -> History:
         chunks = _without_log_lines(chunks, name, skipped)
     for line, text in JsonObjects(name).objects(chunks):
         operations.add(text, line)
-    return replace(operations.build(), notes=skipped.notes, unread=tuple(skipped.not_examined(name)))
+    return replace(operations.build(), notes=skipped.notes, omissions=tuple(skipped.not_examined(name)))
 
 
 def _without_log_lines(chunks: Iterable[bytes], name: str, skipped: SkippedLines) -> Iterator[bytes]:

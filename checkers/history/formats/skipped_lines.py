@@ -10,6 +10,8 @@ from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import NotExamined
 
 Kind = Literal["unknown", "chatter", "remark", "cut", "fault"]
+EXAMINED_LENGTH_MAX: Final = 1000
+"""Only so much of a line decides its kind."""
 LEVEL: Final = r"\b(?:TRACE|DEBUG|INFO|WARN|WARNING|ERROR|FATAL|SEVERE)\b"
 CHATTER: Final = re.compile(
     rf".{{0,100}}?{LEVEL}|\{{.*\"(?:message|msg)\"\s*:|SLF4J|log4j|%[ 0-9]|#|```|\^C"
@@ -52,7 +54,9 @@ class SkippedLines:
 
     def add(self, line: int, text: str | bytes, kind: Kind | None = None) -> None:
         """Count a line. Its kind follows from its text, unless that is given."""
-        text = text[:1000] if isinstance(text, str) else text[:1000].decode("utf-8", "replace")
+        text = text[:EXAMINED_LENGTH_MAX]
+        if not isinstance(text, str):
+            text = text.decode("utf-8", "replace")
         kind = kind or ("chatter" if is_chatter(text) else "unknown")
         if kind == "chatter" and FAULT.search(text):
             kind = "fault"

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from dataclasses import dataclass, fields, replace
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -154,10 +154,14 @@ def _earliest_invocations(history: History, alone: NDArray[np.intp]) -> NDArray[
     return begins[alone]
 
 
-def _outcome_rows(
-    history: History, kinds: Collection[Kind]
-) -> tuple[NDArray[np.int64], NDArray[np.int64], OperationTable]:
-    """The rows that describe what operations did, the number of the operation for each row, and the operations.
+class _OutcomeRows(NamedTuple):
+    operation: NDArray[np.int64]  # for each row, the number of its operation in `operations`
+    row: NDArray[np.int64]
+    operations: OperationTable
+
+
+def _outcome_rows(history: History, kinds: Collection[Kind]) -> _OutcomeRows:
+    """The rows of some kinds that describe what operations did.
 
     If an operation completed, these are the rows of the completion, unless it has none; otherwise those of the
     invocation.
@@ -172,7 +176,7 @@ def _outcome_rows(
     operation = np.repeat(np.arange(len(event)), counts)
     row = np.arange(len(operation)) + np.repeat(begin - np.cumsum(counts) + counts, counts)
     wanted = np.isin(history.kind[row], np.array(sorted({*kinds}), np.int8))
-    return operation[wanted], row[wanted], operations
+    return _OutcomeRows(operation[wanted], row[wanted], operations)
 
 
 def invoked_offsets(history: History, calls: Calls) -> NDArray[np.int64]:
@@ -185,8 +189,12 @@ def invoked_offsets(history: History, calls: Calls) -> NDArray[np.int64]:
         key = int(calls.key[position])
         if (event, kind, key) not in invoked:
             rows = history.rows_of(event)
-            known = history.type[event] == EventType.INVOKE or kind == Kind.COMMIT
-            same = [row for row in rows if history.kind[row] == kind and history.key[row] == key] if known else []
+            may_have_offset = history.type[event] == EventType.INVOKE or kind == Kind.COMMIT
+            same = (
+                [row for row in rows if history.kind[row] == kind and history.key[row] == key]
+                if may_have_offset
+                else []
+            )
             # Reversed, so that `pop` gives them in the order of their rows.
             invoked[event, kind, key] = [int(offset) for offset in history.offset[same[::-1]]]
         if invoked[event, kind, key]:

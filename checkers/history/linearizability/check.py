@@ -100,12 +100,12 @@ def _check_model(history: History, model: Model, steps_max: int) -> Linearizabil
     steps = objects.steps.tolist()
     partitions = tuple(
         PartitionResult(
-            objects.key(number),
-            size,
-            objects.algorithm[number],
-            verdicts[number],
-            steps[number],
-            objects.reason[number],
+            key=objects.key(number),
+            operations=size,
+            algorithm=objects.algorithm[number],
+            verdict=verdicts[number],
+            steps=steps[number],
+            reason=objects.reason[number],
         )
         for number, size in enumerate(sizes)
     )

@@ -265,9 +265,11 @@ def explain_log(calls: Calls, place: str) -> Explanation:
         suspects if log_core.is_impossible(suspects) else np.flatnonzero(binding), log_core.is_impossible
     )
     positions, core_calls = log_core.with_sources(core)
+
+    # The call that fits nowhere is the one of the core's conflict that completes last.
     conflict = next(iter(check_log_order(core_calls, place).conflicts.values()))
-    ends = [(-1 if core_calls.complete[call] == OPEN else core_calls.complete[call]) for call in conflict.calls]
-    last = int(np.argmax(ends))
+    completions = [(-1 if core_calls.complete[call] == OPEN else core_calls.complete[call]) for call in conflict.calls]
+    last = int(np.argmax(completions))
     return Explanation(
         int(positions[conflict.calls[last]]), conflict.why[last], core, log_core.sources(core), is_minimal=True
     )

@@ -168,11 +168,14 @@ class _QueueChecker:
         times_put = np.bincount(put, minlength=count)
         enqueue = np.full(count, -1)
         enqueue[put[::-1]] = puts[::-1]  # reversed, so that the first of each value is assigned last
+
+        # For each value, the dequeue that completes first.
         order = np.argsort(self.end[finds], kind="stable")
         finds = finds[order]
         dequeued = dequeued[order]
         dequeue = np.full(count, -1)
         dequeue[dequeued[::-1]] = finds[::-1]
+
         # The n-th dequeue of a value needs its n-th enqueue. If values may be delivered again, all need the first.
         earlier = rank_in_groups(dequeued)
         if self.discipline == Discipline.AT_LEAST_ONCE:
@@ -185,6 +188,8 @@ class _QueueChecker:
         early[~again] = self.begin[by_value[needed[~again]]] > self.end[finds[~again]]
         self.report(finds[early], TOO_EARLY, by_value[needed[early]])
         self.report(finds[times_put[dequeued] == 0], NEVER_ENQUEUED)
+
+        # The other rules are about the values without such a fault.
         is_put_once = times_put == 1
         is_put_once[dequeued[again | early]] = False
         is_put_once &= (dequeue >= 0) | (calls.complete[enqueue] != OPEN)
@@ -236,6 +241,8 @@ class _QueueChecker:
         overtaker = preceded[latest[before[preceded]] > values.end[dequeued[preceded]]]
         overtaken = np.searchsorted(latest, latest[before[overtaker]])
         self.report(values.dequeue[dequeued[overtaker]], OVERTOOK_DEQUEUED, values.enqueue[order[overtaken]])
+
+        # Each earlier value that stayed in the queue needs an open dequeue that may have taken it.
         first = values.begin[dequeued]
         last = values.end[dequeued]
         base = self.base[values.enqueue[dequeued]]

@@ -106,11 +106,11 @@ def uncorrected_ends(calls: Calls) -> NDArray[np.intp]:
     order = np.argsort(key, kind="stable")
     for members in np.split(order, np.flatnonzero(np.diff(key[order])) + 1):
         highest = np.concatenate([[0], np.maximum.accumulate(end[members])])
-        known = highest[np.searchsorted(complete[members], invoke[members])]  # when the request was sent
+        known_end = highest[np.searchsorted(complete[members], invoke[members])]  # when the request was sent
         highest_from_here = np.maximum.accumulate(end[members][::-1])[::-1]
         later = np.append(highest_from_here[1:], 0)
         is_end = calls.kind[position[members]] == Kind.END
-        positions.append(position[members[is_end & (end[members] < known) & (later < known)]])
+        positions.append(position[members[is_end & (end[members] < known_end) & (later < known_end)]])
     return np.sort(np.concatenate(positions))
 
 
@@ -138,6 +138,8 @@ def number_offsets(calls: Calls) -> Slots:
     high = np.full(key_count, -1)
     np.minimum.at(low, key, offset)
     np.maximum.at(high, key, offset)
+
+    # If the offsets are dense, every offset of each log's range gets a slot. That saves the sorting.
     spans = np.where(high >= low, high - low + 1.0, 0.0)  # floats, since their sum may not fit an int64
     slot_of = np.full(len(calls), -1)
     if spans.sum() <= SLOTS_PER_CALL_MAX * len(calls) + 1:

@@ -16,7 +16,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator
 from itertools import pairwise
-from typing import Any
+from typing import Any, NamedTuple
 
 from logproof.checkers.history.formats.skipped_lines import FAULT, is_chatter
 from logproof.checkers.history.history import NONE
@@ -81,7 +81,7 @@ def read_console_consumer(file: ToolFile, start: bytes, chunks: Iterable[bytes])
     file.builder.unlabelled[client] = columns > 1
     if re.search(rf"Offset:[0-9]+{re.escape(separator)}Delivery:[0-9]", text):
         file.join_share_group(client)
-    for line, match, more in _records(file, client, chunks, pattern):
+    for line, match, continuation in _records(file, client, chunks, pattern):
         partition = file.options.partition if match["partition"] is None else int(match["partition"])
         if partition is None:
             advice = "run the tool with the property print.partition=true, or name the partition with --partition"
@@ -91,12 +91,14 @@ def read_console_consumer(file: ToolFile, start: bytes, chunks: Iterable[bytes])
         headers = parse_headers(cells[0]) if columns > 1 and file.options.id else None
         key = cells[-2] if columns > 1 and cells[-2] not in ("null", "NO_HEADERS") else None
         is_cut_in_header = columns > 1 and not cells[-1] and _ends_in_header(match["rest"], separator)
-        value = _value(cells[-1], more) if cells and not is_cut_in_header else NOT_PRINTED
+        value = _value(cells[-1], continuation) if cells and not is_cut_in_header else NOT_PRINTED
         batch.append(line, ("", partition, int(match["offset"])), value, key, headers)
         if len(batch.lines) == BATCH_ROWS:
-            file.builder.deliveries.append(file.records(client, batch, file.status(), shares=bool(file.options.group)))
+            file.builder.deliveries.append(
+                file.records(client, batch, file.status(), may_be_shared=bool(file.options.group))
+            )
             batch = Batch()
-    file.builder.deliveries.append(file.records(client, batch, file.status(), shares=bool(file.options.group)))
+    file.builder.deliveries.append(file.records(client, batch, file.status(), may_be_shared=bool(file.options.group)))
 
 
 def _value(first: str, more: list[str]) -> Any:
@@ -107,11 +109,17 @@ def _value(first: str, more: list[str]) -> Any:
     return exact(whole)
 
 
+class _PrintedRecord(NamedTuple):
+    line: int
+    match: re.Match[str]
+    continuation: list[str]  # the lines after it that may continue its value
+
+
 def _records(
     file: ToolFile, client: int, chunks: Iterable[bytes], pattern: re.Pattern[str]
-) -> Iterator[tuple[int, re.Match[str], list[str]]]:
-    """Yield each record with its line, and the lines after it that may continue its value."""
-    last: tuple[int, re.Match[str], list[str]] | None = None
+) -> Iterator[_PrintedRecord]:
+    """Yield each record once the lines that follow it are known."""
+    last: _PrintedRecord | None = None
     counted = 0  # by the tool's own totals
     printed = 0
     for line, data in numbered_lines(chunks, file.name):
@@ -119,20 +127,19 @@ def _records(
         if match := pattern.fullmatch(text):
             if last:
                 yield last
-            last = (line, match, [])
+            last = _PrintedRecord(line, match, continuation=[])
             printed += 1
         elif BEGINNING.match(text):
             advice = "run the tool with the properties print.partition=true and print.offset=true"
             file.refuse(line, f"{shorten_value(text)}: has no offset; {advice}")
         elif end := END_OF_RUN.match(text):
             counted += int(end[1])
-            file.mark("assignments", client, NONE, 0, line)
+            file.mark("assignments", client, log=NONE, offset=0, line=line)
             if last:
                 yield last
             last = None
         elif last and not LOGGED.match(text) and not DAMAGED.search(text) and not FAULT.search(text):
-            _, _, continuation = last
-            continuation.append(text)
+            last.continuation.append(text)
         elif text.strip():
             file.skip(line, text, "cut" if line == 1 and not is_chatter(text) else None)
     if last:
@@ -143,4 +150,6 @@ def _records(
 def _note_missing_records(file: ToolFile, counted: int, printed: int) -> None:
     if counted > printed:
         subject = f"{quantity(counted - printed, 'message')} of {file.name}"
-        file.builder.unread.append(NotExamined(subject, f"the tool counts {counted:,}, and the file has {printed:,}"))
+        file.builder.omissions.append(
+            NotExamined(subject, f"the tool counts {counted:,}, and the file has {printed:,}")
+        )

@@ -91,5 +91,7 @@ def _deliver(file: ToolFile, read: Records, places: list[int], doubt: str) -> No
     elif len(np.unique(read.payload)) < len(read):
         doubt = "a value comes twice, so it was either written or read twice"
     if doubt:
-        file.builder.unread.append(NotExamined(f"the offsets of {file.name}", f"{doubt}; use print.offset=true"))
-    file.builder.deliveries.append(records_of(marks, read.payload, file.status(), shares=bool(file.options.group)))
+        file.builder.omissions.append(NotExamined(f"the offsets of {file.name}", f"{doubt}; use print.offset=true"))
+    file.builder.deliveries.append(
+        records_of(marks, read.payload, file.status(), may_be_shared=bool(file.options.group))
+    )

@@ -25,11 +25,12 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from logproof.checkers.history.accounting.ledger import UNKNOWN, Marks, Records, Status, records_of
+from logproof.checkers.history.accounting.ledger_builder import DumpGap
 from logproof.checkers.history.batch_order import leader_epoch_goes_back
 from logproof.checkers.history.history import NONE
 from logproof.checkers.history.open_transactions import OpenTransaction
 from logproof.checkers.history.tool_output.json_records import exact
-from logproof.checkers.history.tool_output.tool_file import BATCH_ROWS, NOT_PRINTED, Batch, ToolFile
+from logproof.checkers.history.tool_output.tool_file import BATCH_ROWS, NOT_PRINTED, Batch, Span, ToolFile
 from logproof.checkers.host.files.decompress import numbered_lines
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import NotExamined
@@ -87,7 +88,7 @@ class Entry:
     status: Status
     sizes: tuple[int, int] = (NONE, NONE)  # of the key and the value
     text: list[bytes] = field(default_factory=list)
-    span: tuple[int, int, int] | None = None  # the number of records, the first offset and the last
+    span: Span | None = None
 
 
 class DumpReader:
@@ -145,7 +146,7 @@ class DumpReader:
             self._indent = whole[: len(whole) - len(text)]
 
     def _doubt(self, line: int, subject: str, reason: str) -> None:
-        self._file.builder.unread.append(NotExamined(f"{self._file.name}, line {line}, {subject}", reason))
+        self._file.builder.omissions.append(NotExamined(f"{self._file.name}, line {line}, {subject}", reason))
 
     def _report_damage(self, line: int, offset: int, problem: str) -> None:
         log = self._file.builder.logs[self._log(line)].name
@@ -177,12 +178,12 @@ class DumpReader:
         self._previous_header = b""
         self._next_offset = self._ends.get(self._folder)
         self._partition = ((topic or b"").decode("utf-8", "replace"), int(partition or NONE)) if log_suffix else None
-        self._file.mark("assignments", self._client, NONE, 0, line)
+        self._file.mark("assignments", self._client, log=NONE, offset=0, line=line)
         if self._partition is None:
             is_known = match.string.rstrip().endswith((b"index", b".snapshot"))
             reason = "it is not the dump of a *.log file"
             rule = "indexes and snapshots have no records" if is_known else ""
-            self._file.builder.unread.append(NotExamined(f"{self._file.name}, from line {line}", reason, rule))
+            self._file.builder.omissions.append(NotExamined(f"{self._file.name}, from line {line}", reason, rule))
 
     def _place(self, line: int) -> tuple[str, int]:
         assert self._partition is not None
@@ -203,7 +204,8 @@ class DumpReader:
     def _advance(self, line: int, first: int, end: int, *, may_go_back: bool = False) -> None:
         """Note the offsets of a batch. A dump has markers and aborted records, so only compaction leaves a gap."""
         if self._next_offset is not None and first > self._next_offset:
-            self._file.builder.gaps.setdefault(self._log(line), (self._file.place(line), self._next_offset, first - 1))
+            gap = DumpGap(self._file.place(line), first_offset=self._next_offset, last_offset=first - 1)
+            self._file.builder.gaps.setdefault(self._log(line), gap)
             for transaction in self._unmarked.get(self._folder, {}).values():
                 transaction.is_before_gap = True
         elif self._next_offset is not None and first < self._next_offset and not may_go_back:
@@ -262,7 +264,7 @@ class DumpReader:
         self._file.builder.batches.extend(row)
         if count != 0:
             self._range = self._add_message(line, base)
-            self._range.span = (last - base + 1 if count == NONE else count, base, last)
+            self._range.span = Span(last - base + 1 if count == NONE else count, base, last)
             if is_transactional and match["control"] is None:  # it may as well be a marker
                 self._range.status = Status.UNCERTAIN
         if b"isvalid: false" in match.string:
@@ -272,9 +274,8 @@ class DumpReader:
         unmarked = self._unmarked.setdefault(self._folder, {})
         time_ms = int(match["time"])
         # Old versions don't print isControl. There, a marker is a transactional batch without a sequence.
-        is_marker = batch.is_control or (
-            match["control"] is None and batch.is_transactional and int(match["sequence"]) < 0
-        )
+        is_old_marker = match["control"] is None and batch.is_transactional and int(match["sequence"]) < 0
+        is_marker = batch.is_control or is_old_marker
         for producer, transaction in unmarked.items():
             if producer != batch.producer:
                 transaction.follow(time_ms, is_of_broker=is_marker or b"LogAppendTime" in match.string)
@@ -284,7 +285,12 @@ class DumpReader:
             log = self._log(batch.line)
             place = self._file.place(batch.line)
             unmarked[batch.producer] = OpenTransaction(
-                log, int(match["base"]), place, batch.producer, int(match["producer_epoch"]), time_ms
+                log,
+                offset=int(match["base"]),
+                place=place,
+                producer=batch.producer,
+                epoch=int(match["producer_epoch"]),
+                begun_ms=time_ms,
             )
 
     def _add_old_record(self, line: int, match: re.Match[bytes]) -> None:
@@ -303,7 +309,7 @@ class DumpReader:
         self._advance(line, offset, offset + 1)
         if b"size" in fields:  # the line of a batch in a later version of the tool
             self._range = self._add_message(line, offset)
-            self._range.span = (1, offset, offset)
+            self._range.span = Span(messages=1, first_offset=offset, last_offset=offset)
         else:
             self._add_record(line, offset, (key_size, value_size), b" " + rest.lstrip(b" ") if rest.strip() else b"")
 
@@ -316,7 +322,7 @@ class DumpReader:
             if not self._printed:
                 reason = "no line of a batch is before them"
                 rule = "such records may belong to a transaction, and are taken so"
-                self._file.builder.unread.append(NotExamined(f"{self._file.name}, from line {line}", reason, rule))
+                self._file.builder.omissions.append(NotExamined(f"{self._file.name}, from line {line}", reason, rule))
         self._printed += 1
         entry = self._add_message(line, offset)
         entry.sizes = sizes

@@ -61,11 +61,8 @@ class Integers:
         number = without_fraction(value)
         if type(number) is int and number >= 0:
             return number
-        if (
-            self._file.options.is_sent
-            and self._name == "offset"
-            and (value in (None, NONE) or text in ("-1", "-1.0") or value == text == "")
-        ):
+        may_be_missing = self._file.options.is_sent and self._name == "offset"
+        if may_be_missing and (value in (None, NONE, "") or text in ("-1", "-1.0")):
             return NONE
         whole = WHOLE.fullmatch(text)
         grouped = GROUPED.fullmatch(text)

@@ -16,7 +16,7 @@ import io
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import chain, islice
-from typing import Annotated, Any
+from typing import Annotated, Any, NamedTuple
 
 import msgspec
 import numpy as np
@@ -109,8 +109,8 @@ class Export:
                 file.builder.sends.append(file.records(self._clients[group], batch, Status.CERTAIN))
             else:
                 status = file.status(is_committed=self._is_kcat)
-                shares = bool(group or options.group)
-                self._deliveries.append(file.records(self._clients[group], batch, status, shares=shares))
+                may_be_shared = bool(group or options.group)
+                self._deliveries.append(file.records(self._clients[group], batch, status, may_be_shared=may_be_shared))
 
     def note_end(self, text: bytes, line: int) -> None:
         """Keep the end of a partition, if kcat reports one in this line of its standard error."""
@@ -205,15 +205,23 @@ def _rows_of_objects(export: Export, chunks: Iterable[bytes]) -> Iterator[tuple[
 # ------------------------------------------------------------------------------------------------------------------ CSV
 
 
-def find_header(start: bytes) -> tuple[int, str, list[str]] | None:
-    """The line, the delimiter and the cells of the first row that names a partition and an offset."""
+class CsvHeader(NamedTuple):
+    """The row of a table that has the names of its columns."""
+
+    line: int
+    delimiter: str
+    names: list[str]
+
+
+def find_header(start: bytes) -> CsvHeader | None:
+    """The first row that names a partition and an offset."""
     for line, text in enumerate(_decode(start).split("\n", TITLE_LINES_MAX)[:TITLE_LINES_MAX], 1):
         if "offset" not in text.lower() or text.lstrip().startswith(("{", "[")):
             continue
         for delimiter in DELIMITERS:
             cells = next(csv.reader([text.replace("\r", "")], delimiter=delimiter, skipinitialspace=True), [])
             if is_record(dict.fromkeys(cells)):
-                return line, delimiter, cells
+                return CsvHeader(line, delimiter, cells)
     return None
 
 
@@ -249,19 +257,19 @@ def read_csv(file: ToolFile, start: bytes, chunks: Iterable[bytes]) -> None:
     export.finish()
 
 
-def _rows_of_table(export: Export, header: tuple[int, str, list[str]], reader: Any) -> Iterator[tuple[int, Row]]:
+def _rows_of_table(export: Export, header: CsvHeader, reader: Any) -> Iterator[tuple[int, Row]]:
     header_line, delimiter, names = header
     file = export.file
     line = header_line + 1
     previous_cell: str | None = None
-    last = max(number for number, name in enumerate(names) if name.strip())
+    last_column = max(number for number, name in enumerate(names) if name.strip())
     try:
         for cells in reader:
             if "".join(cells[len(names) :]).strip():  # surplus cells can only be the rest of a value without quotes
-                if names[last] != export.columns.get("value"):
+                if names[last_column] != export.columns.get("value"):
                     advice = f"put cells with {shorten_value(delimiter)} in quotes"
                     file.refuse(line, f"has {len(cells)} cells, and the header has {len(names)}; {advice}")
-                cells[last:] = [delimiter.join(cells[last:])]
+                cells[last_column:] = [delimiter.join(cells[last_column:])]
             is_empty = not "".join(cells).strip()
             is_repeated_header = [cell.strip() for cell in cells] == [name.strip() for name in names]
             if not is_empty and not is_repeated_header:

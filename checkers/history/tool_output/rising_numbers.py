@@ -58,7 +58,7 @@ class RisingNumbers:
         if self._numbers is None or np.any(numbers[1:] == numbers[:-1]):
             reason = "its payloads are not rising numbers"
             rule = "nothing says in which order they were sent"
-            builder.unread.append(NotExamined(f"the order of the sends of {self._file.name}", reason, rule))
+            builder.omissions.append(NotExamined(f"the order of the sends of {self._file.name}", reason, rule))
         else:
             for client in self._clients:
                 builder.clients[client] = replace(builder.clients[client], shows_order=True)
@@ -67,9 +67,10 @@ class RisingNumbers:
 def _numbers_of(values: Sequence[Any]) -> NDArray[np.int32] | None:
     """The numbers, unless a value has none."""
     try:
-        texts = [value.partition(".")[2] for value in values] if "." in values[0] else values
+        has_prefix = "." in values[0]
+        texts = [value.partition(".")[2] for value in values] if has_prefix else values
         numbers = int_column(DECODER.decode(f"[{','.join(texts)}]"))
     except (msgspec.DecodeError, ValueError, TypeError, AttributeError, OverflowError):
         return None
-    is_valid = len(numbers) == len(values) and 0 <= numbers.min() <= numbers.max() < 1 << 31
+    is_valid = len(numbers) == len(values) and 0 <= numbers.min() <= numbers.max() <= np.iinfo(np.int32).max
     return numbers.astype(np.int32) if is_valid else None

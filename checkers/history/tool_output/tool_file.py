@@ -9,7 +9,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from shlex import quote
-from typing import Any, NoReturn
+from typing import Any, NamedTuple, NoReturn
 
 import msgspec
 import numpy as np
@@ -17,11 +17,12 @@ from numpy.typing import NDArray
 
 from logproof.checkers.history.accounting.ledger import (
     LINE_BITS,
-    LINES,
+    LINE_MASK,
     UNKNOWN,
     Client,
     Group,
     Log,
+    MarkRow,
     Marks,
     Records,
     Source,
@@ -108,12 +109,28 @@ class Batch:
         self.headers.append(headers)
 
 
+class Span(NamedTuple):
+    """Some messages of which only the first and the last offset are printed."""
+
+    messages: int
+    first_offset: int
+    last_offset: int
+
+
 def canonical(value: Json) -> Json:
     """A text that is a JSON object or array, rewritten without spaces and with sorted fields. Other values stay."""
     if isinstance(value, str) and value.lstrip().startswith(("{", "[")):
         with suppress(msgspec.DecodeError, RecursionError, UnicodeError):
             return text_of(msgspec.json.decode(value))
     return value
+
+
+class _ValueBlock(NamedTuple):
+    """The values of some records, which are kept for evidence."""
+
+    relative_lines: NDArray[Any]  # counted from the first line of the block
+    payloads: Ints | None  # only if several records share a line
+    packed_values: bytes
 
 
 class ToolFile:
@@ -128,10 +145,9 @@ class ToolFile:
         self._number = number
         self._format = format
         self._topics = sorted({log.topic for log in builder.logs})
-        self._marks: dict[str, list[tuple[int, int, int, int]]] = defaultdict(list)
+        self._marks: dict[str, list[MarkRow]] = defaultdict(list)
         self._first_lines: dict[Stream, list[int]] = {}
-        self._kept: dict[Stream, list[tuple[NDArray[Any], Ints | None, bytes]]] = {}
-        """The blocks of values for evidence: their lines from the first, their payloads if lines repeat, their data."""
+        self._value_blocks: dict[Stream, list[_ValueBlock]] = {}
         self._known_logs: dict[tuple[str, int], int] = {}
         self._skipped = SkippedLines()
         self._counted = 0
@@ -182,7 +198,9 @@ class ToolFile:
         """Add one of the commits, assignments or ends."""
         self._marks[kind].append((client, log, offset, self.place(line)))
 
-    def records(self, client: int, batch: Batch, status: Status | NDArray[Any], *, shares: bool = False) -> Records:
+    def records(
+        self, client: int, batch: Batch, status: Status | NDArray[Any], *, may_be_shared: bool = False
+    ) -> Records:
         """The rows for a batch. Raises UserError if a number is too large."""
         lines = np.asarray(batch.lines, np.int64)
         count = len(batch.lines)
@@ -193,7 +211,7 @@ class ToolFile:
             np.full(count, client, np.int32), self._logs(batch, partition), offset, lines + (self._number << LINE_BITS)
         )
         values = batch.values if self.options.id is None else self._ids(batch)
-        rows = records_of(marks, self._digests(values, is_plain=is_plain), status, shares=shares)
+        rows = records_of(marks, self._digests(values, is_plain=is_plain), status, may_be_shared=may_be_shared)
         if count:
             self._keep((client, status if isinstance(status, Status) else None), lines, rows.payload, values)
         if not self.options.with_keys or not batch.keys:
@@ -205,8 +223,8 @@ class ToolFile:
         """The status of deliveries. `is_committed`: the tool is not given the messages of aborted transactions."""
         return Status.CERTAIN if is_committed or self.options.has_same_isolation else Status.UNCERTAIN
 
-    def summarise(self, client: int, log: int, span: tuple[int, int, int], line: int) -> Marks:
-        """The marks for a `span`: a count of messages, a first and a last offset. Raises UserError if it is invalid."""
+    def summarise(self, client: int, log: int, span: Span, line: int) -> Marks:
+        """The marks for the offsets that a span makes known. Raises UserError if it is invalid."""
         count, first, last = span
         place = self.place(line)
         if not (0 <= first <= last < MAX_INTEGER and 0 < count <= last - first + 1):
@@ -292,11 +310,11 @@ class ToolFile:
         self._first_lines.setdefault(stream, []).append(int(lines[0]))
         shared = payload if np.any(lines[1:] == lines[:-1]) else None
         relative_lines = (lines - lines[0]).astype(np.min_scalar_type(lines[-1] - lines[0]))
-        self._kept.setdefault(stream, []).append((relative_lines, shared, data))
+        self._value_blocks.setdefault(stream, []).append(_ValueBlock(relative_lines, shared, data))
 
     def _value_at(self, place: int, payload: int) -> Json:
-        line = place & LINES
-        for stream, blocks in self._kept.items():
+        line = place & LINE_MASK
+        for stream, blocks in self._value_blocks.items():
             firsts = self._first_lines[stream]
             # The line may be in the last block that begins before it, and in all that begin with it.
             for number in reversed(range(max(bisect_left(firsts, line) - 1, 0), bisect_right(firsts, line))):
@@ -318,7 +336,7 @@ class ToolFile:
                 raise lacks_id(str(field), self.name)
             notes.append(f"{quantity(self._without_id, 'message')} without the id {field}, known only by offset")
         notes += self._skipped.notes
-        self.builder.unread += self._skipped.not_examined(self.name)
+        self.builder.omissions += self._skipped.not_examined(self.name)
         for kind, marks in self._marks.items():
             self.builder.marks[kind].append(marks_of(marks))
         self.builder.sources[self._number] = Source(self.name, self._format, notes=tuple(notes), contents=self.contents)

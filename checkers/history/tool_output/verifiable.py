@@ -21,7 +21,7 @@ import msgspec
 import numpy as np
 
 from logproof.checkers.history.accounting.ledger import (
-    LINES,
+    LINE_MASK,
     UNKNOWN,
     UNNAMED_GROUP,
     Group,
@@ -36,7 +36,14 @@ from logproof.checkers.history.grouping import Ints
 from logproof.checkers.history.history import NIL, NONE
 from logproof.checkers.history.tool_output.json_records import decode_blocks, decode_objects
 from logproof.checkers.history.tool_output.rising_numbers import RisingNumbers
-from logproof.checkers.history.tool_output.tool_file import BATCH_ROWS, NOT_PRINTED, PARTITION_MAX, Batch, ToolFile
+from logproof.checkers.history.tool_output.tool_file import (
+    BATCH_ROWS,
+    NOT_PRINTED,
+    PARTITION_MAX,
+    Batch,
+    Span,
+    ToolFile,
+)
 from logproof.checkers.host.files.json_input import MAX_INTEGER
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import NotExamined
@@ -121,10 +128,10 @@ class VerifiableReader:
         if not isinstance(decoded.get("name"), str) or decoded["name"] not in NAMES:
             return None
         try:
-            kept = {
+            fields = {
                 name: value for name, value in decoded.items() if value is not None and name not in ("key", "value")
             }
-            event = msgspec.convert(kept, Event, strict=False)
+            event = msgspec.convert(fields, Event, strict=False)
         except msgspec.ValidationError as error:
             self._file.refuse(line, f"{decoded['name']}: {error}")
         event.key = decoded.get("key")
@@ -146,6 +153,8 @@ class VerifiableReader:
         other_places = _places_of_others(names, main)
         rest = [(number, events[number], int(lines[number])) for number in other_places]
         self._owns_partitions |= any(event.name in (*REBALANCES, COMMITTED, CONSUMED) for _, event, _ in rest)
+
+        # Messages become rows in one batch for each name. What remains in `events` is the batch of the main name.
         for number in reversed(other_places):
             del events[number]
         batches = {main: self._batch(events, np.delete(lines, other_places))} if events else {}
@@ -204,7 +213,7 @@ class VerifiableReader:
         """Hand the acknowledgements to the runs of the producer, which begin and end among the other events."""
         done = 0
         boundaries = [(other, line) for other, line in others if other.name in (STARTUP, TOTALS)]
-        for event, line in (*boundaries, (None, LINES)):  # the last pair stands for the end of the block
+        for event, line in (*boundaries, (None, LINE_MASK)):  # the last pair stands for the end of the block
             if rows is not None:
                 end = int(np.searchsorted(rows.place, self._file.place(line)))
                 self._run.add(rows, done, values[done:end])
@@ -212,7 +221,9 @@ class VerifiableReader:
             if event is not None:
                 if self._run.has_start and event.acked > self._run.count:
                     subject = f"{quantity(event.acked - self._run.count, 'acknowledgement')} of {self._file.name}"
-                    self._file.builder.unread.append(NotExamined(subject, f"line {line} counts more than are printed"))
+                    self._file.builder.omissions.append(
+                        NotExamined(subject, f"line {line} counts more than are printed")
+                    )
                 self._run.end()
                 self._run = RisingNumbers(self._file, has_start=event.name != TOTALS)
 
@@ -237,8 +248,10 @@ class VerifiableReader:
             status = Status.CERTAIN
         else:
             status = Status.UNCERTAIN
-        shares = name == RECORD and not self._owns_partitions
-        rows = file.records(self._consumer if name == RECORD else self._producer, batch, status, shares=shares)
+        may_be_shared = name == RECORD and not self._owns_partitions
+        rows = file.records(
+            self._consumer if name == RECORD else self._producer, batch, status, may_be_shared=may_be_shared
+        )
         if name == RECORD:
             self._topics.update(file.builder.logs[log].topic for log in np.flatnonzero(np.bincount(rows.log)))
         if name != ERROR and (MISSING in batch.partitions or (rows.offset == NIL).any()):
@@ -251,7 +264,7 @@ class VerifiableReader:
 
     def _summary(self, partition: Partition, line: int) -> Records:
         log = self._file.log(partition.topic, partition.partition, line)
-        span = (partition.count, partition.min_offset, partition.max_offset)
+        span = Span(partition.count, partition.min_offset, partition.max_offset)
         self._topics.add(self._file.builder.logs[log].topic)
         if partition.offsets:
             marks = marks_of(
@@ -273,7 +286,7 @@ class VerifiableReader:
                 self._topics.add(file.options.topic or entry.topic)
                 file.mark("assignments", self._consumer, file.log(entry.topic, entry.partition, line), 0, line)
         elif event.name in RESTARTS:
-            file.mark("assignments", self._consumer, NONE, 0, line)
+            file.mark("assignments", self._consumer, log=NONE, offset=0, line=line)
 
 
 def _places_of_others(names: list[str], main: str) -> list[int]:

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from functools import partial
 
 from logproof.checkers.history.anomalies.event_fields import field_of
-from logproof.checkers.history.history import INTERNED, NIL, NONE, History, Json, Kind
+from logproof.checkers.history.history import INTERNED, NIL, History, Json, Kind
 from logproof.checkers.history.linearizability.calls import Calls, calls_of
 from logproof.checkers.history.linearizability.fifo_order import Discipline
 from logproof.checkers.history.linearizability.log_order import KINDS as LOG_KINDS
@@ -70,16 +70,15 @@ def store_calls(history: History, kinds: tuple[Kind, ...]) -> Calls:
     """Gets, puts and appends. A key that was never written, or was deleted, holds the empty text."""
     calls = calls_of(history, kinds)
     calls.kind[calls.kind == Kind.DELETE] = Kind.PUT
-    if history.values.find("") != NONE:
-        calls.value[calls.value == INTERNED + history.values.find("")] = NIL
-    return encode_initial_content(calls, history, "")
+    calls.value[:] = history.with_nil_for_empty_text(calls.value)
+    return encode_initial_content(calls, history, nothing="")
 
 
 def register_calls(history: History, kinds: tuple[Kind, ...]) -> Calls:
     """Reads, writes and compare-and-sets. A delete is a write of the empty content."""
     calls = calls_of(history, kinds)
     calls.kind[calls.kind == Kind.DELETE] = Kind.WRITE
-    return encode_initial_content(calls, history, None)
+    return encode_initial_content(calls, history, nothing=None)
 
 
 def encode_initial_content(calls: Calls, history: History, nothing: Json) -> Calls:

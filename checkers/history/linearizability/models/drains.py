@@ -17,7 +17,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -102,8 +102,8 @@ def replace_drains(history: History, drains: list[Drain], *, in_order: bool) -> 
     function[np.repeat(np.arange(len(source)), count)[kind == Kind.DRAIN]] = history.functions.code("dequeue")
     partner = np.full(len(source), NONE, np.int32)
     original_event = source.copy()
-    known = np.flatnonzero(history.partner != NONE)
-    partner[place[known]] = place[history.partner[known]]
+    paired = np.flatnonzero(history.partner != NONE)
+    partner[place[paired]] = place[history.partner[paired]]
     for drain in drains:
         returned = has_returned(history, drain)
         for invoke, complete, code in _dequeues(drain, place, in_order=in_order, returned=returned):
@@ -138,16 +138,23 @@ def has_returned(history: History, drain: Drain) -> bool:
     return drain.complete != NONE and bool(history.type[drain.complete] == EventType.OK)
 
 
-def _dequeues(drain: Drain, place: Ints, *, in_order: bool, returned: bool) -> Iterator[tuple[int, int, int]]:
-    """For each dequeue of a drain: the events of its invocation and completion, or NONE, and its value."""
+class _Dequeue(NamedTuple):
+    invoke: int  # these two: events of the new history, or NONE
+    complete: int
+    value: int
+
+
+def _dequeues(drain: Drain, place: Ints, *, in_order: bool, returned: bool) -> Iterator[_Dequeue]:
+    """Yield the dequeues of a drain. `place` has the first new event for each old one."""
     if not returned:
-        yield from ((int(place[drain.invoke]) + number, NONE, NIL) for number in range(1, len(drain.found)))
+        for number in range(1, len(drain.found)):
+            yield _Dequeue(int(place[drain.invoke]) + number, complete=NONE, value=NIL)
         return
     end = int(place[drain.complete])
     for number, code in enumerate(drain.found):
         if drain.invoke == NONE:
-            yield NONE, end + number, code
+            yield _Dequeue(NONE, end + number, code)
         elif in_order and number > 0:  # invokes and completions alternate after the drain's completion
-            yield end + 2 * number - 1, end + 2 * number, code
+            yield _Dequeue(end + 2 * number - 1, end + 2 * number, code)
         else:
-            yield int(place[drain.invoke]) + number, end + number, code
+            yield _Dequeue(int(place[drain.invoke]) + number, end + number, code)

@@ -198,7 +198,8 @@ class Borders:
         """
         number = numbers.get(position)
         if number is None:
-            number = numbers[position] = len(self.texts)
+            number = len(self.texts)
+            numbers[position] = number
             self.texts.append((text, position))
         if path is not None and (not path or path[-1][0] < position):
             path.append((position, number))

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from functools import cache
 from inspect import Parameter, Signature
 from math import inf
-from typing import Any
+from typing import Any, NamedTuple
 
 from logproof.checkers.history.formats.method_calls import CALL, RAW_VALUE, decode
 from logproof.checkers.history.history import EventType, History, Json
@@ -35,6 +35,14 @@ class Operation:
     seen_from: float = -inf
     seen_at: float = inf
     """For a call that returns nothing, the events between which another one first returns its argument."""
+
+
+class CallInput(NamedTuple):
+    """What an invoke asks for. `key` chooses the object, and is None if the method takes it as an argument."""
+
+    key: Json
+    arguments: list[Any]
+    keywords: dict[str, Any]
 
 
 def describe(history: History, event: int) -> str:
@@ -98,7 +106,7 @@ def with_sightings(operations: list[Operation]) -> list[Operation]:
     return filled
 
 
-def recorded_call(fields: Mapping[str, Json], signature: Signature) -> tuple[Json, list[Any], dict[str, Any]]:
+def recorded_call(fields: Mapping[str, Json], signature: Signature) -> CallInput:
     """The key and the arguments of an invoke that has the field `call_v1`."""
     call = decode_call(fields)
     arguments = list(call.get("arguments", ()))
@@ -111,9 +119,9 @@ def recorded_call(fields: Mapping[str, Json], signature: Signature) -> tuple[Jso
             del keywords["key"]
         elif key is not None and arguments and matches(arguments[0], key):
             del arguments[0]
-        return key, arguments, keywords
+        return CallInput(key, arguments, keywords)
     is_passed = "key" in keywords or (bool(arguments) and matches(arguments[0], key))
-    return None if is_passed else key, arguments, keywords
+    return CallInput(None if is_passed else key, arguments, keywords)
 
 
 def decode_call(fields: Mapping[str, Json]) -> dict[str, Any]:
@@ -123,7 +131,7 @@ def decode_call(fields: Mapping[str, Json]) -> dict[str, Any]:
     return call
 
 
-def call_from_value(fields: Mapping[str, Json], signature: Signature) -> tuple[Json, list[Any], dict[str, Any]]:
+def call_from_value(fields: Mapping[str, Json], signature: Signature) -> CallInput:
     """The value of an invoke is the argument, or a list of several. Further fields go to parameters of their names."""
     keywords = {name: fields[name] for name in signature.parameters if name in fields and name != RAW_VALUE}
     key = None if "key" in keywords else fields.get("key")
@@ -131,13 +139,14 @@ def call_from_value(fields: Mapping[str, Json], signature: Signature) -> tuple[J
     required = [parameter for parameter in unbound if parameter.default is Parameter.empty]
     value = fields[RAW_VALUE]
     if not unbound or (value is None and not required):
-        return key, [], keywords
+        return CallInput(key, [], keywords)
     if key is not None and value is None:
         raise ValueError("it has a key and no value; a method that takes the key must name that parameter `key`")
     values = value if len(required) > 1 and isinstance(value, list) else [value]
     if not keywords or len(values) > len(unbound):
-        return key, values, keywords
-    return key, [], keywords | {parameter.name: item for parameter, item in zip(unbound, values, strict=False)}
+        return CallInput(key, values, keywords)
+    by_name = {parameter.name: item for parameter, item in zip(unbound, values, strict=False)}
+    return CallInput(key, [], keywords | by_name)
 
 
 def results_of(

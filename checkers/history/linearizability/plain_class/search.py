@@ -72,6 +72,7 @@ class OrderSearch:
             for operation in self._operations[self._completed :]
         ]
         self._queue: list[tuple[int, int, Configuration, Iterator[int]]] = []
+        """A heap of: the rank, a number that breaks ties, a configuration, and the calls still to try in it."""
         self._numbers = count()
         self._first_visits: dict[tuple[int, int], Configuration | None] = {}
         self._visited: dict[Hashable, list[int]] = {}

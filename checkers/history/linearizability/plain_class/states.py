@@ -51,7 +51,8 @@ class Copier:
             copy = self._shallow_copy(value)
             copy[:] = map(self.copy, value)
         elif is_plain(kind):
-            copy = self._copies[id(value)] = object.__new__(kind)
+            copy = object.__new__(kind)
+            self._copies[id(value)] = copy  # before its attributes, which may refer back to it
             vars(copy).update(self.copy(vars(value)))
         else:
             copy = deepcopy(value, self._copies)
@@ -59,7 +60,8 @@ class Copier:
 
     def _shallow_copy(self, value: Any) -> Any:
         self._items += len(value)
-        copy = self._copies[id(value)] = value.copy()
+        copy = value.copy()
+        self._copies[id(value)] = copy
         return copy
 
 

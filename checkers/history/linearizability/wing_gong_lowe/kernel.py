@@ -44,7 +44,8 @@ Words = NDArray[np.uint64]
 LINEARIZABLE, NOT_LINEARIZABLE, OUT_OF_STEPS, OUT_OF_MEMORY, FAULTY = range(5)
 """The outcomes of a search."""
 NOTHING = -1
-READERS, WRITERS = 1, 2
+READERS = 1
+WRITERS = 2
 """The positions of the heads of the two lists in `operations`, counted from its end."""
 (
     READS, OVERWRITES, OPTIONAL, INVOKED, SLOT, FIRST, END,
@@ -78,8 +79,11 @@ FINALS_MAX = 64
 @machine_code
 def attempt(at: Signed, alternative: int) -> int:
     """Try an alternative in the current state. The next state is stored after the current configuration."""
-    row = at[ALTERNATIVES] + at[ROW] * alternative
-    return call_at(at[STEP], at[STATE], at[AFTER], row, at[RECORDS], at[SCRATCH])
+    step_function = at[STEP]
+    state = at[STATE]
+    next_state = at[AFTER]
+    action_with_parameters = at[ALTERNATIVES] + at[ROW] * alternative
+    return call_at(step_function, state, next_state, action_with_parameters, at[RECORDS], at[SCRATCH])
 
 
 @machine_code

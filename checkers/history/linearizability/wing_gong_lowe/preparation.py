@@ -40,7 +40,8 @@ def events_of(bounds: Ints, invoke: Ints, complete: Ints) -> tuple[Ints, Ints]:
 @machine_code
 def insert(operations: Ints, complete: Ints, last_open: Ints, column: int, operation: int) -> int:
     """Find the place of an operation in a list that is sorted by return. Returns the operation before it."""
-    head = before = operations[operation, HEAD + column]
+    head = operations[operation, HEAD + column]
+    before = head
     if complete[operation] == OPEN:  # it goes to the end, so the walk can begin at the last open one
         if last_open[head, column] != NOTHING:
             before = last_open[head, column]
@@ -59,7 +60,8 @@ def place_object(events: Ints, operations: Ints, complete: Ints, last_open: Ints
 
     The lists are left as they are after the last event. `free` has room for as many slots as there are events.
     """
-    free_count = slots = 0
+    free_count = 0
+    slots = 0
     for position in range(events.shape[0]):
         event = events[position]
         if event < 0:  # the operation ~event returns

@@ -122,8 +122,10 @@ def search_object(problem: Problem, at: Signed, room: Room, end: int, limits: tu
     # The first configuration is all zeros, except for the initial state at its end.
     for k in range(width + state_words):
         current[k] = initial[k - (width - state_words)] if width - state_words <= k < width else uint64(0)
-    at[STATE], at[AFTER] = address_of(current) + 8 * (width - state_words), address_of(current) + 8 * width
-    at[FRAMES_SIZE], at[ENTRIES_SIZE] = FIRST_ENTRIES * (FRAME + width), FIRST_ENTRIES * entry_words(at)
+    at[STATE] = address_of(current) + 8 * (width - state_words)
+    at[AFTER] = address_of(current) + 8 * width
+    at[FRAMES_SIZE] = FIRST_ENTRIES * (FRAME + width)
+    at[ENTRIES_SIZE] = FIRST_ENTRIES * entry_words(at)
     fill_tables(at, entries, tables, 2 * FIRST_ENTRIES)
     while True:
         outcome = advance(events, operations, at, current[: width + state_words], end)

@@ -68,7 +68,8 @@ def write_entry(operations: Signed, at: Signed, current: Words, entries: Words) 
     for k in range(words):
         entries[entry + k] = current[MASK + masks + k]
     entry += words
-    entries[entry], entries[entry + 1] = current[0], current[IS_UNUSED]  # a configuration begins with its position
+    entries[entry] = current[0]  # a configuration begins with its position
+    entries[entry + 1] = current[IS_UNUSED]
     # Two masks follow these two words: the operations that have taken effect, and those that still must.
     for k in range(masks):
         entries[entry + 2 + k] = current[MASK + k]
