@@ -45,9 +45,9 @@ def test_the_last_play_counts(script, outcomes, monkeypatch):
 
 @pytest.mark.slow
 def test_a_play_notes_the_first_skipped_step_and_the_stuck_one(tmp_path):
-    script = parse_script("admin trim; txn send 0; admin trim; txn commit")
-    (played,) = play(tmp_path, refusing("EndTxn", 42), [script])
-    assert list(map(str, played.failed_steps)) == ["admin trim", "txn commit"]
+    script = parse_script("admin trim; admin trim; txn send 0")
+    (played,) = play(tmp_path, refusing("InitProducerId", 42), [script])
+    assert list(map(str, played.failed_steps)) == ["admin trim", "txn send 0"]
 
 
 def test_a_verdict_says_that_a_script_was_played_again():
