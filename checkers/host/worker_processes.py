@@ -140,7 +140,8 @@ class Worker:
         wait([self.process.sentinel])
         with READING_EXIT_CODES:
             self.process.join()
-            return self.process.exitcode
+            exit_code: int | None = self.process.exitcode
+        return exit_code
 
 
 class FreshProcesses(Executor):
