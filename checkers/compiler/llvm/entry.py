@@ -38,6 +38,7 @@ from logproof.checkers.results.verdict import UserError
 ENTRY = "entry"
 """The name of the function that Python calls. It takes the addresses of the result and of the arguments."""
 RESULT_WORDS = 16
+"""The room that a caller provides for the numbers that a function returns."""
 Optimisation = Literal["quick", "usual", "thorough"]
 """Quick code takes LLVM a fifth of the usual time, and runs 2.5 times as long. Thorough code takes it several times
 the usual time, so it is for what runs for seconds."""

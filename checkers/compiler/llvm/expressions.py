@@ -171,9 +171,9 @@ class Expressions:
         if not isinstance(holder.kind, ArrayOf):
             raise CompileError("only an array or a sequence has elements")
         for index, length in zip(indexes, memory.dimensions(holder), strict=False):
-            known = constant_in(index)
-            end = getattr(length, "constant", None)
-            if known is None or end is None or not 0 <= known < end:
+            constant_index = constant_in(index)
+            constant_length = getattr(length, "constant", None)
+            if constant_index is None or constant_length is None or not 0 <= constant_index < constant_length:
                 self.code.fail_if(self.code.builder.icmp_unsigned(">=", index.only, length), IndexError)
 
     # -- calls

@@ -253,9 +253,9 @@ class FunctionCompiler:
 
     def is_before(self, counter: Any, last: Any, step: Value) -> Any:
         """Whether a range has further numbers."""
-        known = constant_in(step)
-        if known is not None:
-            return self.code.builder.icmp_signed("<" if known > 0 else ">", counter, last)
+        constant_step = constant_in(step)
+        if constant_step is not None:
+            return self.code.builder.icmp_signed("<" if constant_step > 0 else ">", counter, last)
         is_up = self.code.builder.icmp_signed(">", step.only, I64(0))
         above, below = (self.code.builder.icmp_signed(operator, counter, last) for operator in (">", "<"))
         return self.code.builder.select(is_up, below, above)

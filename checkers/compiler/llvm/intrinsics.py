@@ -219,8 +219,10 @@ def copy(code: Instructions, value: Value) -> Value:
 def emit_prefetch(code: Instructions, array: Value, index: Value) -> Value:
     """Emit the code of `prefetch`."""
     address = memory.address(code.builder, array, [index])
-    # The constants mean: for reading, with the highest locality, into the data cache.
-    code.builder.call_external("llvm.prefetch.p0", ir.VOID, address, I32(0), I32(3), I32(1))
+    for_reading = I32(0)
+    highest_locality = I32(3)
+    data_cache = I32(1)
+    code.builder.call_external("llvm.prefetch.p0", ir.VOID, address, for_reading, highest_locality, data_cache)
     return index
 
 

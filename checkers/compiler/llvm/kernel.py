@@ -14,7 +14,7 @@ from logproof.checkers.compiler.bytecode import describe_code
 from logproof.checkers.compiler.llvm.source import Source, source_of_function
 
 if TYPE_CHECKING:
-    from logproof.checkers.compiler.llvm.entry import Call, Entry
+    from logproof.checkers.compiler.llvm.entry import Call, Entry, Optimisation
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -42,7 +42,8 @@ class Marked:
         from logproof.checkers.compiler.llvm.entry import Entry  # noqa: PLC0415 - LLVM takes long to load
 
         name = self.function.__name__
-        return Entry("kernels", name, self.text, lambda: self.source, "thorough" if self.is_thorough else "usual")
+        optimisation: Optimisation = "thorough" if self.is_thorough else "usual"
+        return Entry(folder="kernels", name=name, text=self.text, find=lambda: self.source, optimisation=optimisation)
 
     def __call__(self, *arguments: object) -> Any:
         """Run the machine code."""

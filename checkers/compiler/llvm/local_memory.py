@@ -44,7 +44,9 @@ class LocalMemory:
         block = function.append_basic_block()
         next_block = function.append_basic_block()
         padded_bytes = (size_bytes + 7) // 8 * 8
-        request = Request(padded_bytes, self.loop_depth > 0, self.entry.alloca(POINTER), block, next_block)
+        is_in_loop = self.loop_depth > 0
+        address = self.entry.alloca(POINTER)
+        request = Request(padded_bytes, is_in_loop, address, block, next_block)
         self._requests.append(request)
         self.builder.branch(request.block)
         self.builder.position_at_end(request.next_block)

@@ -74,8 +74,10 @@ def store(builder: Any, pointer: Any, dtype: DType, value: Value) -> None:
 def copy(builder: Any, pointer: Any, value: Value) -> None:
     """Copy the record or array to which a value refers."""
     assert isinstance(value.kind, RecordOf | ArrayOf)
+    source = value.only
+    size_bytes = I64(size_of(value.kind))
     is_volatile = ir.I1(0)
-    builder.call_external("llvm.memmove.p0.p0.i64", ir.VOID, pointer, value.only, I64(size_of(value.kind)), is_volatile)
+    builder.call_external("llvm.memmove.p0.p0.i64", ir.VOID, pointer, source, size_bytes, is_volatile)
 
 
 def field(builder: Any, holder: Value, name: str) -> tuple[Any, DType]:
@@ -138,7 +140,8 @@ def element(builder: Any, holder: Value, indexes: Sequence[Value]) -> tuple[Any,
     rest = holder.kind.dimensions[len(indexes) :]
     if None in rest:
         raise CompileError("a row whose length only the run tells can't be assigned to")
-    return pointer, np.dtype((holder.kind.element, rest)) if rest else holder.kind.element
+    dtype = np.dtype((holder.kind.element, rest)) if rest else holder.kind.element
+    return pointer, dtype
 
 
 def row(builder: Any, holder: Value, indexes: Sequence[Value]) -> Value:

@@ -28,6 +28,7 @@ Lane = tuple[int, int, int]
 ChunkRow = tuple[int, int, int, int, tuple[Lane, ...]]
 """A chunk: the bits of a lane, its offset in bytes, its word and shift in the packed form, and its fields."""
 Layout = tuple[ChunkRow, ...]
+"""These are plain tuples, since they are written into generated source as literals."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,8 +103,8 @@ def gatherer(layout: Layout, words: int) -> Callable[[Instructions, Value], Valu
             coded = builder.sub(builder.bitcast(chunk, vector), lows)
             # A lane without a field gets the largest unsigned span, so it is never out of range.
             spans = constant_lanes(bits, {lane: span for lane, _, span in lanes}, default=-1)
-            out_of_range = builder.icmp_unsigned(">", coded, spans)
-            out_of_range = builder.zext(builder.bitcast(out_of_range, ir.integer(64 // bits)), I64)
+            lanes_out_of_range = builder.icmp_unsigned(">", coded, spans)
+            out_of_range = builder.zext(builder.bitcast(lanes_out_of_range, ir.integer(64 // bits)), I64)
             any_out_of_range = builder.or_(any_out_of_range, out_of_range)
             gathered = extract_bits(code, builder.bitcast(coded, I64), bits, lanes)
             packed[word] = builder.or_(packed[word], builder.shl(gathered, I64(shift)))
@@ -122,11 +123,13 @@ def scatterer(layout: Layout) -> Callable[[Instructions, Value, Value], Value]:
             gathered = builder.lshr(words.parts[word], I64(shift))
             spread_out = builder.bitcast(deposit_bits(code, gathered, bits, lanes), vector)
             lows = constant_lanes(bits, {lane: low for lane, low, _ in lanes}, default=0)
-            fresh = builder.bitcast(builder.add(spread_out, lows), I64)
+            field_values = builder.bitcast(builder.add(spread_out, lows), I64)
+
+            # Only the lanes that have fields are written. The others keep what the memory has.
             lane_mask = sum(((1 << bits) - 1) << (lane * bits) for lane, _, _ in lanes)
             target = memory.offset(builder, record.only, I64(offset))
             other_lanes = builder.and_(builder.load(target, typ=I64, align=1), I64(~lane_mask & (1 << 64) - 1))
-            builder.store(builder.or_(other_lanes, builder.and_(fresh, I64(lane_mask))), target, align=1)
+            builder.store(builder.or_(other_lanes, builder.and_(field_values, I64(lane_mask))), target, align=1)
         return tuple_of(())
 
     return scatter

@@ -51,8 +51,8 @@ def local_cache_key_of(instance: Instance) -> CacheKey:
 
 def cache_key_by(instance: Instance, read: Reader) -> CacheKey:
     """The key of an instance, in which `read` describes the functions."""
-    known = _cache_keys.setdefault(instance, {})
-    if read not in known:
+    keys_by_reader = _cache_keys.setdefault(instance, {})
+    if read not in keys_by_reader:
         spec = instance.spec
         functions: dict[str, Iterable[object]] = {
             INITIAL: [instance.initial.source],
@@ -73,8 +73,8 @@ def cache_key_by(instance: Instance, read: Reader) -> CacheKey:
         }
         for name, values in functions.items():
             parts[name] = digest_of(_Code(instance, read).describe(tuple(values)))
-        known[read] = CacheKey(parts)
-    return known[read]
+        keys_by_reader[read] = CacheKey(parts)
+    return keys_by_reader[read]
 
 
 def code_digest(instance: Instance, values: Iterable[object]) -> str:
@@ -111,8 +111,8 @@ class _Code:
 
     def describe(self, value: object) -> Iterator[str]:
         if isinstance(value, Expression):
-            known = all(bound.name in self.bounds for bound in value.bounds)
-            yield str(evaluate(value, self.bounds)) if known else value.text
+            has_all_bounds = all(bound.name in self.bounds for bound in value.bounds)
+            yield str(evaluate(value, self.bounds)) if has_all_bounds else value.text
         elif isinstance(value, Ablation):
             yield f"ablation {value.name}"
         elif isinstance(value, int):
@@ -178,9 +178,8 @@ def text_and_names(function: FunctionType) -> tuple[str, tuple[str, ...]]:
 def describe_tree(node: object, names: set[str]) -> str:
     """A syntax tree as text. The names in it are added to `names`."""
     if isinstance(node, list):
-        # Docstrings are left out.
-        kept = (child for child in node if not (isinstance(child, ast.Expr) and isinstance(child.value, ast.Constant)))
-        return f"[{','.join(describe_tree(child, names) for child in kept)}]"
+        children = (child for child in node if not is_docstring(child))
+        return f"[{','.join(describe_tree(child, names) for child in children)}]"
     if not isinstance(node, ast.AST):
         return repr(node)
     if isinstance(node, ast.Name):
@@ -191,3 +190,8 @@ def describe_tree(node: object, names: set[str]) -> str:
         if name not in WITHOUT_MEANING and child not in (None, [])
     )
     return f"{type(node).__name__}({','.join(f'{name}={describe_tree(child, names)}' for name, child in fields)})"
+
+
+def is_docstring(node: object) -> bool:
+    """Whether a node is a statement that is only a constant."""
+    return isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant)

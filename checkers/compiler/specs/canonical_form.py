@@ -179,19 +179,19 @@ class CanonicalSource(PackSource):
         place = f"s.{name}[{i}]"
         if isinstance(shape.element, Scalar):
             return f"uint64({place})" if not shape.element.is_id and shape.element.element is None else "uint64(0)"
-        own = [
+        own_id_bits = [
             f"uint64({place}{path_suffix(path)} == {i})"
             for path, scalar in fixed_leaves(shape.element)
             if scalar.is_id and scalar.kind == kind
         ]
-        own += [
+        own_id_bits += [
             f"uint64(({place}{path_suffix(path)} >> {i}) & 1)"
             for path, scalar in fixed_leaves(shape.element)
             if scalar.element is not None and scalar.element.is_id and scalar.element.kind == kind
         ]
         # A gatherer returns whether a field is out of range, and then the packed word.
         mixed = f"colour_{self.kinds[kind]}({place})[1]" if isinstance(shape.element, Struct) else "uint64(0)"
-        for bit in own:
+        for bit in own_id_bits:
             mixed = f"({mixed} * uint64(2) + {bit})"
         return mixed
 

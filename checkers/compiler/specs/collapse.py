@@ -13,7 +13,7 @@ Left out: numbers for groups of numbers (tree compression), which saves memory a
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -29,9 +29,19 @@ from logproof.checkers.compiler.specs.wide_states import (
 
 WHOLE_WORDS_MAX = 2 * BLOCK_WORDS
 """An exact search in memory collapses wider states."""
-Pool = tuple[Any, Any, Any]
-"""A hash table with slots as in `search.hash_table`, the blocks, and in an array how many there are."""
-NO_POOL: Pool = np.zeros(0, np.uint64), np.zeros((0, BLOCK_WORDS), np.uint64), np.zeros(1, np.int64)
+
+
+class Pool(NamedTuple):
+    """The distinct blocks, as compiled code gets them."""
+
+    table: Any
+    """A hash table with slots as in `search.hash_table`."""
+    blocks: Any
+    used: Any
+    """An array whose only element is the number of blocks."""
+
+
+NO_POOL = Pool(table=np.zeros(0, np.uint64), blocks=np.zeros((0, BLOCK_WORDS), np.uint64), used=np.zeros(1, np.int64))
 
 
 def collapsed_words(words: int) -> int:
@@ -96,7 +106,8 @@ def collapse_rows(rows: Any, collapsed: Any, pool: Pool) -> None:
     words = rows.shape[1] - 2
     for row in range(rows.shape[0]):
         collapse_state(rows[row][:words], collapsed[row], pool)
-        collapsed[row, width], collapsed[row, width + 1] = rows[row, words], rows[row, words + 1]
+        collapsed[row, width] = rows[row, words]
+        collapsed[row, width + 1] = rows[row, words + 1]
 
 
 @machine_code
@@ -112,7 +123,7 @@ def number_of(block: Any, pool: Pool) -> int:
 
     A block is written before its slot. If two threads add the same one at once, one copy stays unused.
     """
-    table, blocks, count = pool
+    table, blocks, used = pool
     hashed = uint64(0)
     new_number = -1  # until this call has stored the block
     for k in range(BLOCK_WORDS):
@@ -124,7 +135,7 @@ def number_of(block: Any, pool: Pool) -> int:
         number = int64(slot & uint64(0xFFFFFFFF)) - 1  # a slot has the number plus one, as 0 means empty
         if slot == 0:
             if new_number < 0:
-                new_number = add_shared(count, 0, 1)
+                new_number = add_shared(used, 0, 1)
                 copy_array(blocks[new_number], block)
             if set_if_zero(table, slot_index, tag << uint64(32) | uint64(new_number + 1)):
                 return new_number

@@ -29,6 +29,9 @@ from logproof.checkers.host.cache_key import digest_of, digest_of_modules
 from logproof.specs import language
 from logproof.specs.language.instance import Instance
 
+FOLDER_NAME_LENGTH_MAX = 40
+"""How much of the name of a module is in that of its cache folder."""
+
 
 @dataclass(frozen=True)
 class Program:
@@ -71,9 +74,14 @@ class CompiledSpec:
     @cached_property
     def program(self) -> Program:
         """What expands states without the spec."""
-        actions = len(self.generator.actions)
-        steps = self.generator.successors_max()
-        return Program(self.name, self.text, self.instance.packing.words, actions, steps, self.workspace())
+        return Program(
+            name=self.name,
+            text=self.text,
+            words=self.instance.packing.words,
+            actions=len(self.generator.actions),
+            successors_max=self.generator.successors_max(),
+            workspace=self.workspace(),
+        )
 
     @cached_property
     def dtype(self) -> np.dtype[Any]:
@@ -174,7 +182,7 @@ def load_packing(text: str) -> CompiledModule:
 def compiled_module(name: str, text: str, names: Mapping[str, object]) -> CompiledModule:
     """A generated module that uses other names than `NAMES`. Its cache folder is named after `name`."""
     text = f"{text}# names of version {runtime_version()}\n"
-    folder_name = re.sub(r"\W", "_", name, flags=re.ASCII)[:40]
+    folder_name = re.sub(r"\W", "_", name, flags=re.ASCII)[:FOLDER_NAME_LENGTH_MAX]
     return CompiledModule(f"{folder_name}_{digest_of([text])}", text, names)
 
 

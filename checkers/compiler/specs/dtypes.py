@@ -33,9 +33,13 @@ def layout_of_literal(literal: Any, bits: int) -> tuple[np.dtype[Any], list[int]
             return np.dtype((dtype, (length,))), defaults * length
         case "record", fields, is_optional:
             titles = {"count": (OPTIONAL, "count")} if is_optional else {}
-            inner = [(titles.get(name, name), *layout_of_literal(field, bits)) for name, field in fields]
-            defaults = [value for _, _, values in inner for value in values]
-            return np.dtype([(name, dtype) for name, dtype, _ in inner]), defaults
+            typed_fields = []
+            defaults = []
+            for name, field in fields:
+                field_dtype, field_defaults = layout_of_literal(field, bits)
+                typed_fields.append((titles.get(name, name), field_dtype))
+                defaults += field_defaults
+            return np.dtype(typed_fields), defaults
     return np.dtype(f"i{bits // 8}"), [literal]
 
 

@@ -7,10 +7,10 @@ Left out: storing and looking up states, which does not depend on the spec (`che
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from logproof.checkers.compiler.specs.canonical_form import CanonicalSource
 from logproof.checkers.compiler.specs.collapse import WHOLE_WORDS_MAX, collapsed_words
@@ -58,6 +58,15 @@ class Options:
     """Whether the code notes which lines have run, at the end of `control`. `_flags` is then that whole array."""
     doubted: tuple[str, ...] = ()
     """The names of the functions that must be shown to treat ids alike in each state. See `twins`."""
+
+
+class StepViolation(NamedTuple):
+    """The condition that the step from `s` to `t` breaks a property, and what `expand` reports then."""
+
+    condition: str
+    reason: int
+    which: int
+    """The index of the property within its kind."""
 
 
 def ablation_names(spec: Spec) -> tuple[str, ...]:
@@ -143,16 +152,16 @@ class Generator:
         twins = self.twins
         translator = self.translator
         if twins.predicates:
-            always = (*self.spec.constraints, *self.spec.reachable)
+            always_checked = (*self.spec.constraints, *self.spec.reachable)
             masks = {predicate: f"control[{INVARIANTS}] & {1 << k}" for k, predicate in enumerate(self.spec.invariants)}
             yield twins.predicates_agree(
                 [
-                    ("True" if predicate in always else masks[predicate], translator.predicate_name(predicate))
+                    ("True" if predicate in always_checked else masks[predicate], translator.predicate_name(predicate))
                     for predicate in twins.predicates
                 ]
             )
         if twins.actions:
-            yield twins.note_step([condition for condition, _, _ in self.step_violations()])
+            yield twins.note_step([violation.condition for violation in self.step_violations()])
             yield twins.list_steps(
                 [
                     (action, translator.name_of(action.source), self.effects.clean(action.source))
@@ -230,7 +239,7 @@ class Generator:
             yield f"    width = {words}"
         yield f"    capacity = out.shape[0] // ({PARTITIONS} * (width + 2))"  # 2 for the hash and the parent
 
-    def emit(self, parent: str, is_kept: str, *collapse: str) -> Iterator[str]:
+    def emit(self, parent: str, *, is_kept: str, collapse: Sequence[str]) -> Iterator[str]:
         """Put the packed state, with its hash and its parent, where its partition collects them.
 
         It stays there only if `is_kept` is 1. That is cheaper than a branch, which the processor could not predict.
@@ -263,7 +272,7 @@ class Generator:
                 f"        states[{CURRENT}] = states[{BLANK}]",
                 f"        unpack(rows, i, states[{CURRENT}])",
                 *(f"        {line}" for line in self.pack_state(f"states[{CURRENT}]")),
-                *(f"        {line}" for line in self.emit("uint64(parent)", "1", collapse)),
+                *(f"        {line}" for line in self.emit("uint64(parent)", is_kept="1", collapse=[collapse])),
             ]
         )
 
@@ -348,7 +357,7 @@ class Generator:
         yield "        parent = uint64(i * stride + offset)"
         yield "        for j in range(n):"
         yield "            t = after[j]"
-        for line in (*self.pack_successor(), *self.emit("parent", "is_changed", copy, change)):
+        for line in (*self.pack_successor(), *self.emit("parent", is_kept="is_changed", collapse=[copy, change])):
             yield f"            {line}"
         yield from self.step_checks()
 
@@ -357,9 +366,7 @@ class Generator:
         for k, invariant in enumerate(self.spec.invariants):
             name = self.translator.predicate_name(invariant)
             yield f"        if control[{INVARIANTS}] & {1 << k} and not {name}(s, _flags):"
-            yield f"            report[{REASON}] = {BROKEN_INVARIANT}"
-            yield f"            report[{PROPERTY}] = {k}"
-            yield "            return i"
+            yield from self.stop("            ", BROKEN_INVARIANT, which=k)
 
     def outside(self, indent: str, *statements: str) -> Iterator[str]:
         """Statements for the case that `s` is outside the constraints."""
@@ -398,13 +405,15 @@ class Generator:
             yield f"            if {condition}:"
             yield from self.stop("                ", reason, which)
 
-    def step_violations(self) -> Iterator[tuple[str, int, int]]:
-        """For each property of steps: the condition that the step from `s` to `t` breaks it, and what to report."""
+    def step_violations(self) -> Iterator[StepViolation]:
+        """How each step property and each refinement can be broken."""
         for j, step_property in enumerate(self.spec.step_properties):
             check = self.translator.predicate_name(step_property)
-            yield f"control[{STEP_PROPERTIES}] & {1 << j} and not {check}(s, t, _flags)", BROKEN_STEP, j
+            condition = f"control[{STEP_PROPERTIES}] & {1 << j} and not {check}(s, t, _flags)"
+            yield StepViolation(condition, BROKEN_STEP, j)
         for upper in self.uppers:
-            yield f"control[{REFINEMENTS}] & {1 << upper.index} and not {upper.check}", BROKEN_REFINEMENT, upper.index
+            condition = f"control[{REFINEMENTS}] & {1 << upper.index} and not {upper.check}"
+            yield StepViolation(condition, BROKEN_REFINEMENT, upper.index)
 
     @staticmethod
     def stop(indent: str, reason: int, which: int) -> Iterator[str]:

@@ -89,7 +89,7 @@ class _Source:
         Returns where it stopped, before `out` could overflow; `degrees` is indexed from `lo`. Without `stutters`,
         steps that lead back to their own state are left out.
         """
-        return "\n".join([
+        lines = [
             "def edges(rows, lo, hi, out, labels, degrees, stutters, states, scratch, control):",
             f"    cur = states[{CURRENT} : {CURRENT + 1}]",
             f"    nxt = states[{AFTER} : {AFTER + 1}]",
@@ -108,7 +108,8 @@ class _Source:
             *self.loops(self.edge),
             "        degrees[i - lo] = n - first",
             "    return hi",
-        ])  # fmt: skip
+        ]
+        return "\n".join(lines)
 
     def edge(self, name: str, arguments: str, indent: str, _action_index: int) -> Iterator[str]:
         """One binding of one action."""
@@ -138,7 +139,7 @@ class _Source:
 
         `at[0]` is the state at work if a predicate raises.
         """
-        return "\n".join([
+        lines = [
             "def hold(rows, lo, hi, held, at, states, control):",
             f"    cur = states[{CURRENT} : {CURRENT + 1}]",
             "    s = cur[0]",
@@ -152,7 +153,8 @@ class _Source:
                 for k, member in enumerate(predicates)
             ),
             *self.generator.outside("        ", f"held[{len(predicates)}, i] = True"),
-        ])  # fmt: skip
+        ]
+        return "\n".join(lines)
 
     # -- random walks
 
@@ -163,7 +165,7 @@ class _Source:
         successors of a state. `room` is a row for one packed state, and rows for steps and actions that are enabled.
         `path` holds the first state of the walk at work, then its steps, the one that breaks a step property included.
         """
-        return "\n".join([
+        lines = [
             "def walk(initial, first, last, seed, depth, path, room, states, after, scratch, control, fired, report):",
             "    row, enabled = room",
             f"    cur = states[{CURRENT} : {CURRENT + 1}]",
@@ -189,7 +191,8 @@ class _Source:
             "                break",
             *self.choice("            "),
             f"    report[{REASON}] = {DONE}",
-        ])  # fmt: skip
+        ]
+        return "\n".join(lines)
 
     def candidate(self, name: str, arguments: str, indent: str, action_index: int) -> Iterator[str]:
         """One binding of one action: its effect stays in `after[n]` if it is enabled."""

@@ -63,7 +63,7 @@ class TwinSource:
 
     def steps_agree(self) -> str:
         """Whether all twins have the same steps."""
-        return "\n".join([
+        lines = [
             f"def steps_agree(s, after, {self.context}):",
             f"    own = scratch[scratch.shape[0] - {2 * self.table_words}:]",
             f"    others = own[{self.table_words}:]",
@@ -74,7 +74,8 @@ class TwinSource:
             f"        if not have_same_rows(own, others, end, {self.width}):",
             "            return False",
             "    return True",
-        ])  # fmt: skip
+        ]
+        return "\n".join(lines)
 
     def note_step(self, breaks: Sequence[str]) -> str:
         """Write the step from `s` to `t` into a row. Returns False if one of the conditions `breaks` holds."""

@@ -28,7 +28,7 @@ CHAINED_WORDS_MAX = 8
 """Up to this width, the words of a state are mixed into its hash one after the other. Wider states are wide."""
 BLOCK_BYTES = 64
 BLOCK_WORDS = BLOCK_BYTES // 8
-CHANGED_SHARE = 8
+WORDS_PER_CHANGE_MIN = 8
 """A state is unpacked as a whole if more than one in this many words differs from the state before."""
 WORD, SHIFT, LOW, SPAN, MASK = range(5)
 """The columns of a table of fields. The word is -1 for a field that is not packed, such as a blank slot."""
@@ -51,9 +51,10 @@ def sum_of_shares(row: Any) -> np.uint64:
 
 
 def field_table(instance: Instance, bits: int) -> list[tuple[int, int, int, int, int]]:
-    """For each number of an unpacked state, where it is packed."""
+    """For each number of an unpacked state, where it is packed: a row with the columns from WORD to MASK."""
     offset_of = dict(offsets(instance.struct, bits))
-    table = [(-1, 0, 0, 0, 0)] * len(offset_of)
+    not_packed = (-1, 0, 0, 0, 0)
+    table = [not_packed] * len(offset_of)
     for slot in instance.packing.slots:
         scalar = slot.scalar
         place = (slot.word, slot.shift, scalar.low, scalar.high - scalar.low, (1 << scalar.bits) - 1)
@@ -113,7 +114,7 @@ def unpack_changes(packed: Any, last: Any, numbers: Any, fields: Any, words: Any
     Returns what is added to the sum of shares, and 1; or 0 if it has given up halfway, because too much differs.
     """
     sum_change = uint64(0)
-    changes_allowed = packed.shape[0] // CHANGED_SHARE
+    changes_allowed = packed.shape[0] // WORDS_PER_CHANGE_MIN
     for block in range(block_count(packed)):
         start = block_start(packed, block)
         if are_different(packed[start:], last[start:]):
@@ -179,5 +180,6 @@ def put_field(row: Any, field: Any, value: int) -> np.uint64:
     if coded > uint64(field[SPAN]):
         raise OverflowError
     old = row[field[WORD]]
-    row[field[WORD]] = new = (old & ~(uint64(field[MASK]) << shift)) | (coded << shift)
+    new = (old & ~(uint64(field[MASK]) << shift)) | (coded << shift)
+    row[field[WORD]] = new
     return scramble(new, field[WORD]) - scramble(old, field[WORD])

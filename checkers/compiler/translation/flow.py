@@ -12,7 +12,7 @@ from collections.abc import Callable, Sequence
 
 from logproof.checkers.compiler.translation.syntax import walk
 
-Known = frozenset[str] | None
+Assigned = frozenset[str] | None
 """The locals that certainly have a value at some place. None if no path leads there."""
 Report = Callable[[ast.AST, str], object]
 
@@ -43,8 +43,8 @@ def gives_value(node: ast.Return) -> bool:
     return node.value is not None and not (isinstance(node.value, ast.Constant) and node.value.value is None)
 
 
-def join_paths(first: Known, second: Known) -> Known:
-    """What is known where two paths meet."""
+def join_paths(first: Assigned, second: Assigned) -> Assigned:
+    """The locals that certainly have a value where two paths meet."""
     if first is None or second is None:
         return second if first is None else first
     return first & second
@@ -57,34 +57,34 @@ class _Flow:
         self.names = names
         self.report = report
 
-    def block(self, statements: Sequence[ast.stmt], known: Known) -> Known:
-        """What is known after a list of statements."""
+    def block(self, statements: Sequence[ast.stmt], assigned: Assigned) -> Assigned:
+        """The locals that certainly have a value after a list of statements."""
         for statement in statements:
-            if known is None:
+            if assigned is None:
                 return None  # they are never run
-            known = self.statement(statement, known)
-        return known
+            assigned = self.statement(statement, assigned)
+        return assigned
 
-    def statement(self, node: ast.stmt, known: frozenset[str]) -> Known:
-        """What is known after a statement."""
+    def statement(self, node: ast.stmt, assigned: frozenset[str]) -> Assigned:
+        """The locals that certainly have a value after a statement."""
         if isinstance(node, ast.If):
-            self.check_reads(node.test, known)
-            return join_paths(self.block(node.body, known), self.block(node.orelse, known))
+            self.check_reads(node.test, assigned)
+            return join_paths(self.block(node.body, assigned), self.block(node.orelse, assigned))
         if isinstance(node, ast.For):
-            self.check_reads(node.iter, known)
+            self.check_reads(node.iter, assigned)
             ended = names_ended_in(node)
-            inside = (known - ended) | names_assigned_in(node.target)
+            inside = (assigned - ended) | names_assigned_in(node.target)
             self.block(node.body, inside)
-            return (inside if runs_at_least_once(node.iter) else known) - ended  # the last round's value stays
-        self.check_reads(node, known)
+            return (inside if runs_at_least_once(node.iter) else assigned) - ended  # the last round's value stays
+        self.check_reads(node, assigned)
         if isinstance(node, ast.Return | ast.Break | ast.Continue) or is_assert_false(node):
             return None
-        return known | names_assigned_in(node)
+        return assigned | names_assigned_in(node)
 
-    def check_reads(self, node: ast.AST, known: frozenset[str]) -> None:
+    def check_reads(self, node: ast.AST, assigned: frozenset[str]) -> None:
         """Report each local that may have no value when this piece of code reads it."""
         for name in walk(node):
-            if isinstance(name, ast.Name) and isinstance(name.ctx, ast.Load) and name.id in self.names - known:
+            if isinstance(name, ast.Name) and isinstance(name.ctx, ast.Load) and name.id in self.names - assigned:
                 written = name.id.rstrip("_") or name.id  # a variable of a generator expression may have got a new name
                 self.report(name, f"{written} may have no value here: assign it on every path that leads here")
 

@@ -1,4 +1,6 @@
-"""Translates one spec function: its statements, operators and calls, its tuples, and its generator expressions.
+"""Translates one spec function: its statements, operators and calls.
+
+It hands tuples to the module `tuples`, and `all`, `any`, `sum`, `min` and `max` to `generator_expressions`.
 
 Results that may exceed 64 bits are checked, and so are stores that may exceed the storage of a field, and indexes that
 may be negative. Whatever Python computes once is computed once.
@@ -7,14 +9,16 @@ may be negative. Whatever Python computes once is computed once.
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from types import FunctionType, ModuleType
-from typing import Any, Protocol, cast
+from typing import Any, cast
 
+from logproof.checkers.compiler.translation import generator_expressions, tuples
 from logproof.checkers.compiler.translation.bindings import binding_loops
-from logproof.checkers.compiler.translation.covered_lines import CoveredLines
 from logproof.checkers.compiler.translation.flow import ENDED, check_flow
-from logproof.checkers.compiler.translation.loops import LOOP_REFUSAL, Head, generator_in, head_of, loop_over
+from logproof.checkers.compiler.translation.generator_expressions import DEFAULT, FOUND, RESULT
+from logproof.checkers.compiler.translation.interfaces import Collection, RefusedError
+from logproof.checkers.compiler.translation.loops import LOOP_REFUSAL, Head, head_of, loop_over
 from logproof.checkers.compiler.translation.purity import unused_results
 from logproof.checkers.compiler.translation.records import copy_text
 from logproof.checkers.compiler.translation.refusals import instead_of, instead_of_method
@@ -29,17 +33,16 @@ from logproof.checkers.compiler.translation.syntax import (
     fold_constants,
     name_expression,
     root_of,
-    targets_of,
     unparse,
     walk,
 )
-from logproof.specs.language import Record, SpecError, copy_of, enabled, members_of
+from logproof.specs.language import SpecError, copy_of, enabled, members_of
 from logproof.specs.language.elements import element_domains
 from logproof.specs.language.indexes import written_from_end
 from logproof.specs.language.instance import action_parameters
 from logproof.specs.language.rebinding import MISSING, is_from_python, no_attribute
 from logproof.specs.language.schema import is_record
-from logproof.specs.language.tables import is_table, table_of
+from logproof.specs.language.tables import is_table
 
 STATEMENTS = (
     ast.Assign, ast.AnnAssign, ast.AugAssign, ast.For, ast.If, ast.Return, ast.Assert, ast.Break, ast.Continue,
@@ -59,14 +62,10 @@ CHECKED_OPERATORS: dict[type[ast.operator], str] = {
 }  # fmt: skip
 """Operators whose result may exceed 64 bits, or that machines and Python define differently, with the function that
 checks them."""
+UNCHECKED_END_LIMIT = 1 << 60
+"""A constant end or step of a range needs no check if its magnitude is below this."""
 PREFIX = "spec_"
 """The prefix of the names of translated functions."""
-RESULT = "_result"
-DEFAULT = "_default"
-VALUE = "_value"
-FOUND = "_found"
-"""The locals of a function that computes a sum, a minimum or a maximum."""
-COMPARISON_OF_EXTREME = {"max": ">", "min": "<"}
 BUILTINS = {abs: (1, 1), bool: (1, 1), int: (1, 1), len: (1, 1), max: (2, 99), min: (2, 99)}
 """The builtins that spec code may call, each with its minimum and maximum number of arguments."""
 RESERVED = frozenset(
@@ -75,41 +74,6 @@ RESERVED = frozenset(
 )
 """Names that translated functions use themselves, in addition to those that begin with RESERVED_PREFIXES."""
 RESERVED_PREFIXES = (PREFIX, "_fit", "_value")
-
-
-class RefusedError(SpecError):
-    """A place in the code that is not in the spec language."""
-
-
-class Collection(Protocol):
-    """The translated functions of a spec, to which new ones are added."""
-
-    bounds: dict[str, int]
-    ablations: tuple[str, ...]
-    fit: str
-    """The name of the function that checks values before they are stored into a field."""
-    trees: list[tuple[str, ast.stmt]]
-    refusals: list[str]
-    returned_values: dict[str, int]
-    """The length of the tuple that each translated function returns; 0 if it returns no tuple."""
-    accepting: set[FunctionType]
-    """The functions in which some paths may return nothing, as in `initial`."""
-    covered: CoveredLines | None
-
-    def translate(self, source: Source) -> str:
-        """Translate a function, and return its name."""
-
-    def blank_of(self, record: type[Record]) -> str:
-        """The name of an array with one record at its defaults."""
-
-    def is_being_translated(self, function: FunctionType) -> bool:
-        """Whether the translation of a function has begun and is not finished, so that a call of it is a recursion."""
-
-    def unique_name(self, wanted: str) -> str:
-        """A name that is not used elsewhere."""
-
-    def define_once(self, wanted: str, text: str) -> str:
-        """Add a definition, in which `{name}` stands for its name, unless it exists. Returns the name."""
 
 
 class FunctionTranslator(ast.NodeTransformer):
@@ -224,7 +188,7 @@ class FunctionTranslator(ast.NodeTransformer):
             return node
         value = self.value_of(node)
         if is_table(value):
-            return table(self, node, value)
+            return tuples.table(self, node, value)
         if isinstance(value, ModuleType):
             raise self.refusal(node, f"{node.id} is a module: call a function of it, or read a constant of it")
         if value is MISSING or isinstance(value, FunctionType):
@@ -272,7 +236,7 @@ class FunctionTranslator(ast.NodeTransformer):
         ends = [self.visit(argument) for argument in node.args]
         if len(ends) > 1:  # with two ends, their difference or a step might exceed 64 bits
             checks = ("_end", "_end", "_step")
-            are_safe = [isinstance(end, ast.Constant) and 0 < abs(as_int(end)) < 1 << 60 for end in ends]
+            are_safe = [isinstance(end, ast.Constant) and 0 < abs(as_int(end)) < UNCHECKED_END_LIMIT for end in ends]
             ends = [
                 end if is_safe else ast.Call(name_expression(check), [end], [])
                 for end, is_safe, check in zip(ends, are_safe, checks, strict=False)
@@ -309,9 +273,9 @@ class FunctionTranslator(ast.NodeTransformer):
 
     def visit_BinOp(self, node: ast.BinOp) -> ast.AST:
         self.generic_visit(node)
-        known = fold_constants(node)
-        if known is not None:
-            return self.constant(node, known)
+        folded = fold_constants(node)
+        if folded is not None:
+            return self.constant(node, folded)
         check = CHECKED_OPERATORS.get(type(node.op))
         return node if check is None else ast.Call(name_expression(check), [node.left, node.right], [])
 
@@ -336,11 +300,11 @@ class FunctionTranslator(ast.NodeTransformer):
         return ast.Subscript(self.visit(node.value), index, node.ctx)
 
     def visit_Compare(self, node: ast.Compare) -> ast.AST:
-        return compare(self, node) or equality(cast("ast.Compare", self.generic_visit(node)))
+        return tuples.compare(self, node) or tuples.equality(cast("ast.Compare", self.generic_visit(node)))
 
     def visit_Assign(self, node: ast.Assign) -> ast.AST | list[ast.stmt]:
         if isinstance(node.targets[0], ast.Tuple | ast.List):
-            return assign(self, node.targets[0], node.value)
+            return tuples.assign(self, node.targets[0], node.value)
         return self.assignment(node.targets[0], self.visit(node.value))
 
     def visit_AnnAssign(self, node: ast.AnnAssign) -> ast.AST:
@@ -404,7 +368,7 @@ class FunctionTranslator(ast.NodeTransformer):
         body = copy_tree(list(self.source.body))
         self.translator.returned_values[self.name] = 0  # in case the returns are refused
         try:
-            self.translator.returned_values[self.name] = count_returned_values(self, body)
+            self.translator.returned_values[self.name] = tuples.count_returned_values(self, body)
         except RefusedError as error:
             self.note(error)
             self.is_complete = False
@@ -413,9 +377,8 @@ class FunctionTranslator(ast.NodeTransformer):
             self.refuse(node, why)
         for name in sorted(self.locals & set(self.source.defaults)):  # a parameter that is assigned later on
             body.insert(0, ast.Assign([ast.Name(name, ast.Store())], self.constant(None, self.source.defaults[name])))
-        return "\n\n".join(
-            [*self.inner_functions, self.function_text(self.name, [*self.source.parameters, FLAGS], body)]
-        )
+        own_text = self.function_text(self.name, [*self.source.parameters, FLAGS], body)
+        return "\n\n".join([*self.inner_functions, own_text])
 
     def function_text(self, name: str, parameters: Iterable[str], body: list[ast.stmt]) -> str:
         """The source of a compiled function. Reports locals that may be read before they have a value."""
@@ -451,10 +414,10 @@ class FunctionTranslator(ast.NodeTransformer):
         """Translate a call. `returns` is the number of values that the caller expects, or 0 for a single one."""
         callee = self.callee_of(node)
         if callee is all or callee is any:
-            return quantifier(self, node, universal=callee is all)
+            return generator_expressions.quantifier(self, node, universal=callee is all)
         name = next((builtin.__name__ for builtin in (max, min, sum) if callee is builtin), "")
-        if name and is_fold(name, node):
-            return fold(self, name, node)
+        if name and generator_expressions.is_fold(name, node):
+            return generator_expressions.fold(self, name, node)
         if any(callee is builtin for builtin in BUILTINS):
             return self.builtin(node, callee)
         if callee is copy_of or is_record(callee):
@@ -476,9 +439,8 @@ class FunctionTranslator(ast.NodeTransformer):
             except SpecError as error:
                 raise self.refusal(node, str(error)) from error
         make = self.translator.define_once("_".join(["copy", *fields]), copy_text(fields, self.translator.fit))
-        return ast.Call(
-            name_expression(make), [original, *(self.visit(keyword.value) for keyword in node.keywords)], []
-        )
+        values = [self.visit(keyword.value) for keyword in node.keywords]
+        return ast.Call(name_expression(make), [original, *values], [])
 
     def spec_call(self, node: ast.Call, callee: object, returns: int) -> ast.expr:
         """Translate the call of a spec function.
@@ -534,278 +496,21 @@ class FunctionTranslator(ast.NodeTransformer):
         fixed_arguments = "".join(f"{parameter}, " for parameter in fixed_parameters)
         arguments = f"_copy({state}), {fixed_arguments}{loops.arguments}{FLAGS}"
         lines = [f"def {name}({', '.join(parameters)}, {FLAGS}):", *loops.lines]
-        lines += [f"{loops.inside}if {self.translator.translate(source_of(callee))}({arguments}):"]
-        lines += [f"{loops.inside}    return True", "    return False"]
+        action_name = self.translator.translate(source_of(callee))
+        lines += [f"{loops.inside}if {action_name}({arguments}):", f"{loops.inside}    return True", "    return False"]
         self.inner_functions.append("\n".join(lines))
         self.translator.trees += [("", function) for function in ast.parse(self.inner_functions[-1]).body]
-        return ast.Call(
-            name_expression(name), [*(self.visit(argument) for argument in node.args[1:]), name_expression(FLAGS)], []
-        )
+        values = [self.visit(argument) for argument in node.args[1:]]
+        return ast.Call(name_expression(name), [*values, name_expression(FLAGS)], [])
 
     def visit_Return(self, node: ast.Return) -> ast.AST | list[ast.stmt]:
         value = node.value
         if isinstance(value, ast.Call):
             callee = self.callee_of(value)
             if callee is all or callee is any:
-                generator = quantifier_domain(self, value)
-                return decisions(self, generator, universal=callee is all)
+                generator = generator_expressions.quantifier_domain(self, value)
+                return generator_expressions.decisions(self, generator, universal=callee is all)
         if isinstance(value, ast.Tuple):
-            return ast.Return(ast.Tuple(values_of(self, value), ast.Load()))
+            return ast.Return(ast.Tuple(tuples.values_of(self, value), ast.Load()))
         returns_none = isinstance(value, ast.Constant) and value.value is None
         return ast.Return(None) if returns_none else self.generic_visit(node)
-
-
-# ------------------------------------------------------------------------------------------------------- comprehensions
-# Translates `all`, `any`, `sum`, `min` and `max` over a generator expression to functions with loops.
-
-
-def quantifier(writer: FunctionTranslator, node: ast.Call, *, universal: bool) -> ast.expr:
-    """Call a function that returns at the first element that decides `all` or `any`."""
-    generator = quantifier_domain(writer, node)
-    body = decisions(writer, generator, universal=universal)
-    return call_of_loops(writer, "all" if universal else "any", node, body)
-
-
-def quantifier_domain(writer: FunctionTranslator, node: ast.Call) -> ast.GeneratorExp:
-    """The generator expression over which `all` or `any` ranges."""
-    generator = generator_in(node)
-    if generator is None or node.keywords:
-        raise writer.refusal(node, "all and any take one generator expression or container")
-    return generator
-
-
-def decisions(writer: FunctionTranslator, generator: ast.GeneratorExp, *, universal: bool) -> list[ast.stmt]:
-    """Loops that return at the first decisive element, followed by the return for all others."""
-
-    def return_if_decisive(decisive: ast.expr) -> list[ast.stmt]:
-        decides = ast.UnaryOp(ast.Not(), decisive) if universal else decisive
-        return [ast.If(decides, [ast.Return(ast.Constant(value=not universal))], [])]
-
-    return [*loops(writer, generator, generator.elt, return_if_decisive), ast.Return(ast.Constant(value=universal))]
-
-
-def is_fold(name: str, node: ast.Call) -> bool:
-    """Whether a call of `min` or `max` goes over elements instead of a few numbers. `sum` always does."""
-    is_over_elements = len(node.args) == 1 or any(isinstance(argument, ast.GeneratorExp) for argument in node.args)
-    return name == "sum" or is_over_elements or bool(node.keywords)
-
-
-def fold(writer: FunctionTranslator, name: str, node: ast.Call) -> ast.expr:
-    """Call a function that computes the sum, the minimum or the maximum.
-
-    Without an element and a default, `min` and `max` have a fault, as in Python.
-    """
-    generator = generator_in(node)
-    defaults = [keyword.value for keyword in node.keywords if keyword.arg == "default" and name != "sum"]
-    if not isinstance(generator, ast.GeneratorExp) or len(defaults) != len(node.keywords):
-        allowed = "" if name == "sum" else ", and default=... where there may be no element"
-        raise writer.refusal(node, f"{name} takes one generator expression or container{allowed}")
-    if any(isinstance(child, ast.Call) for default in defaults for child in walk(default)):
-        raise writer.refusal(node, "a default is a number or a name here: call functions before")
-    if name == "sum":
-        body = total(writer, generator)
-    else:
-        body = extreme(writer, generator, COMPARISON_OF_EXTREME[name], has_default=bool(defaults))
-    call = call_of_loops(writer, name, node, body, [DEFAULT] if defaults else [])
-    call.args += map(writer.visit, defaults)
-    return call
-
-
-def total(writer: FunctionTranslator, generator: ast.GeneratorExp) -> list[ast.stmt]:
-    """Add all elements. The sum is checked like `+` in spec code."""
-    next_sum = ast.copy_location(ast.BinOp(ast.Name(RESULT, ast.Load()), ast.Add(), generator.elt), generator.elt)
-    summed = loops(writer, generator, next_sum, lambda value: [ast.Assign([ast.Name(RESULT, ast.Store())], value)])
-    return [*parse_statements(f"{RESULT} = 0"), *summed, *parse_statements(f"return {RESULT}")]
-
-
-def extreme(
-    writer: FunctionTranslator, generator: ast.GeneratorExp, better: str, *, has_default: bool
-) -> list[ast.stmt]:
-    """Keep the first element that no other one beats."""
-    keep = f"if not {FOUND} or {VALUE} {better} {RESULT}:\n    {RESULT} = {VALUE}\n    {FOUND} = True"
-
-    def keep_if_better(value: ast.expr) -> list[ast.stmt]:
-        number = ast.Call(name_expression("_int64"), [value], [])  # it may be a bool
-        return [ast.Assign([ast.Name(VALUE, ast.Store())], number), *parse_statements(keep)]
-
-    first = f"{RESULT} = _int64({DEFAULT if has_default else 0})\n{FOUND} = False"
-    last = f"return {RESULT}" if has_default else f"assert {FOUND}\nreturn {RESULT}"
-    return [*parse_statements(first), *loops(writer, generator, generator.elt, keep_if_better), *parse_statements(last)]
-
-
-def parse_statements(text: str) -> list[ast.stmt]:
-    """Parse the source of statements."""
-    return ast.parse(text).body
-
-
-def loops(
-    writer: FunctionTranslator,
-    generator: ast.GeneratorExp,
-    element: ast.expr,
-    body_of: Callable[[ast.expr], list[ast.stmt]],
-) -> list[ast.stmt]:
-    """The loops and conditions of a generator expression, around the statements for each element."""
-    outer = writer.renamed
-    layers = []
-    for position, clause in enumerate(generator.generators):
-        head, over = writer.head(clause)  # the first is computed where the expression stands
-        if position == 0:  # RESULT must count as a local, since the element of a sum reads it
-            writer.renamed = outer | dict(writer.unique_names(sorted(targets_of(generator)))) | {RESULT: RESULT}
-        layers.append((head, over, [writer.visit(condition) for condition in clause.ifs]))
-    body = body_of(writer.visit(element))
-    for head, over, conditions in reversed(layers):
-        for condition in reversed(conditions):
-            body = [ast.If(condition, body, [])]
-        body = loop_over(head, over, [writer.renamed[name] for name in head.names], body)
-    writer.renamed = outer
-    return body
-
-
-def call_of_loops(
-    writer: FunctionTranslator, kind: str, node: ast.Call, body: list[ast.stmt], parameters: Sequence[str] = ()
-) -> ast.Call:
-    """Call a new function that contains the loops of a generator expression, and pass the locals that they need.
-
-    The caller must add the values of the further `parameters`, which come last.
-    """
-    used = {child.id for statement in body for child in walk(statement) if isinstance(child, ast.Name)}
-    free = sorted(used & (writer.locals | set(writer.renamed.values())) - {RESULT})
-    name = writer.translator.unique_name(f"{writer.name}_{kind}")
-    writer.inner_functions.append(writer.function_text(name, [FLAGS, *free, *parameters], body))
-    return ast.Call(
-        name_expression(name), [ast.copy_location(name_expression(local), node) for local in [FLAGS, *free]], []
-    )
-
-
-# --------------------------------------------------------------------------------------------------------------- tuples
-# Translates tuples in spec code: `x in (a, b)`, `a, b = x, y`, `return a, b`, and `(a, b) < (c, d)`.
-#
-# Tuples are allowed nowhere else, except as constant tables of a module (`specs.language.tables`). Everything is
-# evaluated once and in Python's order: all values of a tuple are computed before the first one is compared or assigned.
-
-
-PLACES = (ast.Name, ast.Attribute, ast.Subscript, ast.Call, ast.IfExp)
-"""The expressions that may stand for an array."""
-TUPLE_COMPARISONS = (ast.Eq, ast.NotEq, ast.Lt, ast.LtE, ast.Gt, ast.GtE)
-
-
-def compare(writer: FunctionTranslator, node: ast.Compare) -> ast.expr | None:
-    """Translate a comparison with `in` or between tuples. Returns None for any other comparison."""
-    operands = (node.left, *node.comparators)
-    if any(isinstance(op, ast.In | ast.NotIn) for op in node.ops):
-        if len(node.ops) > 1:
-            raise writer.refusal(node, "write a comparison with `in` by itself, and join it to others by `and`")
-        test = membership(writer, node.left, node.comparators[0])
-        return test if isinstance(node.ops[0], ast.In) else ast.UnaryOp(ast.Not(), test)
-    if not any(isinstance(operand, ast.Tuple) for operand in operands):
-        return None
-    lengths = {len(operand.elts) if isinstance(operand, ast.Tuple) else 0 for operand in operands}
-    if len(operands) != 2 or len(lengths) != 1 or lengths == {0} or not isinstance(node.ops[0], TUPLE_COMPARISONS):
-        raise writer.refusal(
-            node, "a tuple can only be compared with another of the same length, as in (a, b) < (c, d)"
-        )
-    left, right = (ast.Tuple(values_of(writer, operand), ast.Load()) for operand in operands)
-    return ast.Compare(left, node.ops, [right])
-
-
-def equality(node: ast.Compare) -> ast.expr:
-    """Complete a translated comparison. For `==` and `!=`, the operands may be arrays."""
-    operands = (node.left, *node.comparators)
-    if len(operands) > 2 or not isinstance(node.ops[0], ast.Eq | ast.NotEq):
-        return node
-    if not all(isinstance(operand, PLACES) for operand in operands):
-        return node
-    comparison = ast.Call(name_expression("_same"), list(operands), [])
-    return comparison if isinstance(node.ops[0], ast.Eq) else ast.UnaryOp(ast.Not(), comparison)
-
-
-def membership(writer: FunctionTranslator, value: ast.expr, others: ast.expr) -> ast.expr:
-    """Translate `value in others`. `others` is a tuple of values, a range, a constant table, an array or a sequence."""
-    if isinstance(others, ast.List | ast.Set):
-        raise writer.refusal(others, "write the values after `in` as a tuple, as in x in (A, B)")
-    if isinstance(others, ast.Tuple):
-        if not others.elts:
-            raise writer.refusal(others, "nothing is in an empty tuple")
-        names = [f"other{k}" for k in range(len(others.elts))]
-        test = " | ".join(f"_same(value, {name})" for name in names)
-        arguments = [writer.visit(value), *values_of(writer, others)]
-    elif writer.called_by(others) is range:
-        if len(others.args) == 3:  # type: ignore[attr-defined]
-            raise writer.refusal(others, "a range after `in` has no step")
-        names = ["start", "end"]
-        test = "(start <= value) & (value < end)"
-        ends = [writer.visit(argument) for argument in others.args]  # type: ignore[attr-defined]
-        if len(ends) == 1:
-            ends.insert(0, ast.Constant(0))
-        arguments = [writer.visit(value), *ends]
-    else:
-        return ast.Call(name_expression("_is_among"), [writer.visit(value), writer.visit(others)], [])
-    text = f"def {{name}}(value, {', '.join(names)}):\n    return {test}"
-    return ast.Call(name_expression(writer.translator.define_once("is_one_of", text)), arguments, [])
-
-
-def values_of(writer: FunctionTranslator, node: ast.expr) -> list[ast.expr]:
-    """The translated values of a tuple."""
-    assert isinstance(node, ast.Tuple)
-    return [writer.visit(value) for value in node.elts]
-
-
-def assign(writer: FunctionTranslator, target: ast.Tuple | ast.List, value: ast.expr) -> list[ast.stmt]:
-    """Translate `a, b = x, y` or `a, b = f(...)`. All values are computed before the first one is assigned."""
-    count = len(target.elts)
-    if not all(isinstance(element, ast.Name | ast.Attribute | ast.Subscript) for element in target.elts):
-        raise writer.refusal(target, "write one name or field for each value on the left")
-    names = [writer.temporary() for _ in range(count)]
-    if isinstance(value, ast.Tuple) and len(value.elts) == count:
-        values = zip(names, values_of(writer, value), strict=True)
-        statements: list[ast.stmt] = [ast.Assign([ast.Name(name, ast.Store())], item) for name, item in values]
-    elif isinstance(value, ast.Call):
-        statements = [
-            ast.Assign(
-                [ast.Tuple([ast.Name(name, ast.Store()) for name in names], ast.Store())],
-                writer.call(value, returns=count),
-            )
-        ]
-    else:
-        raise writer.refusal(target, f"the right side must be {count} values, or a function that returns them")
-    for element, name in zip(target.elts, names, strict=True):
-        stored: ast.expr = name_expression(name)
-        if not isinstance(element, ast.Name):
-            # Records are refused here: the second would be copied from the first's new value, which is no swap.
-            stored = ast.Call(name_expression("_scalar"), [stored], [])
-        statements.append(writer.assignment(element, stored))
-    return statements
-
-
-def count_returned_values(writer: FunctionTranslator, body: list[ast.stmt]) -> int:
-    """The number of values that a function returns together. It is 0 for a single value or none."""
-    returns = [node for statement in body for node in walk(statement) if isinstance(node, ast.Return)]
-    counts = [len(node.value.elts) if isinstance(node.value, ast.Tuple) else 0 for node in returns]
-    most = max(counts, default=0)
-    for node, count in zip(returns, counts, strict=True):
-        if count != most:
-            raise writer.refusal(node, f"every return of a function must give as many values; another gives {most}")
-    if most and not always_returns(body):
-        raise writer.refusal(body[-1], f"it returns {most} values, but not on every path")
-    return most
-
-
-def always_returns(body: list[ast.stmt]) -> bool:
-    """Whether every path through a block ends with a return."""
-    last = body[-1] if body else None
-    if isinstance(last, ast.If):
-        return always_returns(last.body) and always_returns(last.orelse)
-    return isinstance(last, ast.Return)
-
-
-def table(writer: FunctionTranslator, node: ast.Name, value: Any) -> ast.Name:
-    """Translate a constant table of the module to an array."""
-    try:
-        constant_table = table_of(value, writer.translator.bounds)
-    except SpecError as error:
-        raise writer.refusal(node, f"{node.id}: {error}") from error
-    if not all(-(1 << 63) <= number < 1 << 63 for number in constant_table.numbers()):
-        raise writer.refusal(node, f"{node.id} holds a number beyond 64 bits")
-    return name_expression(
-        writer.translator.define_once(f"table_{node.id.replace('.', '_')}", f"{{name}} = table({constant_table!r})")
-    )

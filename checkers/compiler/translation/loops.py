@@ -94,5 +94,6 @@ def statements_at(text: str, line: int) -> list[ast.stmt]:
     module = ast.parse(text)
     for node in walk(module):
         if isinstance(node, ast.expr | ast.stmt):
-            node.lineno = node.end_lineno = line
+            node.lineno = line
+            node.end_lineno = line
     return module.body

@@ -109,8 +109,10 @@ def with_lines(node: ast.AST, line: int = 1) -> Any:
     """Give every node of a tree a line: its own, or that of the enclosing node."""
     line = getattr(node, "lineno", line)
     if isinstance(node, ast.expr | ast.stmt | ast.arg):
-        node.lineno = node.end_lineno = line
-        node.col_offset = node.end_col_offset = 0
+        node.lineno = line
+        node.end_lineno = line
+        node.col_offset = 0
+        node.end_col_offset = 0
     for child in ast.iter_child_nodes(node):
         with_lines(child, line)
     return node

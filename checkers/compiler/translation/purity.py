@@ -12,7 +12,7 @@ import ast
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from types import FunctionType
-from typing import Any
+from typing import Any, NamedTuple
 
 from logproof.checkers.compiler.translation.source import Source, source_of
 from logproof.checkers.compiler.translation.syntax import root_of, walk
@@ -26,12 +26,20 @@ NEW_RECORDS: Parameters = frozenset({"a new record"})
 """Stands among the parameters for the records that a function makes. To write them has no effect on its caller."""
 
 
+class FirstWrite(NamedTuple):
+    """The first line of a function that writes a parameter."""
+
+    line: int
+    callee: str
+    """The function that is called there to write it. Empty if the line itself does."""
+
+
 @dataclass(frozen=True, slots=True)
 class Writes:
     """The possible effects of a function on its arguments."""
 
-    places: Mapping[str, tuple[int, str]]
-    """The parameters that are written, each with the first line that does it, and the function called there, if any."""
+    places: Mapping[str, FirstWrite]
+    """The parameters that are written."""
     returned: Parameters
     """The parameters of which the result may be a part."""
 
@@ -64,7 +72,7 @@ class Effects:
         key = (source.function, source.parameters)
         if key not in self._written:
             everything = frozenset(source.parameters)  # for a function that calls itself
-            self._written[key] = Writes(dict.fromkeys(everything, (0, "")), everything)
+            self._written[key] = Writes(dict.fromkeys(everything, FirstWrite(line=0, callee="")), everything)
             self._written[key] = _Stores(self, source).summary()
         return self._written[key]
 
@@ -164,10 +172,10 @@ class _Stores:
 
     def summary(self) -> Writes:
         """The effects of the whole function."""
-        places: dict[str, tuple[int, str]] = {}
+        places: dict[str, FirstWrite] = {}
         for node in sorted(self.nodes, key=lambda node: getattr(node, "lineno", 0)):
             for name, callee in self.stores(node):
-                places.setdefault(name, (node.lineno, callee))  # type: ignore[attr-defined]
+                places.setdefault(name, FirstWrite(node.lineno, callee))  # type: ignore[attr-defined]
         returns = [node.value for node in self.nodes if isinstance(node, ast.Return) and node.value is not None]
         return Writes(places, self.parts_of(returns))
 
@@ -331,11 +339,9 @@ def has_effect(source: Source, code: ast.AST, callers: tuple[FunctionType, ...] 
     for node in walk(code):
         callee = called_source(source, node) if isinstance(node, ast.Call) else None
         is_store = isinstance(node, ast.Attribute | ast.Subscript) and isinstance(node.ctx, ast.Store)
-        if (
-            is_store
-            or isinstance(node, ast.Assert)
-            or (callee and any(has_effect(callee, statement, callers) for statement in callee.body))
-        ):
+        if is_store or isinstance(node, ast.Assert):
+            return True
+        if callee and any(has_effect(callee, statement, callers) for statement in callee.body):
             return True
     return False
 

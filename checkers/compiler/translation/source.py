@@ -165,7 +165,8 @@ def with_positions(action: Source) -> Source:
     for name, domain in element_domains(function).items():
         element = own_names[name]
         container = domain.text(state, own_names)
-        positions[element] = position = unused_name(f"position_of_{element}", function)
+        position = unused_name(f"position_of_{element}", function)
+        positions[element] = position
         lines.append(f"if {position} >= {container}.count: return False")
         if domain.is_of_bag:
             lines.append(f"if {repeats}({container}, {position}): return False")
@@ -198,17 +199,21 @@ def arguments_by_name(
     """The parameter for each argument, and those that belong to `*parameters`."""
     positional = [argument.arg for argument in (*signature.posonlyargs, *signature.args)]
     by_name = {argument.arg for argument in (*signature.args, *signature.kwonlyargs)}
-    count = sum(name is None for name in given)
+    positional_count = sum(name is None for name in given)
     extra: tuple[str, ...] = ()
     if signature.vararg is not None:
-        extra = tuple(unused_name(f"{signature.vararg.arg}_{k}", function) for k in range(count - len(positional)))
-    places = iter((*positional, *extra))
-    names = tuple(next(places, None) if name is None else name for name in given)
-    known = {*positional, *extra, *by_name}
-    needed = known - set(parameters_with_defaults(function, signature))
-    fits = set(names) <= known and len(set(names)) == len(names) and needed <= set(names)
+        extra_count = positional_count - len(positional)
+        extra = tuple(unused_name(f"{signature.vararg.arg}_{k}", function) for k in range(extra_count))
+
+    # Each positional argument takes the next free parameter, or None if there is none left.
+    free_parameters = iter((*positional, *extra))
+    names = tuple(next(free_parameters, None) if name is None else name for name in given)
+
+    declared = {*positional, *extra, *by_name}
+    required = declared - set(parameters_with_defaults(function, signature))
+    has_repetitions = len(set(names)) < len(names)
     unknown_keywords = {name for name in given if name is not None} - by_name
-    if not fits or unknown_keywords:
+    if has_repetitions or unknown_keywords or not required <= set(names) <= declared:
         wanted = ", ".join([*positional, *(argument.arg for argument in signature.kwonlyargs)]) or "nothing"
         raise SpecError(f"{function.__name__} takes {wanted}; give each of them once")
     return tuple(name for name in names if name is not None), extra

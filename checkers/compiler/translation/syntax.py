@@ -58,9 +58,9 @@ def counters_in(nodes: Sequence[ast.AST]) -> set[str]:
     """The names that the nodes of a body bind only as variables of loops over range(n). They are never negative."""
     loops = [node for node in nodes if isinstance(node, (ast.For, ast.comprehension))]
     counting = [loop.target for loop in loops if counts_from_zero(loop.iter)]
-    known = {id(target) for target in counting}
+    counting_ids = {id(target) for target in counting}
     stored = [node for node in nodes if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store)]
-    assigned_elsewhere = {node.id for node in stored if id(node) not in known}
+    assigned_elsewhere = {node.id for node in stored if id(node) not in counting_ids}
     return {target.id for target in counting if isinstance(target, ast.Name)} - assigned_elsewhere
 
 

@@ -148,7 +148,8 @@ class Translator:
     def define_once(self, wanted: str, text: str) -> str:
         """Add a definition, in which `{name}` stands for its name, unless it exists. Returns the name."""
         if text not in self._definitions:
-            self._definitions[text] = name = self.unique_name(PREFIX + wanted)
+            name = self.unique_name(PREFIX + wanted)
+            self._definitions[text] = name
             self.texts.append(text.replace("{name}", name))
             self.trees += [("", node) for node in ast.parse(self.texts[-1]).body]
         return self._definitions[text]

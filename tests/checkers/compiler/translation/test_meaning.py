@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from logproof.checkers.compiler.translation import function_translator, source
+from logproof.checkers.compiler.translation import generator_expressions, source
 from logproof.checkers.compiler.translation.function_translator import FunctionTranslator
 from logproof.checkers.compiler.translation.language_check import check_language
 from logproof.checkers.compiler.translation.overflow import overflow_place
@@ -150,7 +150,10 @@ def found_in_own_module(function: FunctionType, name: str, look_up: Callable[...
 
 MUTANTS: dict[str, tuple[int, tuple[object, str, object]]] = {
     "an index of += is computed twice": (28, (FunctionTranslator, "with_computed_indexes", computed_twice)),
-    "the greatest element is the least": (0, (function_translator, "COMPARISON_OF_EXTREME", {"max": "<", "min": "<"})),
+    "the greatest element is the least": (
+        0,
+        (generator_expressions, "COMPARISON_OF_EXTREME", {"max": "<", "min": "<"}),
+    ),
     "a name of another module is looked up in the function's own": (3, (source, "outer_value", found_in_own_module)),
 }
 """Each with the seed of a function that shows it."""
