@@ -47,9 +47,10 @@ def restrict(graph: Graph, allowed: Array) -> Graph:
     return select_edges(graph, sources, allowed & is_reached[sources])
 
 
-def select_edges(graph: Graph, sources: Array, kept: Array) -> Graph:
-    indptr = np.concatenate([[0], np.cumsum(np.bincount(sources[kept], minlength=graph.nodes))])
-    return Graph(indptr, graph.targets[kept], graph.labels[kept], graph.initial, graph.label_count)
+def select_edges(graph: Graph, sources: Array, is_kept: Array) -> Graph:
+    """A graph with only some of its edges. `sources` has the node at which each edge starts."""
+    indptr = np.concatenate([[0], np.cumsum(np.bincount(sources[is_kept], minlength=graph.nodes))])
+    return Graph(indptr, graph.targets[is_kept], graph.labels[is_kept], graph.initial, graph.label_count)
 
 
 def shortest_cover(graph: Graph) -> Cover:

@@ -82,7 +82,9 @@ def search_with(properties: Properties, choice: Choice, options: SearchOptions) 
     """Search with a certain symmetry. Raises IdsToldApart."""
     started = now()
     notes = choice.notes
-    compile_options = Options(choice.symmetry, bool(properties.refinements), options.coverage, choice.doubted)
+    compile_options = Options(
+        choice.symmetry, refinements=bool(properties.refinements), coverage=options.coverage, doubted=choice.doubted
+    )
     compiled = compile_spec(properties.instance, compile_options)
     search = Search(properties, compiled, options)
     search.warm_up()
@@ -200,7 +202,7 @@ def counterexample_of(search: Search, result: Found | ViolatingState) -> Verdict
 
 def search_without_checks(search: Search) -> Search:
     """A new search of the same states that checks no property."""
-    nothing = Properties(search.instance, (), (), ())
+    nothing = Properties.none_of(search.instance)
     return Search(nothing, search.compiled, replace(search.options, checkpoint=None, progress=None, deadlock=False))
 
 
@@ -257,9 +259,11 @@ def changes_initial_state(search: Search) -> bool:
     steps_max = compiled.generator.successors_max()
     out = np.empty((steps_max, search.store.words), np.uint64)
     labels = np.empty(steps_max, np.int32)
+    with_stutters = False
     for rows in initial_rows(search.instance):
         degrees = np.zeros(len(rows), np.int32)
-        compiled.module.entry("edges", "quick")(rows, 0, len(rows), out, labels, degrees, 0, *workspace, search.control)
+        write_edges = compiled.module.entry("edges", "quick")
+        write_edges(rows, 0, len(rows), out, labels, degrees, with_stutters, *workspace, search.control)
         if degrees.any():  # `edges` has stopped at the first such state, since there is no room for more
             return True
     return False

@@ -70,13 +70,13 @@ def to_networkx(graph: StateGraph) -> nx.MultiDiGraph[int]:
     """Convert the graph for networkx."""
     depths = graph.graph.depths.distance
     order = np.argsort(depths, kind="stable")
-    number = np.empty(len(order), np.int64)
-    number[order] = np.arange(len(order))
+    new_number = np.empty(len(order), np.int64)
+    new_number[order] = np.arange(len(order))
     result: nx.MultiDiGraph[int] = nx.MultiDiGraph()
     initial = set(graph.graph.initial.tolist())
     for node in order.tolist():
         result.add_node(
-            int(number[node]),
+            int(new_number[node]),
             label=printable(graph.instance.struct.show(graph.state(node))),
             words=",".join(f"{int(word):016x}" for word in graph.states[node]),
             depth=int(depths[node]),
@@ -88,7 +88,7 @@ def to_networkx(graph: StateGraph) -> nx.MultiDiGraph[int]:
             step = graph.steps[graph.graph.labels[edge]]
             if step.elements:
                 step = step.taken_in(graph.state(node))
-            result.add_edge(int(number[node]), int(number[graph.graph.targets[edge]]), label=printable(step))
+            result.add_edge(int(new_number[node]), int(new_number[graph.graph.targets[edge]]), label=printable(step))
     return result
 
 

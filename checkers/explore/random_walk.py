@@ -36,6 +36,8 @@ from logproof.specs.language.instance import Instance, Step
 
 BATCH_STEPS = 1_000_000
 """About how many steps one call of compiled code takes."""
+COUNT_MAX = (1 << 31) - 1
+"""The largest number of walks, and of steps in one walk."""
 SEED_MASK = (1 << 64) - 1
 FAULT = -1
 """The reason for a stop, beside those in `transitions`, if compiled code has raised one of FAULTS."""
@@ -76,8 +78,8 @@ def walk(
 
 def require_positive(name: str, number: int) -> int:
     """Return a number of walks or steps. Raises UserError if it is not positive."""
-    if not 1 <= number < 1 << 31:
-        raise UserError(f"{name} {number}: must be from 1 to {(1 << 31) - 1}")
+    if not 1 <= number <= COUNT_MAX:
+        raise UserError(f"{name} {number}: must be from 1 to {COUNT_MAX}")
     return number
 
 
@@ -127,7 +129,7 @@ class Walker:
         """Memory for the current packed state, and for the numbers of each enabled step and of its action."""
         self.begun = 0
         """The number of walks that have begun."""
-        self.walk_batch(0, 0)  # compiles or loads the code
+        self.walk_batch(first=0, last=0)  # compiles or loads the code
         self.compile_seconds = now() - self.started
         self.started = now()
 
@@ -173,11 +175,10 @@ class Walker:
     def walk_batch(self, first: int, last: int) -> int:
         """Take the walks from `first` to `last` - 1. Returns the reason why compiled code has stopped."""
         self.report[transitions.REASON] = transitions.DONE
+        choices = (self.initial, first, last, self.seed, self.depth)
+        workspace = (self.path, self.room, self.states, self.after, self.scratch)
         try:
-            self.compiled.module.walk(
-                self.initial, first, last, self.seed, self.depth, self.path, self.room, self.states,
-                self.after, self.scratch, self.control, self.fired, self.report,
-            )  # fmt: skip
+            self.compiled.module.walk(*choices, *workspace, self.control, self.fired, self.report)
         except FAULTS:
             return FAULT
         return int(self.report[transitions.REASON])

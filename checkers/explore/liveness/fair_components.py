@@ -20,7 +20,7 @@ from typing import Any
 import numpy as np
 
 from logproof.checkers.explore.liveness import graph_algorithms
-from logproof.checkers.explore.liveness.graph_algorithms import ShortestPaths
+from logproof.checkers.explore.liveness.graph_algorithms import FairnessMasks, ShortestPaths
 
 Array = np.ndarray[Any, np.dtype[Any]]
 WORD_BITS = 64
@@ -57,7 +57,8 @@ class Graph:
     @cached_property
     def depths(self) -> ShortestPaths:
         """The distance of each node from an initial one, and the edge by which it was first reached (-1: none)."""
-        return self.distances(self.initial, np.zeros(len(self.initial), np.int32), np.ones(self.nodes, np.bool_))
+        levels = np.zeros(len(self.initial), np.int32)
+        return self.distances(self.initial, levels, within=np.ones(self.nodes, np.bool_))
 
     def distances(self, sources: Array, levels: Array, within: Array) -> ShortestPaths:
         """The shortest paths through the nodes `within`, from sources that each start at their own level."""
@@ -95,9 +96,9 @@ class Fairness:
         graph_algorithms.fill_enabled_groups(graph.indptr, graph.labels, self.masks, self.enabled)
 
     @property
-    def arrays(self) -> tuple[Array, Array, Array]:
-        """For compiled code: the groups of each label, the groups enabled in each node, and the strong groups."""
-        return self.masks, self.enabled, self.strong
+    def arrays(self) -> FairnessMasks:
+        """The masks, for compiled code."""
+        return FairnessMasks(self.masks, self.enabled, self.strong)
 
     def is_enabled(self, nodes: Array | slice, group: int) -> Array:
         """For each node, whether a step of the group is enabled."""

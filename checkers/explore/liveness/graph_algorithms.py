@@ -84,7 +84,8 @@ def distances(indptr: Array, targets: Array, sources: Array, levels: Array, with
     nodes = len(indptr) - 1
     distance = np.full(nodes, -1, np.int32)
     via = np.full(nodes, -1, np.int64)
-    _distances((indptr, targets), (sources, levels), within, (distance, via, np.empty(nodes, np.int32)))
+    queue = np.empty(nodes, np.int32)
+    _distances((indptr, targets), (sources, levels), within, (distance, via, queue))
     return ShortestPaths(distance, via)
 
 
@@ -94,7 +95,8 @@ def _distances(graph: Any, start: Any, within: Array, results: Any) -> None:
     indptr, targets = graph
     sources, levels = start
     distance, via, queue = results
-    queue_begin = queue_end = 0
+    queue_begin = 0
+    queue_end = 0
     next_source = 0
     level = 0
     while queue_begin < queue_end or next_source < sources.shape[0]:
@@ -202,17 +204,25 @@ def fill_enabled_groups(indptr: Array, labels: Array, groups: Array, enabled: Ar
                 enabled[node, k] |= groups[labels[edge], k]
 
 
-def classify_components(graph: Any, fairness: Any, component_of: Array, count: int, alive: Array) -> Array:
+class FairnessMasks(NamedTuple):
+    """Sets of groups, each as the bits of a row of words."""
+
+    by_label: Array
+    """The groups to which each label belongs."""
+    enabled: Array
+    """The groups that are enabled in each node."""
+    strong: Array
+
+
+def classify_components(graph: Any, fairness: FairnessMasks, component_of: Array, count: int, alive: Array) -> Array:
     """Decide which components are fair. Other components lose nodes, or are removed completely.
 
     A component is fair if each group is taken inside it, or if it is disabled in some state of the component (weak) or
     in all of them (strong). A component that violates a weak condition has no fair part. One that violates a strong
     condition keeps only the states where the group is not enabled, because only these can form a fair part. The nodes
     of fair components are removed too, since they need no further work. `graph` is (indptr, targets, labels).
-    `fairness` has the groups of each label, the groups enabled in each node, and the strong groups.
     """
-    _, _, strong = fairness
-    words = len(strong)
+    words = len(fairness.strong)
     # Each tally has a bit mask of groups for each component.
     taken = np.zeros((count, words), np.uint64)
     enabled_somewhere = np.zeros((count, words), np.uint64)
@@ -226,7 +236,7 @@ def classify_components(graph: Any, fairness: Any, component_of: Array, count: i
 
 
 @machine_code
-def _classify(fairness: Any, component_of: Array, alive: Array, tallies: Any, verdicts: Any) -> None:
+def _classify(fairness: FairnessMasks, component_of: Array, alive: Array, tallies: Any, verdicts: Any) -> None:
     """The compiled part of `classify_components`.
 
     `verdicts` show for each component whether it is fair, and whether it is hopeless: no part of it can be fair.
@@ -250,7 +260,7 @@ def _classify(fairness: Any, component_of: Array, alive: Array, tallies: Any, ve
 
 
 @machine_code
-def _tally_groups(graph: Any, fairness: Any, component_of: Array, tallies: Any) -> None:
+def _tally_groups(graph: Any, fairness: FairnessMasks, component_of: Array, tallies: Any) -> None:
     """Find the groups that are taken inside each component, enabled in some state of it, and enabled in all of them."""
     indptr, targets, labels = graph
     groups, enabled, _ = fairness

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -25,6 +25,7 @@ from logproof.checkers.explore.search.memory import reserve_array
 ENTRIES_MAX = 2000
 STATES_MAX = 1 << 22
 NO_LIMIT = 1 << 30
+"""A length that no path has."""
 ANY_NODE = -1
 CODE, PARENT, EDGE = range(3)
 """The columns of the queue of a tour: the node with the demands met so far, its predecessor, and the edge from
@@ -75,15 +76,15 @@ class LassoSearch:
 def shortest_lasso(search: LassoSearch) -> Lasso:
     """The shortest lasso through one of the components. There must be a component."""
     best = best_stutter(search)
-    parts = ComponentNodes(search)
+    component_nodes = ComponentNodes(search)
     cycles_by_component: dict[int, ComponentCycles] = {}
-    for distance, node, triggered in entries(search, parts):
+    for distance, node, triggered in cycle_starts(search, component_nodes):
         limit = NO_LIMIT if best is None else best.length - distance - 1
         if limit < 2:  # no edge leads back to its own node, so no cycle is shorter
             break
         component = int(search.components[node])
         if component not in cycles_by_component:
-            cycles_by_component[component] = ComponentCycles(parts, component)
+            cycles_by_component[component] = ComponentCycles(component_nodes, component)
         cycle = cycles_by_component[component].cycle(node, limit, triggered=triggered)
         if cycle is not None:
             start, prefix = search.prefix(node, triggered=triggered)
@@ -104,13 +105,19 @@ def best_stutter(search: LassoSearch) -> Lasso | None:
     return Lasso(start, tuple(prefix), ())
 
 
-def entries(search: LassoSearch, parts: ComponentNodes) -> Iterator[tuple[int, int, bool]]:
-    """The nodes where a cycle may begin, the nearest first.
+class CycleStart(NamedTuple):
+    """A node where a cycle may begin."""
 
-    Each has its distance, its number, and whether the path to it has met the trigger.
-    """
+    distance: int
+    node: int
+    is_triggered: bool
+    """Whether the path to it has met the trigger."""
+
+
+def cycle_starts(search: LassoSearch, component_nodes: ComponentNodes) -> Iterator[CycleStart]:
+    """The nodes where a cycle may begin, the nearest first."""
     members = np.flatnonzero(search.components >= 0)
-    component_sizes = np.diff(parts.starts)
+    component_sizes = np.diff(component_nodes.starts)
     members = members[component_sizes[search.components[members]] > 1]  # a single node has no cycle
     direct_distances = search.shortest_paths(triggered=False).distance[members]
     triggered_distances = search.reached.distance[members]
@@ -120,8 +127,7 @@ def entries(search: LassoSearch, parts: ComponentNodes) -> Iterator[tuple[int, i
     nodes = np.concatenate([members, members[is_sooner]])
     order = np.lexsort((nodes, distances))[:ENTRIES_MAX]
     for k in order[distances[order] < NO_LIMIT]:
-        triggered = bool(k < len(members))
-        yield int(distances[k]), int(nodes[k]), triggered
+        yield CycleStart(int(distances[k]), int(nodes[k]), is_triggered=bool(k < len(members)))
 
 
 class ComponentNodes:
@@ -132,10 +138,10 @@ class ComponentNodes:
         count = int(search.components.max()) + 1
         self.order = np.argsort(search.components, kind="stable").astype(np.int32)
         self.starts = np.searchsorted(search.components[self.order], np.arange(count + 1))
-        self.place = np.empty(len(self.order), np.int32)
+        self.index_in_component = np.empty(len(self.order), np.int32)
         # Nodes without a component (-1) come first in `order`, and get the appended 0 as their start.
         own_starts = np.concatenate([self.starts, [0]])[search.components[self.order]]
-        self.place[self.order] = np.arange(len(self.order)) - own_starts
+        self.index_in_component[self.order] = np.arange(len(self.order)) - own_starts
 
     def nodes(self, component: int) -> Array:
         """The nodes of a component, in order."""
@@ -151,12 +157,13 @@ class ComponentCycles:
     demand.
     """
 
-    def __init__(self, parts: ComponentNodes, component: int) -> None:
-        self.search = search = parts.search
+    def __init__(self, component_nodes: ComponentNodes, component: int) -> None:
+        search = component_nodes.search
+        self.search = search
         fairness = search.fairness
-        self.nodes = parts.nodes(component)
+        self.nodes = component_nodes.nodes(component)
         self.indptr, self.targets, self.edges = inner_edges(
-            search.graph.indptr, search.graph.targets, self.nodes, parts.place, search.components
+            search.graph.indptr, search.graph.targets, self.nodes, component_nodes.index_in_component, search.components
         )
         groups = [group for group in range(len(fairness.groups)) if fairness.is_enabled(self.nodes, group).any()]
         self.weak = [group for group in groups if not fairness.groups[group].strong]
@@ -264,16 +271,25 @@ class Demands:
         merge_parallel(inside.indptr, inside.targets, self.taken)
 
 
+class InnerEdges(NamedTuple):
+    """The edges within a component, in CSR form over the indexes of its nodes."""
+
+    indptr: Array
+    targets: Array
+    original_edges: Array
+    """The number of each edge in the whole graph."""
+
+
 def inner_edges(
-    indptr: Array, targets: Array, nodes: Array, place: Array, components: Array
-) -> tuple[Array, Array, Array]:
-    """The edges within a component, in CSR form over the indexes of its nodes, with their original numbers."""
+    indptr: Array, targets: Array, nodes: Array, index_in_component: Array, components: Array
+) -> InnerEdges:
+    """The edges between the nodes of one component."""
     inner_indptr = np.zeros(len(nodes) + 1, np.int64)
     _count_inner(indptr, targets, nodes, components, inner_indptr)
     inner_targets = np.empty(inner_indptr[-1], np.int32)
     original_edges = np.empty(inner_indptr[-1], np.int64)
-    _list_inner(indptr, targets, nodes, (place, components), (inner_targets, original_edges))
-    return inner_indptr, inner_targets, original_edges
+    _list_inner(indptr, targets, nodes, (index_in_component, components), (inner_targets, original_edges))
+    return InnerEdges(inner_indptr, inner_targets, original_edges)
 
 
 @machine_code
@@ -287,16 +303,16 @@ def _count_inner(indptr: Array, targets: Array, nodes: Array, components: Array,
 
 
 @machine_code
-def _list_inner(indptr: Array, targets: Array, nodes: Array, parts: Any, results: Any) -> None:
+def _list_inner(indptr: Array, targets: Array, nodes: Array, membership: Any, results: Any) -> None:
     """Store the target of each edge within the component, and its original number."""
-    place, components = parts
+    index_in_component, components = membership
     inner_targets, original_edges = results
     component = components[nodes[0]]
     count = 0
     for k in range(nodes.shape[0]):
         for edge in range(indptr[nodes[k]], indptr[nodes[k] + 1]):
             if components[targets[edge]] == component:
-                inner_targets[count] = place[targets[edge]]
+                inner_targets[count] = index_in_component[targets[edge]]
                 original_edges[count] = edge
                 count += 1
 

@@ -111,17 +111,22 @@ def check_liveness(
         )
         exploration = replace(exploration, notes=(*exploration.notes, *map(WITHIN_CONSTRAINTS.format, partly_examined)))
     return LivenessResult(
-        verdicts, exploration, graph.graph.nodes, graph.graph.edges, now() - started, peak_rss_bytes()
+        verdicts,
+        exploration,
+        states=graph.graph.nodes,
+        edges=graph.graph.edges,
+        seconds=now() - started,
+        peak_rss_bytes=peak_rss_bytes(),
     )
 
 
 def choose_liveness(instance: Instance, names: tuple[str, ...] | None) -> tuple[Eventually, ...]:
     """The properties with the given names. Raises UserError for an unknown name."""
     spec = instance.spec
-    known = [eventually.name for eventually in spec.liveness]
+    declared = [eventually.name for eventually in spec.liveness]
     for name in names or ():
-        if name not in known:
-            raise UserError(f"{spec.name} has no liveness property {name!r}; it has {', '.join(known) or 'none'}")
+        if name not in declared:
+            raise UserError(f"{spec.name} has no liveness property {name!r}; it has {', '.join(declared) or 'none'}")
     return tuple(eventually for eventually in spec.liveness if names is None or eventually.name in names)
 
 

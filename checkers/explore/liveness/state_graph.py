@@ -13,6 +13,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
+from typing import NamedTuple
 
 import numpy as np
 
@@ -33,6 +34,9 @@ from logproof.specs.language import Record
 from logproof.specs.language.instance import Instance, Step
 from logproof.specs.language.predicates import Member
 
+INDEX_BYTES_PER_STATE = 12 + 8
+"""What a state takes in the hash table and in `indptr`."""
+EDGE_BYTES_MAX = 8
 OPTIMISED_STATES_MIN = 200_000
 CHUNK_SIZE = 1 << 13
 """How many states are expanded at a time."""
@@ -75,10 +79,10 @@ class StateGraph:
         held = np.zeros((len(self.predicates) + 1, len(self.states)), np.bool_)
         cursor = np.zeros(1, np.int64)  # compiled code notes here which state it is at
         try:
-            states, _ = self.compiled.workspace()
-            entry_for(self.compiled, "hold", self.states)(
-                self.states, 0, len(self.states), held, cursor, states, self.control
-            )
+            records, _ = self.compiled.workspace()
+            hold = entry_for(self.compiled, "hold", self.states)
+            all_states = (self.states, 0, len(self.states))
+            hold(*all_states, held, cursor, records, self.control)
         except FAULTS as error:
             raise PredicateFault(int(cursor[0])) from error
         return held
@@ -110,8 +114,7 @@ def graph_bytes(search: Search) -> int:
     """The maximum memory for building the graph, in addition to the search."""
     states = search.store.count
     edges = int(search.counters.fired.sum())
-    # A state takes 12 bytes in the hash table and 8 in `indptr`. An edge takes at most 8.
-    return states * (8 * search.store.words + 20) + edges * 8
+    return states * (8 * search.store.words + INDEX_BYTES_PER_STATE) + edges * EDGE_BYTES_MAX
 
 
 def state_graph(search: Search, predicates: tuple[Member, ...] = (), *, stutters: bool = False) -> StateGraph:
@@ -120,13 +123,23 @@ def state_graph(search: Search, predicates: tuple[Member, ...] = (), *, stutters
     compiled = compile_graph(instance, predicates)
     states = search.store.all_states()
     table = np.zeros(int(len(states) / MAX_LOAD) + 1, np.uint64)
-    hash_table.rebuild(table, states, len(states), 0)  # 0: no whole slots, since `locate` needs positions
+    are_slots_whole = False  # `locate` needs positions
+    hash_table.rebuild(table, states, len(states), are_slots_whole)
     steps = all_steps(compiled.generator)
     builder = _Builder(compiled, states, table, search.control, stutters)
     indptr, targets, labels = builder.arrays(int(search.counters.fired.sum()), len(steps), search.options.workers)
     initial = builder.positions(np.concatenate(list(initial_rows(instance))))
     graph = Graph(indptr, targets, labels, np.unique(initial), len(steps))
     return StateGraph(instance, compiled, states, steps, graph, search.control, predicates)
+
+
+class _ChunkEdges(NamedTuple):
+    """The edges that start in a chunk of states."""
+
+    degrees: Array
+    """How many edges each state has."""
+    targets: Array
+    labels: Array
 
 
 @dataclass(frozen=True)
@@ -157,12 +170,12 @@ class _Builder:
         np.cumsum(indptr, out=indptr)
         return indptr, targets[:edges], edge_labels[:edges]
 
-    def expand_chunk(self, low: int) -> tuple[Array, Array, Array]:
-        """For a chunk of states: the number of edges of each, their targets, and their labels."""
+    def expand_chunk(self, low: int) -> _ChunkEdges:
+        """The edges of the chunk of states that begins at `low`."""
         high = min(low + CHUNK_SIZE, len(self.states))
         degrees = np.zeros(high - low, np.int32)
         expanded = list(self.expand(low, high, degrees))
-        return (
+        return _ChunkEdges(
             degrees,
             np.concatenate([targets for targets, _ in expanded]),
             np.concatenate([labels for _, labels in expanded]),
@@ -174,12 +187,11 @@ class _Builder:
         out = np.empty((rows, self.states.shape[1]), np.uint64)
         labels = np.empty(rows, np.int32)
         workspace = self.compiled.workspace()
+        write_edges = entry_for(self.compiled, "edges", self.states)
         begin = low
         while begin < high:
-            end = entry_for(self.compiled, "edges", self.states)(
-                self.states, begin, high, out, labels, degrees[begin - low :], self.stutters,
-                *workspace, self.control,
-            )  # fmt: skip
+            output = (out, labels, degrees[begin - low :])
+            end = write_edges(self.states, begin, high, *output, self.stutters, *workspace, self.control)
             count = int(degrees[begin - low : end - low].sum())
             yield self.positions(out[:count]), labels[:count].copy()
             begin = end

@@ -35,8 +35,7 @@ def predecessor(search: Search, words: Words, level: int) -> Words:
     def stop_at_predecessor(task: Task) -> None:
         parent = task.parent_of(words) if search.counters.depth == level else None
         if parent is not None:
-            partition, _, _ = task.chunk
-            rows = search.store.partitions[partition].rows()
+            rows = search.store.partitions[task.chunk.partition].rows()
             raise _PredecessorFound(tuple(int(word) for word in rows[parent]))
 
     search.on_expanded = stop_at_predecessor

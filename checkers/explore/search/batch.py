@@ -1,4 +1,4 @@
-"""The work of a search that runs in parallel: one piece of a level at a time, expanded into buffers of its own.
+"""The work of a search that runs in parallel: one chunk of a level at a time, expanded into buffers of its own.
 
 Source: the tasks of TLC's workers, but of a fixed size and order, so that results don't depend on who does what.
 """
@@ -6,7 +6,7 @@ Source: the tasks of TLC's workers, but of a fixed size and order, so that resul
 from __future__ import annotations
 
 from operator import is_not
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -21,9 +21,9 @@ from logproof.checkers.explore.search.state_store import NO_PARENT, Array
 from logproof.specs.language.encoding import Words
 
 CHUNK_SIZE = 2048
-"""The states of a piece."""
+"""The states of a chunk."""
 BUFFER_BYTES_MAX = 1 << 17
-"""Wide states get buffers of fewer rows than a piece has states, so that these stay in the processor's caches."""
+"""Wide states get buffers of fewer rows than a chunk has states, so that these stay in the processor's caches."""
 COLLAPSED_BYTES_MAX = 1 << 19
 """The size that the collapsed states in a buffer have as a whole. The pool needs room for all their blocks."""
 PADDING = 16
@@ -34,16 +34,23 @@ FAULT = -1
 """The reason of a task that was stopped by one of them."""
 EXTRA_WORDS = 2
 """A row of a buffer has the words of a state, and then its hash and its parent."""
-# The positions in `Call.words` of the arguments of `expand` that change from piece to piece.
+# The positions in `Call.words` of the arguments of `expand` that change from chunk to chunk.
 ROWS = 0
 LENGTH = 1
 LOW = 3
 HIGH = 4
 PARTITION = 6
 
-Chunk = tuple[int, int, int]
-"""A piece: a partition, and the first and one past the last of the states to expand."""
-EMPTY_CHUNK: Chunk = (0, 0, 0)
+
+class Chunk(NamedTuple):
+    """The states from `low` to `high` - 1 of a partition, which one task expands."""
+
+    partition: int
+    low: int
+    high: int
+
+
+EMPTY_CHUNK = Chunk(partition=0, low=0, high=0)
 
 
 def buffer_rows(program: Program, *, is_collapsed: bool) -> int:
@@ -69,7 +76,7 @@ class Buffers:
 
 
 class Task:
-    """The buffers of one piece at a time."""
+    """The buffers of one chunk at a time."""
 
     def __init__(self, program: Program, out: Array, filled: Array, report: Array) -> None:
         self.program = program
@@ -79,32 +86,32 @@ class Task:
         self.report = report[:-PADDING]
         self.whole = aligned_copy(np.zeros((2, program.words), np.uint64))
         self.stopped = 0
-        """The position in the piece's rows at which the last run has stopped."""
+        """The position in the chunk's rows at which the last run has stopped."""
         self.chunk = EMPTY_CHUNK
         self.expand: Entry = program.module.expand
         self._call: Call | None = None
         self._prepared_for: tuple[object, ...] = ()
 
-    def arguments(self, rows: Array, control: Array, piece: Chunk, pool: Pool = NO_POOL) -> tuple[Any, ...]:
+    def arguments(self, rows: Array, control: Array, chunk: Chunk, pool: Pool = NO_POOL) -> tuple[Any, ...]:
         """The arguments of the compiled `expand`, which `Generator.expand` describes."""
-        partition, low, high = piece
+        partition, low, high = chunk
         buffers = (self.out.reshape(-1), self.filled, *self.workspace)
         return rows, low, high, PARTITIONS, partition, *buffers, control, self.report, self.whole, pool
 
-    def prepare(self, rows: Array, control: Array, piece: Chunk, pool: Pool = NO_POOL) -> Call:
-        """The call that expands a piece."""
-        return self.expand.prepare(*self.arguments(rows, control, piece, pool))
+    def prepare(self, rows: Array, control: Array, chunk: Chunk, pool: Pool = NO_POOL) -> Call:
+        """The call that expands a chunk."""
+        return self.expand.prepare(*self.arguments(rows, control, chunk, pool))
 
-    def run(self, rows: Array, control: Array, piece: Chunk, pool: Pool = NO_POOL) -> None:
-        """Expand a piece of some rows. The buffers then hold the successors and the report."""
+    def run(self, rows: Array, control: Array, chunk: Chunk, pool: Pool = NO_POOL) -> None:
+        """Expand a chunk of some rows. The buffers then hold the successors and the report."""
         if self._call is None or any(map(is_not, self._prepared_for, (self.expand, control, pool))):
-            self._call = self.prepare(rows, control, piece, pool)
+            self._call = self.prepare(rows, control, chunk, pool)
             self._prepared_for = (self.expand, control, pool)
         call = self._call
-        self.chunk = piece
+        self.chunk = chunk
         call.words[ROWS] = data_address(rows)
         call.words[LENGTH] = len(rows)
-        call.words[PARTITION], call.words[LOW], call.words[HIGH] = piece
+        call.words[PARTITION], call.words[LOW], call.words[HIGH] = chunk
         self.filled.fill(0)
         self.report.fill(0)
         try:
@@ -126,7 +133,8 @@ class Task:
         self.filled.fill(0)
         states, *_, scratch = self.workspace
         canonicalise = self.program.packing_module.entry("canonicalise", "quick")
-        canonicalise(rows, len(rows), NO_PARENT, out.reshape(-1), self.filled, states, scratch, pool)
+        buffers = (out.reshape(-1), self.filled)
+        canonicalise(rows, len(rows), NO_PARENT, *buffers, states, scratch, pool)
 
     def canonical_form(self, words: Words) -> Words:
         """The canonical form of one packed state."""
@@ -136,7 +144,7 @@ class Task:
         return tuple(out[partition, : len(words)].tolist())
 
     def parent_of(self, words: Words) -> int | None:
-        """The position of the first state of the piece that has a step to a given state, if there is one."""
+        """The position of the first state of the chunk that has a step to a given state, if there is one."""
         wanted = np.array(words, np.uint64)
         for rows, count in zip(self.out, self.filled, strict=True):
             position = hash_table.find_row(rows, int(count), wanted)

@@ -49,8 +49,8 @@ from logproof.checkers.explore.search.initial_states import initial_rows
 from logproof.checkers.explore.search.memory import peak_rss_bytes, usable_bytes
 from logproof.checkers.explore.search.optimisation import Optimiser
 from logproof.checkers.explore.search.properties import Properties
-from logproof.checkers.explore.search.state_store import NO_PARENT, OutOfMemory, Store, collapses, state_id
-from logproof.checkers.explore.search.thin_levels import search_thin_levels
+from logproof.checkers.explore.search.state_store import NO_PARENT, Batches, OutOfMemory, Store, collapses, state_id
+from logproof.checkers.explore.search.thin_levels import Limits, search_thin_levels
 from logproof.checkers.host.clock import now
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.verdict import Unknown
@@ -136,10 +136,11 @@ class Search:
         chunks = chunks_per_round(compiled.program, options)
         new_buffers = partial(Buffers, compiled.program, chunks, is_collapsed=collapses(words, hash_words))
         self.buffers = new_buffers()
-        self.limit_bytes = limit = options.memory_bytes if options.memory_bytes is not None else usable_bytes()
-        self.works_ahead = options.workers > 1 and not options.coverage and self.buffers.bytes * SPARE_SHARE <= limit
+        self.limit_bytes = options.memory_bytes if options.memory_bytes is not None else usable_bytes()
+        has_room_for_spare = self.buffers.bytes * SPARE_SHARE <= self.limit_bytes
+        self.works_ahead = options.workers > 1 and not options.coverage and has_room_for_spare
         buffer_sets = 2 if self.works_ahead else 1
-        store_bytes = max(limit - self.buffers.bytes * buffer_sets, 0)
+        store_bytes = max(self.limit_bytes - self.buffers.bytes * buffer_sets, 0)
         self.store = Store(words, store_bytes, hash_words, self.buffers.states_max)
         self.spare = new_buffers() if self.works_ahead else self.buffers
         self.is_ahead = False
@@ -179,7 +180,7 @@ class Search:
         task = self.tasks[0]
         partition = self.store.partitions[0]
         task.canonicalise(np.zeros((0, self.store.words), np.uint64))
-        partition.insert((self.buffers.out, self.buffers.filled, 1, 0))  # from one task, into partition 0
+        partition.insert(Batches(self.buffers.out, self.buffers.filled, tasks=1, partition=0))
         partition.grow(partition.table.shape[0])
         task.run(partition.rows(), self.control, EMPTY_CHUNK)
 
@@ -227,19 +228,20 @@ class Search:
         self.counters.depth += 1
         self.counters.last_level = size
         self.counters.before_level[:] = self.counters.counts
-        partitions = list(enumerate(self.store.partitions))
-        for offset in range(0, max(partition.end - partition.begin for _, partition in partitions), CHUNK_SIZE):
-            pieces = (
-                (number, partition.begin + offset, min(partition.begin + offset + CHUNK_SIZE, partition.end))
-                for number, partition in partitions
-            )
-            self.chunks.extend((partition, low, high) for partition, low, high in pieces if low < high)
+        largest_share = max(partition.end - partition.begin for partition in self.store.partitions)
+        for offset in range(0, largest_share, CHUNK_SIZE):
+            for number, partition in enumerate(self.store.partitions):
+                low = partition.begin + offset
+                if low < partition.end:
+                    self.chunks.append(Chunk(number, low, min(low + CHUNK_SIZE, partition.end)))
         return True
 
     def skip_thin_levels(self) -> int:
         """Search the levels in which nothing happens and that have few states. Returns the size of the next one."""
         # No store has NO_PARENT states, so that number stands for no limit.
-        limits = (THIN_LEVELS_MAX, CHUNK_SIZE // THIN_SHARE, self.options.max_states or NO_PARENT)
+        limits = Limits(
+            levels=THIN_LEVELS_MAX, level_size=CHUNK_SIZE // THIN_SHARE, states=self.options.max_states or NO_PARENT
+        )
         self.counters.depth += search_thin_levels(self.store, self.buffers, self.control, self.counters.counts, limits)
         return sum(partition.end - partition.begin for partition in self.store.partitions)
 
@@ -292,8 +294,7 @@ class Search:
         rows = [partition.rows() for partition in self.store.partitions]
         jobs: list[Callable[[], object]] = []
         for task, chunk in zip(buffers.tasks, self.chunks, strict=False):
-            partition_number, _, _ = chunk
-            jobs.append(partial(task.run, rows[partition_number], self.control, chunk, block_pool))
+            jobs.append(partial(task.run, rows[chunk.partition], self.control, chunk, block_pool))
         return jobs
 
     def is_full(self) -> bool:
@@ -316,30 +317,29 @@ class Search:
             if report[successors.MET]:
                 self.record_reachable(report[successors.MET])
             reason = report[successors.REASON]
-            partition, _, high = task.chunk
+            chunk = task.chunk
             if reason in STATE_VIOLATIONS:
                 first = first or self.violation_in(task)
             elif reason in STEP_VIOLATIONS:
                 self.step_violation = self.step_violation or self.violation_in(task)
                 check_no_steps(self.control)
-                unfinished.append((partition, task.stopped + 1, high))
-            elif task.stopped < high:
-                unfinished.append((partition, task.stopped, high))
+                unfinished.append(Chunk(chunk.partition, task.stopped + 1, chunk.high))
+            elif task.stopped < chunk.high:
+                unfinished.append(Chunk(chunk.partition, task.stopped, chunk.high))
         # What is left of these chunks comes first in the next round, in the same order.
-        self.chunks.extendleft(reversed([(partition, low, high) for partition, low, high in unfinished if low < high]))
+        self.chunks.extendleft(reversed([chunk for chunk in unfinished if chunk.low < chunk.high]))
         return first
 
     def violation_in(self, task: Task) -> ViolatingState:
         """The violation at which a task has stopped."""
-        partition, _, _ = task.chunk
+        partition = task.chunk.partition
         words = tuple(self.store.partitions[partition].read(task.stopped, task.stopped + 1)[0].tolist())
-        number = state_id(partition, task.stopped)
         return ViolatingState(
-            int(task.report[successors.REASON]),
-            int(task.report[successors.PROPERTY]),
-            words,
-            number,
-            self.counters.depth,
+            reason=int(task.report[successors.REASON]),
+            which=int(task.report[successors.PROPERTY]),
+            words=words,
+            number=state_id(partition, task.stopped),
+            depth=self.counters.depth,
         )
 
     def record_reachable(self, bits: int) -> None:
@@ -357,7 +357,7 @@ class Search:
         incoming = filled[: len(tasks), :PARTITIONS].sum(axis=0).tolist()
         self.store.make_room(incoming)
         jobs = [
-            partial(self.store.insert, partition, (out, filled, len(tasks), partition), count)
+            partial(self.store.insert, partition, Batches(out, filled, len(tasks), partition), count)
             for partition, count in enumerate(incoming)
             if count
         ]
@@ -384,7 +384,7 @@ class Search:
             int(partition.filled if self.options.hash_bits else partition.known - partition.end)
             for partition in self.store.partitions
         )
-        return queued + sum(high - low for _, low, high in self.chunks)
+        return queued + sum(chunk.high - chunk.low for chunk in self.chunks)
 
     def expanded_share(self) -> float:
         """The share of the states found so far that are expanded."""

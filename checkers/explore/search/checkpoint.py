@@ -22,7 +22,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from functools import cached_property
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -30,6 +30,7 @@ from logproof.checkers.compiler.specs.cache_key import INITIAL, LIVENESS, cache_
 from logproof.checkers.compiler.specs.successors import FLAGS
 from logproof.checkers.compiler.specs.wide_states import CHAINED_WORDS_MAX
 from logproof.checkers.explore.options import SearchOptions
+from logproof.checkers.explore.search.batch import Chunk
 from logproof.checkers.explore.search.breadth_first import Search, ViolatingState
 from logproof.checkers.explore.search.first_checkpoints import SavedStatesMissing, current_header, has_earlier_state
 from logproof.checkers.explore.search.initial_states import Array, initial_rows
@@ -66,6 +67,16 @@ READ_ERRORS = (
     zipfile.BadZipFile,
 )
 """The errors that reading a damaged or foreign file can raise."""
+
+
+class PartitionCounts(NamedTuple):
+    """The counters of a partition, which the header has as a list under "levels"."""
+
+    begin: int
+    end: int
+    known: int
+    filled: int
+    """Always 0 in an exact store."""
 
 
 class Checkpoint:
@@ -133,7 +144,7 @@ class Checkpoint:
             "control": [int(value) for value in search.control],
             "chunks": list(search.chunks),
             "levels": [
-                [partition.begin, partition.end, partition.known, getattr(partition, "filled", 0)]
+                PartitionCounts(partition.begin, partition.end, partition.known, getattr(partition, "filled", 0))
                 for partition in search.store.partitions
             ],
             "step_violation": None if step is None else [step.reason, step.which, step.words, step.number, step.depth],
@@ -218,19 +229,20 @@ class Checkpoint:
     def restore(self, header: dict[str, Any], file: Any) -> None:
         """Restore the state of the search."""
         search = self.search
+        counts = [PartitionCounts(begin, end, known, filled) for begin, end, known, filled in header["levels"]]
         try:
-            search.store.check_room([(known, max(end, filled)) for _, end, known, filled in header["levels"]])
-            for number, levels in enumerate(header["levels"]):
-                restore_partition(search.store, file, number, levels)
+            search.store.check_room([(saved.known, max(saved.end, saved.filled)) for saved in counts])
+            for number, saved in enumerate(counts):
+                restore_partition(search.store, file, number, saved)
         except OutOfMemory:
-            count = sum(known for _, _, known, _ in header["levels"])
+            count = sum(saved.known for saved in counts)
             raise self.refusal(f"its {count:,} states need more memory than there is; raise --max-memory") from None
         search.counters.depth = header["depth"]
         search.counters.last_level = header["last_level"]
         search.counters.met = {k: depth for k, depth in header["met"]}  # noqa: C416 - JSON has lists for pairs
         search.counters.counts[:], search.counters.before_level[:] = header["counts"]
         search.control[FLAGS + 1 :] = header["control"][FLAGS + 1 :]  # ablations may be declared in another order
-        search.chunks.extend((partition, low, high) for partition, low, high in header["chunks"])
+        search.chunks.extend(Chunk(partition, low, high) for partition, low, high in header["chunks"])
         if header["step_violation"] is not None:
             reason, which, words, state, depth = header["step_violation"]
             search.step_violation = ViolatingState(reason, which, tuple(words), state, depth)
@@ -341,10 +353,10 @@ def write_partition(archive: zipfile.ZipFile, number: int, partition: Partition 
             member.write(states.tobytes())
 
 
-def restore_partition(store: Store, file: Any, number: int, levels: list[int]) -> None:
+def restore_partition(store: Store, file: Any, number: int, counts: PartitionCounts) -> None:
     """Restore a partition from the arrays of a checkpoint. Raises OutOfMemory, and ValueError for a damaged one."""
     partition = store.partitions[number]
-    partition.begin, partition.end, known, filled = levels
+    partition.begin, partition.end, known, filled = counts
     if isinstance(partition, CompactPartition):
         partition.known = known
         partition.filled = filled

@@ -13,14 +13,14 @@ class SavedStatesMissing(UserError):
     """A search has not found all states of a checkpoint of version 1."""
 
 
-def current_header(header: Mapping[str, Any], known: Collection[str]) -> dict[str, Any]:
-    """The header of a checkpoint of version 1 with today's names. `known` has the properties of the spec."""
-    properties = [current_property(name, known) for name in header["properties"]]
+def current_header(header: Mapping[str, Any], property_names: Collection[str]) -> dict[str, Any]:
+    """The header of a checkpoint of version 1 with today's names. `property_names` has the properties of the spec."""
+    properties = [current_property(name, property_names) for name in header["properties"]]
     return {"ablations": header.get("switched_off"), **header, "properties": properties}
 
 
-def has_earlier_state(header: Mapping[str, Any], spec: str, known: Collection[str]) -> bool:
+def has_earlier_state(header: Mapping[str, Any], spec: str, property_names: Collection[str]) -> bool:
     """Whether a checkpoint of version 1 is of a built-in spec whose state has got more fields since its release."""
     has_changed = spec == "transactions" or (spec == "replication_messages" and "switched_off" in header)
     saved_properties = set(header["properties"])
-    return has_changed and bool(saved_properties) and saved_properties <= set(known)
+    return has_changed and bool(saved_properties) and saved_properties <= set(property_names)

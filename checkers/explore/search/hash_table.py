@@ -164,7 +164,8 @@ def insert_words(rows: Matrix, table: Vector, states: Matrix, parents: Any, know
                 position = position + BUCKET if position + BUCKET < length else 0
                 place = min(find_in_eight(table, position, wanted), find_in_eight(table, position, 0))
             # To save a branch, the state is always written, but counted only if its slot was empty.
-            states[known, 0], parents[known] = rows[n, STATE], rows[n, PARENT]
+            states[known, 0] = rows[n, STATE]
+            parents[known] = rows[n, PARENT]
             known += table[position + place] == 0
             table[position + place] = wanted
     return known

@@ -68,18 +68,18 @@ def check_compiled(instance: Instance, index: int) -> Violated | None:
     upper = compiled.generator.uppers[index].instance
     allowed = frozenset(row.tobytes() for rows in initial_rows(upper) for row in np.unique(rows, axis=0))
     states, uppers, scratch = compiled.workspace()
-    control = np.array(Properties(instance, (), (), ()).control(deadlock=False), np.int64)
+    control = np.array(Properties.none_of(instance).control(deadlock=False), np.int64)
     for rows in initial_rows(instance):
         images = np.zeros((len(rows), upper.packing.words), np.uint64)
         cursor = np.zeros(1, np.int64)
-        mapped = len(rows)
+        mapped_count = len(rows)
         try:
             compiled.module.map_rows(rows, images, states, uppers[index], scratch, control, cursor)
         except FAULTS:
-            mapped = int(cursor[0])
-        refused = first_not_in(images[:mapped], allowed)
-        if refused is None and mapped < len(rows):
-            refused = mapped  # the row that has met the fault
+            mapped_count = int(cursor[0])
+        refused = first_not_in(images[:mapped_count], allowed)
+        if refused is None and mapped_count < len(rows):
+            refused = mapped_count  # the row that has met the fault
         if refused is not None:
             words = tuple(int(word) for word in rows[refused])
             return Violated(instance.spec.refines[index].name, Trace(instance.packing.decode(words), ()), DETAIL)
@@ -114,7 +114,7 @@ def map_rows(upper: UpperSource, mapping: str) -> str:
     """
     words = upper.pack.word_names()
     image = f"up[{UPPER_BEFORE}]"
-    return "\n".join([
+    lines = [
         "def map_rows(rows, images, states, up, scratch, control, at):",
         f"    s = states[{CURRENT}]",
         "    for i in range(rows.shape[0]):",
@@ -125,4 +125,5 @@ def map_rows(upper: UpperSource, mapping: str) -> str:
         f"        {mapping}(s, {image}, control[{FLAGS}])",
         f"        {', '.join(words)}, = {upper.pack.call_pack(image)}",
         *(f"        images[i, {k}] = {word}" for k, word in enumerate(words)),
-    ])  # fmt: skip
+    ]
+    return "\n".join(lines)

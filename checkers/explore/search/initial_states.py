@@ -60,7 +60,7 @@ def plain_rows(instance: Instance) -> Iterator[Array]:
 def compiled_rows(instance: Instance, compiled: CompiledSpec) -> Iterator[Array]:
     """The initial states, computed by compiled code."""
     states, scratch = compiled.workspace()
-    control = np.array(Properties(instance, (), (), ()).control(deadlock=False), np.int64)
+    control = np.array(Properties.none_of(instance).control(deadlock=False), np.int64)
     cursor = np.zeros(1, np.int64)
     array_arguments = np.zeros(
         1, [(name, dtype_of(shape, instance.storage_bits)) for name, shape in instance.initial.shapes]
@@ -147,7 +147,7 @@ def initial_source(generator: Generator) -> str:
             value = f"_fit{generator.storage_bits}({value})"
         assignments += [f"        {places[name]}{bracket}{indexes} = {value}", f"        rest //= {size}"]
     arguments = "".join(f"{place}, " for place in places.values())
-    return "\n".join([
+    lines = [
         "def initial(first, last, rows, states, scratch, control, at, given):",
         f"    s = states[{CURRENT}]",
         f"    _flags = control[{FLAGS}]",
@@ -162,4 +162,5 @@ def initial_source(generator: Generator) -> str:
         *(f"            rows[n, {k}] = {word}" for k, word in enumerate(words)),
         "            n += 1",
         "    return n",
-    ])  # fmt: skip
+    ]
+    return "\n".join(lines)

@@ -26,6 +26,8 @@ THOROUGH_SECONDS_PER_BYTE = 1.5e-4
 
 That takes about as long, and makes the expansion about a third faster.
 """
+EXPANDED_SHARE_MIN = 0.25
+"""The duration of a search is estimated as if at least this share of its states were expanded."""
 WAITING_FACTOR = 3
 """A search with one thread stands still while it compiles. So it runs this many times as long before it does so."""
 
@@ -72,8 +74,8 @@ class Optimiser:
         if self.expand.optimisation != "quick":
             return "usual"
         _quick_seconds[self.module] = self._earlier_quick_seconds + seconds
-        # Extrapolate to the states that are not expanded yet, but to at most four times the time so far.
-        expected_seconds = self._earlier_quick_seconds + seconds / max(expanded_share(), 0.25)
+        # Extrapolate to the states that are not expanded yet.
+        expected_seconds = self._earlier_quick_seconds + seconds / max(expanded_share(), EXPANDED_SHARE_MIN)
         return "usual" if expected_seconds > USUAL_SECONDS_PER_BYTE * len(self.module.text) else "quick"
 
     def _compile(self, optimisation: Optimisation) -> Entry:

@@ -24,6 +24,11 @@ class Properties:
     step_properties: tuple[str, ...]
     refinements: tuple[str, ...]
 
+    @classmethod
+    def none_of(cls, instance: Instance) -> Properties:
+        """The choice that checks no property."""
+        return cls(instance, invariants=(), step_properties=(), refinements=())
+
     @property
     def names(self) -> tuple[str, ...]:
         return (*self.invariants, *self.step_properties, *self.refinements)
@@ -75,7 +80,7 @@ def choose_properties(instance: Instance, names: tuple[str, ...] | None) -> Prop
     steps = tuple(predicate.__name__ for predicate in spec.step_properties)
     refinements = tuple(refinement.name for refinement in spec.refines)
     if names is None:
-        return Properties(instance, invariants, steps, ())
+        return Properties(instance, invariants, steps, refinements=())
     unknown = [name for name in names if name not in (*invariants, *steps, *refinements)]
     if unknown:
         known = ", ".join((*invariants, *steps, *refinements)) or "none"

@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from math import expm1
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -28,8 +28,6 @@ from logproof.checkers.explore.search.hash_table import BUCKET
 from logproof.checkers.explore.search.memory import reserve_array, unused_bytes_max
 
 Array = np.ndarray[Any, np.dtype[Any]]
-Batches = tuple[Array, Array, int, int]
-"""The buffers by task and partition, how many rows each has, how many tasks count, and the partition."""
 TASKS_WORD = 8
 """The word of a call of `insert_batches` that has the number of tasks."""
 KNOWN_WORD = -1
@@ -42,8 +40,21 @@ DOUBLED_LENGTH_MAX = 1 << 21
 """Up to this length a table grows by doubling, which saves time. Then it grows by half, which saves memory."""
 NO_PARENT = 0xFFFFFFFF
 """The parent of an initial state."""
+PARENT_BYTES = 4
 PIECE_BYTES = 1 << 20
 """The size of the pieces in which all states are read or written."""
+
+
+class Batches(NamedTuple):
+    """The rows that some tasks have for one partition."""
+
+    buffers: Array
+    """The rows, by task and partition."""
+    filled: Array
+    """How many rows each buffer has."""
+    tasks: int
+    """Only the buffers of this many tasks count."""
+    partition: int
 
 
 class OutOfMemory(Exception):
@@ -57,7 +68,7 @@ def state_id(partition: int, position: int) -> int:
 
 def single_batch(rows: Array) -> Batches:
     """Rows as the only buffer of one task, which has only partition 0."""
-    return rows[None, None], np.array([[len(rows)]], np.int64), 1, 0
+    return Batches(buffers=rows[None, None], filled=np.array([[len(rows)]], np.int64), tasks=1, partition=0)
 
 
 def grown_length(length: int, states: int) -> int:
@@ -91,31 +102,32 @@ class BlockPool:
         self.blocks_per_state = -(-words // BLOCK_WORDS)  # rounded up
         room = reserve_array((min(blocks, NO_PARENT // 2), BLOCK_WORDS), np.uint64)
         length = grown_length(FIRST_LENGTH, states * self.blocks_per_state)
-        self.arrays: Pool = reserve_array((length,), np.uint64, small_bytes=0), room, np.zeros(1, np.int64)
+        table = reserve_array((length,), np.uint64, small_bytes=0)
+        self.arrays = Pool(table, blocks=room, used=np.zeros(1, np.int64))
 
     @property
     def bytes(self) -> int:
         """The memory that the blocks and their hash table take."""
-        table, blocks, count = self.arrays
-        return int(table.nbytes + count[0] * BLOCK_BYTES + unused_bytes_max(blocks))
+        table, blocks, used = self.arrays
+        return int(table.nbytes + used[0] * BLOCK_BYTES + unused_bytes_max(blocks))
 
     @property
     def room(self) -> int:
         """For how many states there is room, even if all their blocks are new."""
-        table, blocks, count = self.arrays
-        return (min(int(MAX_LOAD * len(table)), len(blocks)) - int(count[0])) // self.blocks_per_state
+        table, blocks, used = self.arrays
+        return (min(int(MAX_LOAD * len(table)), len(blocks)) - int(used[0])) // self.blocks_per_state
 
     def make_room(self, states: int, free_bytes: int) -> None:
         """Make room for this many states, while no other thread uses the pool. Raises OutOfMemory."""
-        table, blocks, count = self.arrays
-        needed = int(count[0]) + states * self.blocks_per_state
+        table, blocks, used = self.arrays
+        needed = int(used[0]) + states * self.blocks_per_state
         if needed > len(blocks):
             raise OutOfMemory
         length = grown_length(len(table), needed)
         if length > len(table):
             if 8 * length > free_bytes:
                 raise OutOfMemory
-            self.arrays = larger_table(table, length, are_whole=False), blocks, count
+            self.arrays = Pool(larger_table(table, length, are_whole=False), blocks, used)
 
 
 @dataclass
@@ -147,8 +159,7 @@ class Partition:
         if self.pool is None:
             return self.states[low:high]
         states = np.empty((high - low, self.pool.words), np.uint64)
-        _, blocks, _ = self.pool.arrays
-        collapse.restore_states(self.states[low:high], blocks, states)
+        collapse.restore_states(self.states[low:high], self.pool.arrays.blocks, states)
         return states
 
     def pieces(self, low: int, high: int) -> Iterator[Array]:
@@ -176,7 +187,8 @@ class Partition:
 
     def prepare_insert(self, batches: Batches) -> Call:
         """The call that inserts rows, and returns how many states there are then. Its last word is `known`."""
-        return prepare(hash_table.insert_batches, batches, self.table, self.states, self.parents, self.known)
+        arrays = (self.table, self.states, self.parents)
+        return prepare(hash_table.insert_batches, batches, *arrays, self.known)
 
     def length_for(self, count: int) -> int:
         """The length of the hash table after `count` more states."""
@@ -191,7 +203,8 @@ class Partition:
         """Make the hash table again, after whole states were written or dropped."""
         self.calls.clear()
         self.table = reserve_array((grown_length(FIRST_LENGTH, self.known),), np.uint64, small_bytes=0)
-        hash_table.rebuild(self.table, self.states, self.known, self.states.shape[1] == 1)
+        are_slots_whole = self.states.shape[1] == 1
+        hash_table.rebuild(self.table, self.states, self.known, are_slots_whole)
 
     def next_level(self) -> int:
         """Continue with the level that was found last. Returns how many states it has."""
@@ -293,7 +306,7 @@ class Store:
     @property
     def row_bytes(self) -> int:
         """The memory that a state and its parent take, apart from blocks."""
-        return 8 * (collapse.collapsed_words(self.words) if self.pool else self.words) + 4
+        return 8 * (collapse.collapsed_words(self.words) if self.pool else self.words) + PARENT_BYTES
 
     def pool_for_round(self) -> Pool:
         """The arrays of the pool, with room for the blocks of two rounds. Raises OutOfMemory."""
@@ -373,7 +386,7 @@ class Store:
 
     def room_in(self, partition: Partition) -> int:
         """How many more states a partition can take without growing, and within its share of the memory."""
-        share = (self.limit_bytes - self.bytes) // (PARTITIONS * (8 * self.words + 4))
+        share = (self.limit_bytes - self.bytes) // (PARTITIONS * (8 * self.words + PARENT_BYTES))
         if self.pool is not None:
             share = min(share, (self.pool.room - self.round_max) // PARTITIONS)
         capacity = min(int(MAX_LOAD * len(partition.table)), len(partition.states))

@@ -7,7 +7,7 @@ the end of the search.
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -15,32 +15,40 @@ from logproof.checkers.compiler.llvm.entry import RESULT_WORDS
 from logproof.checkers.compiler.llvm.intrinsics import address_of, call_at
 from logproof.checkers.compiler.llvm.kernel import machine_code
 from logproof.checkers.compiler.specs.successors import COUNTS, DONE, MET, PARTITIONS, REASON
-from logproof.checkers.explore.search.batch import HIGH, LOW, Buffers
-from logproof.checkers.explore.search.state_store import Array, Store
+from logproof.checkers.explore.search.batch import HIGH, LOW, Buffers, Chunk
+from logproof.checkers.explore.search.state_store import Array, Batches, Store
 
 BEGIN, END, KNOWN, KNOWN_MAX = range(4)
-"""The columns of `places`, which has a row for each partition."""
+"""The columns of `positions`, which has a row for each partition."""
 STATUS_MASK = 0xFFFFFFFF
 """A compiled function returns its status in these bits of the word. It is 0 unless there was a fault."""
 
 
-def search_thin_levels(
-    store: Store, buffers: Buffers, control: Array, counts: Array, limits: tuple[int, int, int]
-) -> int:
-    """Search from the current level of an exact store on. Returns how many levels were expanded.
+class Limits(NamedTuple):
+    """The largest numbers up to which machine code goes on."""
 
-    `limits` has the largest number of levels, of states in one level, and of states in all.
-    """
+    levels: int
+    level_size: int
+    states: int
+
+
+def search_thin_levels(store: Store, buffers: Buffers, control: Array, counts: Array, limits: Limits) -> int:
+    """Search from the current level of an exact store on. Returns how many levels were expanded."""
     task = buffers.tasks[0]
     partitions = list(enumerate(store.partitions))
     pool = store.pool_for_round()
     # One task does all the work. Its chunks are empty here, and `expand_level` fills in their ends.
-    expanding = [task.prepare(partition.rows(), control, (number, 0, 0), pool) for number, partition in partitions]
-    inserting = [partition.prepare_insert((buffers.out, buffers.filled, 1, number)) for number, partition in partitions]
+    expanding = [
+        task.prepare(partition.rows(), control, Chunk(number, low=0, high=0), pool) for number, partition in partitions
+    ]
+    inserting = [
+        partition.prepare_insert(Batches(buffers.out, buffers.filled, tasks=1, partition=number))
+        for number, partition in partitions
+    ]
     calls = tuple(
         (phase[0].address, np.array([call.words for call in phase], np.uint64)) for phase in (expanding, inserting)
     )
-    places = np.array(
+    positions = np.array(
         [
             (partition.begin, partition.end, partition.known, partition.known + store.room_in(partition))
             for partition in store.partitions
@@ -48,14 +56,14 @@ def search_thin_levels(
         np.int64,
     )
     memory = (task.filled, task.report, np.zeros(RESULT_WORDS, np.int64))
-    levels = run_levels(calls, places, memory, counts, limits)
-    for partition, place in zip(store.partitions, places.tolist(), strict=True):
-        partition.begin, partition.end, partition.known, _ = place
+    levels = run_levels(calls, positions, memory, counts, limits)
+    for partition, row in zip(store.partitions, positions.tolist(), strict=True):
+        partition.begin, partition.end, partition.known, _ = row
     return levels
 
 
 @machine_code
-def run_levels(calls: Any, places: Array, memory: Any, counts: Array, limits: Any) -> int:
+def run_levels(calls: Any, positions: Array, memory: Any, counts: Array, limits: Limits) -> int:
     """The compiled part of `search_thin_levels`.
 
     `calls` has the address of each function, and its words for each partition.
@@ -67,14 +75,17 @@ def run_levels(calls: Any, places: Array, memory: Any, counts: Array, limits: An
         size = 0
         states = 0
         for partition in range(PARTITIONS):
-            size += places[partition, END] - places[partition, BEGIN]
-        if size > level_size_max or not expand_level(expand_call, places, memory):
+            size += positions[partition, END] - positions[partition, BEGIN]
+        if size > level_size_max or not expand_level(expand_call, positions, memory):
             return level
         for partition in range(PARTITIONS):
-            states += places[partition, KNOWN] + filled[partition]
-            if places[partition, KNOWN] + filled[partition] > places[partition, KNOWN_MAX] or states >= states_max:
+            states += positions[partition, KNOWN] + filled[partition]
+            if (
+                positions[partition, KNOWN] + filled[partition] > positions[partition, KNOWN_MAX]
+                or states >= states_max
+            ):
                 return level
-        if not insert_level(insert_call, places, memory):
+        if not insert_level(insert_call, positions, memory):
             return level
         for k in range(counts.shape[0]):
             counts[k] += report[COUNTS + k]
@@ -82,7 +93,7 @@ def run_levels(calls: Any, places: Array, memory: Any, counts: Array, limits: An
 
 
 @machine_code
-def expand_level(call: Any, places: Array, memory: Any) -> bool:
+def expand_level(call: Any, positions: Array, memory: Any) -> bool:
     """Expand the current level into the buffers. Returns False if the level must be left to the rounds."""
     function, words = call
     filled, report, result = memory
@@ -91,8 +102,9 @@ def expand_level(call: Any, places: Array, memory: Any) -> bool:
     for k in range(report.shape[0]):
         report[k] = 0
     for partition in range(PARTITIONS):
-        if places[partition, END] > places[partition, BEGIN]:
-            words[partition, LOW], words[partition, HIGH] = places[partition, BEGIN], places[partition, END]
+        if positions[partition, END] > positions[partition, BEGIN]:
+            words[partition, LOW] = positions[partition, BEGIN]
+            words[partition, HIGH] = positions[partition, END]
             status = call_at(function, address_of(result), address_of(words[partition])) & STATUS_MASK
             if status != 0 or report[REASON] != DONE or report[MET] != 0:
                 return False
@@ -100,7 +112,7 @@ def expand_level(call: Any, places: Array, memory: Any) -> bool:
 
 
 @machine_code
-def insert_level(call: Any, places: Array, memory: Any) -> bool:
+def insert_level(call: Any, positions: Array, memory: Any) -> bool:
     """Insert the states in the buffers, and make the new ones the current level. Returns whether there are any."""
     function, words = call
     filled, _, result = memory
@@ -108,11 +120,12 @@ def insert_level(call: Any, places: Array, memory: Any) -> bool:
     for partition in range(PARTITIONS):
         if filled[partition] > 0:
             # The last argument of `insert_batches` is the number of known states, and it returns the new number.
-            words[partition, words.shape[1] - 1] = places[partition, KNOWN]
+            words[partition, words.shape[1] - 1] = positions[partition, KNOWN]
             call_at(function, address_of(result), address_of(words[partition]))
-            new_states += result[0] - places[partition, KNOWN]
-            places[partition, KNOWN] = result[0]
+            new_states += result[0] - positions[partition, KNOWN]
+            positions[partition, KNOWN] = result[0]
     if new_states > 0:
         for partition in range(PARTITIONS):
-            places[partition, BEGIN], places[partition, END] = places[partition, END], places[partition, KNOWN]
+            positions[partition, BEGIN] = positions[partition, END]
+            positions[partition, END] = positions[partition, KNOWN]
     return new_states > 0

@@ -61,7 +61,8 @@ def parent_chain(store: Store, number: int) -> list[Words]:
 
 def retrace(instance: Instance, words: list[Words], canonical: Canonical, effects: Effects) -> Trace:
     """A trace whose states have the given canonical forms."""
-    state = initial = initial_of_form(instance, words[0], canonical)
+    initial = initial_of_form(instance, words[0], canonical)
+    state = initial
     steps = []
     for wanted in words[1:]:
         likely = (choice for choice, packed in packed_steps(instance, state, effects) if canonical(packed) == wanted)

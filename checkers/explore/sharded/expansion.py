@@ -13,7 +13,7 @@ from logproof.checkers.compiler.llvm.kernel import machine_code
 from logproof.checkers.compiler.specs import successors
 from logproof.checkers.compiler.specs.compile import Program
 from logproof.checkers.compiler.specs.successors import PARTITION_BITS, PARTITIONS
-from logproof.checkers.explore.search.batch import CHUNK_SIZE, EXTRA_WORDS, Buffers, Task
+from logproof.checkers.explore.search.batch import CHUNK_SIZE, EXTRA_WORDS, Buffers, Chunk, Task
 from logproof.checkers.explore.search.breadth_first import (
     STATE_VIOLATIONS,
     STEP_VIOLATIONS,
@@ -138,7 +138,9 @@ class Expander:
         low = 0
         while low < len(states) and not any(violation.reason in STATE_VIOLATIONS for violation in findings.violations):
             high = min(low + CHUNK_SIZE, len(states))
-            task.run(states, self.control, (0, low, high))  # as if all states were of partition 0
+            task.run(
+                states, self.control, Chunk(partition=0, low=low, high=high)
+            )  # as if all states were of partition 0
             low = task.stopped
             reason = int(task.report[successors.REASON])
             findings.counts += task.report[successors.COUNTS :]

@@ -17,7 +17,7 @@ import zlib
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import msgspec
 import numpy as np
@@ -44,6 +44,14 @@ class Manifest(msgspec.Struct):
     files: dict[str, tuple[int, int]]
     """The length and the CRC-32 of each file."""
     counters: dict[str, Any]
+
+
+class Span(NamedTuple):
+    """The states from `first` to `end` - 1 of a file."""
+
+    file: str
+    first: int
+    end: int
 
 
 class Journal:
@@ -121,9 +129,10 @@ class Journal:
         ends: list[int] = np.fromfile(self.folder / LEVELS, np.int64, SHARDS, offset=level * 8 * SHARDS).tolist()
         return ends
 
-    def spans(self, level: int) -> list[tuple[str, int, int]]:
+    def spans(self, level: int) -> list[Span]:
         """For each shard, its file and the part of it that has the states of a level, which must not be level 0."""
-        return list(zip(map(shard_file, range(SHARDS)), self.ends(level - 1), self.ends(level), strict=True))
+        shards = zip(range(SHARDS), self.ends(level - 1), self.ends(level), strict=True)
+        return [Span(shard_file(shard), first, end) for shard, first, end in shards]
 
     def end_level(self) -> None:
         """Make a level of the states that were appended since the last one. Raises OSError."""

@@ -36,7 +36,7 @@ from logproof.checkers.explore.search.hash_table import (
 from logproof.checkers.explore.search.memory import reserve_array
 from logproof.checkers.explore.search.state_store import Array
 from logproof.checkers.explore.sharded.expansion import SHARDS, Buckets, Expander, Findings
-from logproof.checkers.explore.sharded.journal import Journal, shard_file
+from logproof.checkers.explore.sharded.journal import Journal, Span, shard_file
 
 # How the memory of a thread is divided.
 BUCKETS_SHARE = 0.7
@@ -79,7 +79,7 @@ class OnDisk:
         with ThreadPoolExecutor(len(self.workers)) as pool:
             list(pool.map(work, self.workers))
 
-    def expand(self, control: Array, spans: list[tuple[str, int, int]], worker: int) -> None:
+    def expand(self, control: Array, spans: list[Span], worker: int) -> None:
         """Expand one thread's share of a level."""
         self.expanders[worker].begin_level(control)
         for span in spans[worker :: len(self.workers)]:

@@ -84,7 +84,7 @@ class OnWorkers:
         """One attempt. Raises WorkerLost."""
         self.share_out_shards()
         self.attempts += 1
-        ends = [(begin, end) for _, begin, end in self.journal.spans(self.journal.levels - 1)]
+        ends = [(span.first, span.end) for span in self.journal.spans(self.journal.levels - 1)]
         attempt = Attempt(self.attempts, tuple(self.owners), ends, control, self.is_thorough)
         self.cluster.results(self.call_all(Holder.begin_level, attempt), self.holders)
         while True:

@@ -18,7 +18,7 @@ from logproof.checkers.explore.search import hash_table
 from logproof.checkers.explore.search.breadth_first import Search, ViolatingState
 from logproof.checkers.explore.search.checkpoint import cache_key_of_search
 from logproof.checkers.explore.search.properties import Properties
-from logproof.checkers.explore.search.state_store import NO_PARENT, Array, OutOfMemory, state_id
+from logproof.checkers.explore.search.state_store import NO_PARENT, PARENT_BYTES, Array, OutOfMemory, state_id
 from logproof.checkers.explore.search.trace import EnginesDisagree
 from logproof.checkers.explore.sharded.expansion import SHARDS, Buckets, Expander, Findings
 from logproof.checkers.explore.sharded.journal import Journal, shard_file
@@ -174,7 +174,7 @@ class ShardedSearch:
             counters.before_level[:] = counters.counts
             counters.counts += findings.counts
             if not new_states:
-                counters.last_level = sum(end - first for _, first, end in journal.spans(journal.levels - 1))
+                counters.last_level = sum(span.end - span.first for span in journal.spans(journal.levels - 1))
                 return None
             counters.depth += 1
             counters.states_on_disk += new_states
@@ -199,7 +199,7 @@ class ShardedSearch:
     def state_before(self, words: Words, level: int) -> Words:
         """The first state of a level that has a step to a given one."""
         expander = Expander(self.search.compiled.program)
-        expander.begin_level(np.array(Properties(self.search.instance, (), (), ()).control(deadlock=False), np.int64))
+        expander.begin_level(np.array(Properties.none_of(self.search.instance).control(deadlock=False), np.int64))
         blocks = (block for span in self.journal.spans(level) for block in self.journal.read(*span))
         for states in blocks:
             for task in expander.pieces(states):
@@ -221,4 +221,4 @@ class ShardedSearch:
     def parent_in_memory(self, number: int) -> int:
         """The number of the state from which one was first found in memory; NO_PARENT for an initial state."""
         path = self.journal.folder / f"memory-parents-{number % PARTITIONS}"
-        return int(np.fromfile(path, np.uint32, count=1, offset=4 * (number // PARTITIONS))[0])
+        return int(np.fromfile(path, np.uint32, count=1, offset=PARENT_BYTES * (number // PARTITIONS))[0])

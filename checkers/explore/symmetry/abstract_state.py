@@ -79,7 +79,7 @@ class Variable:
 
     name: str
     role: Role
-    since: int
+    bound_at: int
     """When the variable was bound, on the clock of the check."""
 
 
@@ -87,14 +87,14 @@ class Variable:
 class NewMessage:
     """The index of a message that was just added to a bag. It is different each time."""
 
-    since: int
+    made_at: int
 
 
 @dataclass(eq=False, slots=True)
 class LocalRecord:
     """The root of the paths into a record that a function has made. It is another one each time."""
 
-    since: int
+    made_at: int
 
 
 def is_anywhere(path: Path) -> bool:
@@ -122,12 +122,12 @@ class UnsetId:
 
     def may_be_read_at(self, path: Path) -> bool:
         """Whether reading a place may show the field."""
-        is_older = path[0] is not None and path[: len(self.record)] in self.older
+        is_older = not is_anywhere(path) and path[: len(self.record)] in self.older
         return not is_older and may_overlap(path, (*self.record, *self.field))
 
     def is_written_at(self, path: Path) -> bool:
         """Whether writing a place certainly replaces the field."""
-        return path[0] is not None and (*self.record, *self.field)[: len(path)] == path
+        return not is_anywhere(path) and (*self.record, *self.field)[: len(path)] == path
 
 
 def field_name(path: Path) -> str:
@@ -155,7 +155,7 @@ class Binding:
     """The value of a local variable, and when it was assigned, on the clock of the check."""
 
     value: Value
-    since: int
+    assigned_at: int
     left_by: frozenset[Variable] = frozenset()
     """The variables of the loops whose last iteration may have assigned the value."""
     may_have_moved: bool = False
@@ -173,7 +173,7 @@ class Flow:
     """The terms that are known to be the index of a message, each with the path of its bag."""
     version: int = 0
     """A counter that changes whenever the state may have changed."""
-    wide: frozenset[str] = frozenset()
+    maybe_out_of_range: frozenset[str] = frozenset()
     """The names of fields that may be out of their declared range before the step has ended."""
     unset: frozenset[UnsetId] = frozenset()
     """The id fields of new records that may not have been written yet."""

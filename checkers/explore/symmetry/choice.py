@@ -48,7 +48,7 @@ def choose_symmetry(
             return Choice(NO_SYMMETRY)
         if wanted:
             notes = cached_choice(instance, kinds=None, allows_doubts=False).notes
-            return Choice(symmetry_of(instance.struct), (), tuple(note.replace(OFF, FORCED, 1) for note in notes))
+            return Choice(symmetry_of(instance.struct), notes=tuple(note.replace(OFF, FORCED, 1) for note in notes))
         choice = cached_choice(instance, kinds=None, allows_doubts=allows_doubts)
         if kinds is None or all(kind in kinds for kind, _ in choice.symmetry.kinds):
             return choice

@@ -27,7 +27,7 @@ from logproof.checkers.explore.symmetry.abstract_state import (
     stand_in,
 )
 from logproof.checkers.explore.symmetry.loop_order import Effect, Loop
-from logproof.checkers.explore.symmetry.moved_messages import mark_moved
+from logproof.checkers.explore.symmetry.moved_messages import mark_moved_since
 from logproof.checkers.explore.symmetry.obstacles import Obstacle
 from logproof.checkers.explore.symmetry.ranges import bit, constant_result, result_range
 from logproof.checkers.explore.symmetry.remarks import code, describe, describe_missing_field
@@ -51,7 +51,7 @@ from logproof.checkers.explore.symmetry.values import (
     use_as_index,
     use_as_slot,
 )
-from logproof.checkers.explore.symmetry.walk_state import Walk
+from logproof.checkers.explore.symmetry.walk_state import Comparison, Walk
 from logproof.specs.language.indexes import written_from_end
 from logproof.specs.language.schema import Shape, Struct, Vector
 
@@ -123,7 +123,7 @@ def value_name(walk: Walk, node: ast.Name) -> Value:
     binding = walk.flow.names.get(node.id)
     if binding is None:
         return constant_value(walk, walk.frame.source.value_of(node.id), node)
-    walk.effects.append(Effect("read", (walk.frame.names, node.id), node.lineno, since=binding.since))
+    walk.effects.append(Effect("read", (walk.frame.names, node.id), node.lineno, assigned_at=binding.assigned_at))
     for variable in binding.left_by:
         text = f"{node.id} was assigned in the last iteration of a loop over {variable.name}, which is"
         walk.defer(node, variable.role, lambda _: False, text, Obstacle.ORDER)
@@ -222,13 +222,14 @@ def value_compare(walk: Walk, node: ast.Compare) -> Value:
     """A comparison, which may be chained."""
     version = walk.flow.version
     left = value_of(walk, node.left)
-    walk.compared[id(node)] = pairs = []
+    comparisons: list[Comparison] = []
+    walk.compared[id(node)] = comparisons
     for operation, right_node in zip(node.ops, node.comparators, strict=True):
         unset = walk.flow.unset
         right = value_of(walk, right_node)
         walk.flow.unset |= unset  # a chain may skip this operand, and with it what the operand writes
         compare(walk, type(operation), left, right, node)
-        pairs.append((type(operation), left, right))
+        comparisons.append(Comparison(type(operation), left, right))
         walk.compared_at[id(node)] = walk.flow.version if walk.flow.version == version else None
         left = right
     return boolean()
@@ -388,12 +389,11 @@ def value_quantifier(walk: Walk, node: ast.Call, generator: ast.GeneratorExp, fu
         loop.effects += walk.effects[start:]
         walk.defer_order_check(loop, node)
     outer.version = walk.flow.version
-    outer.wide = walk.flow.wide
+    outer.maybe_out_of_range = walk.flow.maybe_out_of_range
     outer.unset |= walk.flow.unset
     outer.messages &= walk.flow.messages
     walk.flow = outer
-    for place in walk.moved[moves_before:]:
-        mark_moved(walk, place)
+    mark_moved_since(walk, moves_before)
     return result
 
 
@@ -452,7 +452,7 @@ def bind_member(walk: Walk, head: Head) -> Variable | None:
     walk.use_alike(members, stand_in(Role(Subset(variable.role))), head.over)
     largest_mask = int(min(max(members.high, 1), 1 << 63))  # `high` may be infinite
     highest = largest_mask.bit_length() - 1
-    walk.flow.names[variable.name] = Binding(Number(variable.role, 0, highest, variable), variable.since)
+    walk.flow.names[variable.name] = Binding(Number(variable.role, 0, highest, variable), variable.bound_at)
     return variable
 
 
@@ -474,11 +474,11 @@ def bind_element(walk: Walk, head: Head) -> Loop | None:
     node = ast.copy_location(ast.Subscript(head.over, head.position or ast.Constant(...), ast.Load()), head.over)
     element = element_in(walk, container, position, node)
     if head.position is not None:
-        walk.flow.names[head.position.id] = Binding(position, variable.since)
+        walk.flow.names[head.position.id] = Binding(position, variable.bound_at)
     start = len(walk.effects)
     value = load(walk, *element, node) if isinstance(element, tuple) else element
     loop.effects = walk.effects[start:]  # each iteration reads its element
-    walk.flow.names[variable.name] = Binding(value, variable.since)
+    walk.flow.names[variable.name] = Binding(value, variable.bound_at)
     return loop
 
 
@@ -504,7 +504,7 @@ def bind_counter(walk: Walk, target: ast.Name, iterable: ast.expr) -> Variable |
         counter = Number(variable.role, min(start.low, end.low), max(start.high, end.high - 1), variable)
     else:
         counter = Number(variable.role, start.low, end.high - 1, variable)
-    walk.flow.names[target.id] = Binding(counter, variable.since)
+    walk.flow.names[target.id] = Binding(counter, variable.bound_at)
     return variable
 
 

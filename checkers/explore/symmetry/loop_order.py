@@ -23,7 +23,7 @@ class Effect:
     """"read", "write", or "finding" for code that may meet a fault."""
     path: Path
     line: int
-    since: int = 0
+    assigned_at: int = 0
     """For a local variable that is read: when it was assigned."""
     how: Hashable = None
     """For a write: the name of an operation that commutes with itself, or a term for the written value."""
@@ -98,20 +98,21 @@ def conflict(variable: Variable, write: Effect, other: Effect) -> bool:
         return False
     if isinstance(write.path[0], Locals):
         # The value that the last iteration assigns to a local variable matters only if it is read later.
-        return other.what == "read" and other.since < variable.since
+        return other.what == "read" and other.assigned_at < variable.bound_at
     return other.what == "read" or not commute(variable, write.how, other.how)
 
 
 def commute(variable: Variable, how: Hashable, other: Hashable) -> bool:
     """Whether two writes to the same place may be exchanged."""
-    differs_by_iteration = isinstance(how, Variable) and how.since >= variable.since
+    differs_by_iteration = isinstance(how, Variable) and how.bound_at >= variable.bound_at
     return how is not None and how == other and not differs_by_iteration
 
 
 def are_apart(one: Path, other: Path, variable: Variable) -> bool:
     """Whether two paths always lead to different places in different iterations."""
     for a, b in zip(one, other, strict=False):
-        if (a is variable and b is variable) or is_new_in(a, variable) or is_new_in(b, variable):
+        both_indexed_by_variable = a is variable and b is variable
+        if both_indexed_by_variable or is_new_in(a, variable) or is_new_in(b, variable):
             return True
         if a is None or b is None:  # ANYWHERE, so the further steps may begin at any depth
             return isinstance(a, Locals) or isinstance(b, Locals)
@@ -122,7 +123,7 @@ def are_apart(one: Path, other: Path, variable: Variable) -> bool:
 
 def is_new_in(step: Hashable, variable: Variable) -> bool:
     """Whether a step of a path leads to a record that an iteration has made."""
-    return isinstance(step, NewMessage | LocalRecord) and step.since >= variable.since
+    return isinstance(step, NewMessage | LocalRecord) and step.made_at >= variable.bound_at
 
 
 def format_path(path: Path) -> str:

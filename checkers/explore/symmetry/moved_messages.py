@@ -39,6 +39,12 @@ def mark_moved(walk: Walk, place: Place) -> None:
             walk.flow.names[name] = replace(binding, may_have_moved=True)
 
 
+def mark_moved_since(walk: Walk, moves_before: int) -> None:
+    """Mark the current locals for the later moves in `walk.moved`, which were noted in a flow that has ended."""
+    for place in walk.moved[moves_before:]:
+        mark_moved(walk, place)
+
+
 def may_point_into(value: Value, place: Place) -> bool:
     """Whether a value may be a message of a bag at a place, a part of one, or the index of one."""
     if isinstance(value, Number) and is_message(value.role.meaning):

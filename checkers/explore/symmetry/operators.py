@@ -253,7 +253,7 @@ def store_element(walk: Walk, struct: Struct, path: Path, value: Value, node: as
     elif isinstance(element, Scalar) and isinstance(value, Number):
         walk.use_alike(value, stand_in(role_of(element, walk.kinds)), node)
         if not (element.low <= value.low and value.high <= element.high):
-            walk.flow.wide |= {field_name(path)}
+            walk.flow.maybe_out_of_range |= {field_name(path)}
     elif isinstance(value, Place) and not isinstance(element, Scalar) and same_shape(element, value.shape):
         match_shapes(walk, element, value.shape, node)
         walk.note(node, "read", value.path)

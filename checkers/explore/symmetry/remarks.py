@@ -13,6 +13,9 @@ from logproof.checkers.explore.symmetry.abstract_state import Nothing, Place, Ta
 from logproof.checkers.explore.symmetry.obstacles import Obstacle
 from logproof.specs.language.schema import Scalar, Struct, Vector
 
+CODE_LENGTH_MAX = 60
+"""How many characters of code a message quotes."""
+
 
 @dataclass(frozen=True, slots=True, order=True)
 class Remark:
@@ -47,7 +50,7 @@ def remark_at(
 def code(node: ast.AST) -> str:
     """A part of the code, shortened for a message."""
     text = ast.unparse(node).split("\n", maxsplit=1)[0]
-    return text if len(text) <= 60 else f"{text[:57]}..."
+    return text if len(text) <= CODE_LENGTH_MAX else f"{text[: CODE_LENGTH_MAX - len('...')]}..."
 
 
 def describe(value: Value) -> str:

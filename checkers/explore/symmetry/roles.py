@@ -115,7 +115,9 @@ def size_of(meaning: Meaning | None) -> int | None:
 def is_fixed(meaning: Meaning | None, value: float) -> bool:
     """Whether a constant is the same under all renamings: NONE, the empty set, or the set of all ids."""
     size = size_of(meaning)
-    return size is None or value == NONE or (isinstance(meaning, Subset) and value in (0, size - 1))
+    if size is None or value == NONE:
+        return True
+    return isinstance(meaning, Subset) and value in (0, size - 1)
 
 
 def is_closed(meaning: Meaning | None, low: float, high: float) -> bool:
@@ -125,7 +127,8 @@ def is_closed(meaning: Meaning | None, low: float, high: float) -> bool:
         return True
     if isinstance(meaning, Subset):  # the range may lack the empty set and the set of all ids
         return low in (NONE, 0, 1) and high in (size - 2, size - 1)
-    return low in (NONE, 0) and (high == size - 1 or (high >= size and is_message(meaning)))
+    reaches_last_id = high == size - 1 or (high >= size and is_message(meaning))
+    return low in (NONE, 0) and reaches_last_id
 
 
 def is_message(meaning: Meaning | None, bag: Hashable = None) -> bool:

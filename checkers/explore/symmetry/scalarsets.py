@@ -89,7 +89,9 @@ def functions_outside_search(instance: Instance) -> Iterator[CalledFunction]:
 def errors_in(instance: Instance) -> tuple[Remark, ...]:
     """All errors in a spec's code."""
     functions = (*functions_of(instance), *functions_outside_search(instance))
-    return tuple(sorted(remarks_on_functions(instance, functions, {}) | remarks_on_refinements(instance, {})))
+    return tuple(
+        sorted(remarks_on_functions(instance, functions, kinds={}) | remarks_on_refinements(instance, kinds={}))
+    )
 
 
 def remarks_on_refinements(instance: Instance, kinds: Mapping[str, int]) -> set[Remark]:
@@ -139,8 +141,8 @@ def remarks_on_function(
         source = source_for_search(function, len(values))
     except SpecError as error:
         states = "the state" if len(called.records) == 1 else "two states, the one before and the one after"
-        takes, _, rest = str(error).removeprefix(f"{function.__name__} ").partition(";")
-        return {remark_at(function, f"{takes}; {called.role} takes {states}" if rest else takes)}
+        problem, _, advice = str(error).removeprefix(f"{function.__name__} ").partition(";")
+        return {remark_at(function, f"{problem}; {called.role} takes {states}" if advice else problem)}
     try:
         is_verdict = called.role in ("an invariant", "a step property")
         is_writer = called.role in ("`initial`", "a refinement mapping")
@@ -167,14 +169,14 @@ def initial_remarks(instance: Instance, symmetry: Symmetry) -> set[Remark]:
             remark_at(function, "an id field may have the first id as its default", (kind,), obstacle=Obstacle.INITIAL)
             for kind in kinds_with_default
         }
-    known = {instance.encode(state) for state in states}
+    packed_states = {instance.encode(state) for state in states}
     return {
         remark_at(
             function, f"the initial states do not treat ids of kind {kind} alike", (kind,), obstacle=Obstacle.INITIAL
         )
         for kind, members in symmetry.kinds
         for renaming in generators(Symmetry(((kind, members),)))
-        if any(instance.encode(rename_ids(instance.struct, state, renaming)) not in known for state in states)
+        if any(instance.encode(rename_ids(instance.struct, state, renaming)) not in packed_states for state in states)
     }
 
 
@@ -202,7 +204,7 @@ def examine(
     """
     sizes = {kind: size for kind, size in symmetry_of(instance.struct).kinds if kinds is None or kind in kinds}
     reasons: list[tuple[str, Remark]] = []
-    if checks_code and remarks_on_functions(instance, functions_outside_search(instance), {}):
+    if checks_code and remarks_on_functions(instance, functions_outside_search(instance), kinds={}):
         check_code(instance)
     # Code that picks the first of equal ids passes the search's check, but then reaches some states for one id only.
     allows_doubts = allows_doubts and not any(member.binding for member in instance.reachable)
@@ -246,8 +248,8 @@ def check_code(instance: Instance) -> None:
         check_language(instance, Translator.of(instance), Effects())
     except SpecError as refused:
         for line in str(refused).splitlines():
-            is_known = line.partition(": ")[0] in places and any(part in line for part in REPORTED_TWICE)
-            if not is_known:
+            is_reported = line.partition(": ")[0] in places and any(part in line for part in REPORTED_TWICE)
+            if not is_reported:
                 errors.append(line)
     if not errors:
         return

@@ -112,7 +112,7 @@ def do_return(walk: Walk, node: ast.Return) -> None:
     value: Value = Nothing() if is_bare or node.value is None else value_of(walk, node.value)
     walk.frame.returns.append((value, walk.flow))
     for loop in walk.frame.loops:
-        loop.exits.append(loop_invariant_term(value, loop.variable.since))
+        loop.exits.append(loop_invariant_term(value, loop.variable.bound_at))
         loop.rolled_back = walk.frame.rolled_back
     walk.reachable = False
 
@@ -203,8 +203,8 @@ def store(walk: Walk, target: ast.expr, value: Value, how: str | None) -> Path |
         if is_of_another_kind(first, value):
             text = f"{target.id} is {describe(first)} before, and gets {describe(value)}: use another name"
             value = walk.error(target, text)
-        since = old.since if how is not None and old is not None else walk.tick()
-        walk.flow.names[target.id] = Binding(value, since)
+        assigned_at = old.assigned_at if how is not None and old is not None else walk.tick()
+        walk.flow.names[target.id] = Binding(value, assigned_at)
         walk.note(target, "write", path, how_written(walk, value, how))
         return path
     destination = field_of(walk, target) if isinstance(target, ast.Attribute) else None
@@ -226,7 +226,7 @@ def how_written(walk: Walk, value: Value, operation: str | None) -> Hashable:
     """The `Effect.how` of a write: its commuting operation, or else the constant or the variable that it writes."""
     if operation is not None:
         return operation
-    return loop_invariant_term(value, since=walk.clock + 1)  # any variable that is bound by now
+    return loop_invariant_term(value, loop_start=walk.clock + 1)  # any variable that is bound by now
 
 
 def is_of_another_kind(old: Value, new: Value) -> bool:
@@ -236,11 +236,11 @@ def is_of_another_kind(old: Value, new: Value) -> bool:
     return {type(old), type(new)} == {Number, Place}
 
 
-def loop_invariant_term(value: Value, since: int) -> Hashable:
-    """A term for a value that is the same in each iteration of a loop that began at `since`, or None."""
+def loop_invariant_term(value: Value, loop_start: int) -> Hashable:
+    """A term for a value that is the same in each iteration of a loop that began at `loop_start`, or None."""
     if isinstance(value, Number) and value.constant is not None:
         return value.constant
-    if isinstance(value, Number) and isinstance(value.term, Variable) and value.term.since < since:
+    if isinstance(value, Number) and isinstance(value.term, Variable) and value.term.bound_at < loop_start:
         return value.term
     return "nothing" if isinstance(value, Nothing) else None
 
@@ -278,8 +278,8 @@ def merge_flows(walk: Walk, flows: Sequence[Flow], node: ast.AST) -> Flow:
         for name in result.names.keys() & other.names.keys():
             names[name] = merge_bindings(walk, result.names[name], other.names[name], node)
         messages = result.messages & other.messages
-        wide = result.wide | other.wide
-        result = Flow(names, facts, messages, version, wide, result.unset | other.unset)
+        maybe_out_of_range = result.maybe_out_of_range | other.maybe_out_of_range
+        result = Flow(names, facts, messages, version, maybe_out_of_range, result.unset | other.unset)
     return result
 
 
@@ -288,8 +288,8 @@ def merge_bindings(walk: Walk, one: Binding, other: Binding, node: ast.AST) -> B
     if one == other:
         return one
     value = either(walk, one.value, other.value, node)
-    since = min(one.since, other.since)
-    return Binding(value, since, one.left_by | other.left_by, one.may_have_moved or other.may_have_moved)
+    assigned_at = min(one.assigned_at, other.assigned_at)
+    return Binding(value, assigned_at, one.left_by | other.left_by, one.may_have_moved or other.may_have_moved)
 
 
 # ---------------------------------------------------------------------------------------------------------------- loops
@@ -317,9 +317,9 @@ def do_for(walk: Walk, node: ast.For) -> None:
     walk.flow = merged
     walk.reachable = True
     leave_loop(walk, loop)
-    form = loop_head(walk, node)
-    if form is not None and form.kind != "range":
-        for name in form.names:  # the translator refuses to read them from here on
+    clause = loop_head(walk, node)
+    if clause is not None and clause.kind != "range":
+        for name in clause.names:  # the translator refuses to read them from here on
             walk.flow.names.pop(name, None)
 
 
@@ -364,14 +364,15 @@ def depends_on_last_iteration(walk: Walk, loop: Loop, name: str) -> bool:
     if not hows:
         return name == loop.variable.name
     how = next(iter(hows))
-    return len(hows) > 1 or how is None or (isinstance(how, Variable) and how.since >= loop.variable.since)
+    differs_by_iteration = isinstance(how, Variable) and how.bound_at >= loop.variable.bound_at
+    return len(hows) > 1 or how is None or differs_by_iteration
 
 
 def is_stable(head: Flow, merged: Flow, *, first: bool) -> bool:
     """Whether an iteration adds nothing to what is known at the start of the loop."""
     # A loop that writes makes a new version in every pass, so only the first pass compares versions.
     same_state = head.version == merged.version or not first
-    same_facts = (head.messages, head.wide) == (merged.messages, merged.wide)
+    same_facts = (head.messages, head.maybe_out_of_range) == (merged.messages, merged.maybe_out_of_range)
     if not (same_state and same_facts and head.names.keys() == merged.names.keys()):
         return False
     return all(is_same(binding, merged.names[name]) for name, binding in head.names.items())
@@ -379,13 +380,13 @@ def is_stable(head: Flow, merged: Flow, *, first: bool) -> bool:
 
 def is_same(one: Binding, other: Binding) -> bool:
     """Whether the same is known of a local variable at two points."""
-    if (one.since, one.left_by, one.may_have_moved) != (other.since, other.left_by, other.may_have_moved):
+    if (one.assigned_at, one.left_by, one.may_have_moved) != (other.assigned_at, other.left_by, other.may_have_moved):
         return False
     if isinstance(one.value, Number) and isinstance(other.value, Number):
         return (one.value.low, one.value.high) == (other.value.low, other.value.high)
-    return one.value is other.value or (
-        isinstance(one.value, Place) and isinstance(other.value, Place) and one.value.path == other.value.path
-    )
+    if isinstance(one.value, Place) and isinstance(other.value, Place):
+        return one.value.path == other.value.path
+    return one.value is other.value
 
 
 def widen(head: Flow, merged: Flow) -> Flow:

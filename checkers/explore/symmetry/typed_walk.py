@@ -36,7 +36,7 @@ from logproof.checkers.explore.symmetry.abstract_state import (
 )
 from logproof.checkers.explore.symmetry.expressions import called_function, value_of, value_quantifier
 from logproof.checkers.explore.symmetry.loop_order import Locals
-from logproof.checkers.explore.symmetry.moved_messages import mark_moved
+from logproof.checkers.explore.symmetry.moved_messages import mark_moved_since
 from logproof.checkers.explore.symmetry.operators import forget_taken
 from logproof.checkers.explore.symmetry.remarks import code, describe, remark_at
 from logproof.checkers.explore.symmetry.roles import role_of
@@ -66,7 +66,7 @@ def cached_source(function: FunctionType, given: tuple[str | None, ...] | None) 
 def source_for_search(function: FunctionType, arguments: int) -> Source:
     """The source of a function as a search calls it. Raises SpecError if it takes another number of arguments."""
     if element_domains(function):
-        return cached_source(function, None)
+        return cached_source(function, given=None)
     return cached_source(function, (None,) * arguments)  # all by position
 
 
@@ -129,8 +129,7 @@ def follow(walk: Walk, source: Source, arguments: Sequence[Value], *, is_verdict
     walk.flow = outer
     for path, index in walk.taken[taken_before:]:
         forget_taken(walk, path, index)
-    for place in walk.moved[moves_before:]:
-        mark_moved(walk, place)
+    mark_moved_since(walk, moves_before)
     version = outer.version
     result = call_result(walk, frame)
     walk.frames.pop()
@@ -159,7 +158,7 @@ def call_result(walk: Walk, frame: Frame) -> Value:
             walk.flow.unset |= flow.unset
         result = value if result is None else either(walk, result, value, place)
         walk.flow.messages &= flow.messages
-        walk.flow.wide |= flow.wide
+        walk.flow.maybe_out_of_range |= flow.maybe_out_of_range
         if flow.version != walk.flow.version:
             walk.flow.version = walk.tick()
     may_return_nothing = walk.may_return_nothing and frame.rolled_back  # only the outermost call is rolled back

@@ -83,7 +83,7 @@ def any_of(walk: Walk, name: str, scalar: Scalar, action: FunctionType) -> Numbe
             walk.remarks.add(remark_at(action, text, tuple(sorted(kinds)), obstacle=Obstacle.SOME_VALUES))
 
     walk.deferred.append(deferred_check)
-    return Number(role, scalar.low, scalar.high, Variable(name, role, since=0))
+    return Number(role, scalar.low, scalar.high, Variable(name, role, bound_at=0))
 
 
 def content_of(walk: Walk, place: Place, node: ast.expr) -> Place:
@@ -113,7 +113,7 @@ def load(walk: Walk, shape: Shape, path: Path, node: ast.expr) -> Value:
     if not isinstance(shape, Scalar):
         return Place(shape, path)
     walk.note(node, "read", path)
-    may_be_out_of_range = field_name(path) in walk.flow.wide or path == ANYWHERE
+    may_be_out_of_range = field_name(path) in walk.flow.maybe_out_of_range or path == ANYWHERE
     low, high = ANY if may_be_out_of_range else (shape.low, shape.high)
     # Equal paths from ANYWHERE can lead to different values, so what is known of one says nothing of the other.
     term = (path, object() if is_anywhere(path) else walk.flow.version)
@@ -126,7 +126,7 @@ def store_into(walk: Walk, shape: Shape, path: Path, value: Value, node: ast.exp
         walk.use_alike(value, stand_in(role_of(shape, walk.kinds)), node)
         if not (shape.low <= value.low and value.high <= shape.high):
             walk.note(node, "finding")
-            walk.flow.wide |= {field_name(path)}
+            walk.flow.maybe_out_of_range |= {field_name(path)}
     elif not isinstance(shape, Scalar) and isinstance(value, Place) and same_shape(shape, value.shape):
         match_shapes(walk, shape, value.shape, node)
         walk.note(node, "read", value.path)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
+from typing import NamedTuple
 
 from logproof.checkers.compiler.translation.source import Source
 from logproof.checkers.explore.symmetry.abstract_state import Flow, Number, Path, Place, UnknownValue, UnsetId, Value
@@ -33,6 +34,14 @@ class Frame:
     returns: list[tuple[Value, Flow]] = field(default_factory=list)
 
 
+class Comparison(NamedTuple):
+    """One link of a chain of comparisons."""
+
+    operation: type[ast.cmpop]
+    left: Value
+    right: Value
+
+
 class Walk:
     """The state of the check: its position in the code, what it knows there, and what it has seen."""
 
@@ -47,11 +56,11 @@ class Walk:
         """Gives the value of a call. It is passed in, since its module imports those that need it."""
         self.remarks: set[Remark] = set()
         self.frames: list[Frame] = []
-        self.flow: Flow = Flow({}, {})
+        self.flow: Flow = Flow(names={}, facts={})
         self.effects: list[Effect] = []
         self.deferred: list[Callable[[], None]] = []
         """Checks that are done at the end, when all roles are known."""
-        self.compared: dict[int, list[tuple[type[ast.cmpop], Value, Value]]] = {}
+        self.compared: dict[int, list[Comparison]] = {}
         """The operands of each comparison, by the id of its node."""
         self.compared_at: dict[int, int | None] = {}
         """The version of the state that each comparison has seen, unless the comparison has changed it."""
