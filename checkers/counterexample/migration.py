@@ -43,15 +43,8 @@ def migrate(counterexample: Counterexample) -> Counterexample:
 
 def migrate_step(step: RecordedStep, state: Mapping[str, int], min_insync_replicas: int) -> RecordedStep:
     """A step of `replication_messages`. `state` has the old fields that were written before it."""
-    changed = dict(step.changed)
+    changed = migrate_fetches(step.changed, state)
     parameters = dict(step.parameters)
-    paths = (path.rpartition(".") for path in step.changed if path.startswith("fetches["))
-    for fetch in dict.fromkeys(fetch for fetch, _, field in paths if field in ("id", "epoch")):
-        record_before, record_after = pop_change(changed, f"{fetch}.id", state)
-        epoch_before, epoch_after = pop_change(changed, f"{fetch}.epoch", state)
-        before = fields_of_fetch(fetch, record_before, epoch_before)
-        after = fields_of_fetch(fetch, record_after, epoch_after)
-        changed |= changes(before, after)
     broker = parameters.get("replica", parameters.get("leader"))
     known_epoch = state.get(f"replicas[{broker}].partition_epoch", 0)
     if step.action == "broker_read_metadata":
@@ -60,6 +53,20 @@ def migrate_step(step: RecordedStep, state: Mapping[str, int], min_insync_replic
     if step.action == "leader_append" and isr.bit_count() < min_insync_replicas:
         return RecordedStep(APPEND_BELOW_MIN_ISR, parameters, changed)
     return RecordedStep(step.action, parameters, changed)
+
+
+def migrate_fetches(old_changes: Mapping[str, Change], state: Mapping[str, int]) -> dict[str, Change]:
+    """The changes of a step, with today's fields in place of the `id` and `epoch` of each fetch."""
+    changed = dict(old_changes)
+    paths = (path.rpartition(".") for path in old_changes if path.startswith("fetches["))
+    changed_fetches = dict.fromkeys(fetch for fetch, _, field in paths if field in ("id", "epoch"))
+    for fetch in changed_fetches:
+        record_before, record_after = pop_change(changed, f"{fetch}.id", state)
+        epoch_before, epoch_after = pop_change(changed, f"{fetch}.epoch", state)
+        before = fields_of_fetch(fetch, record_before, epoch_before)
+        after = fields_of_fetch(fetch, record_after, epoch_after)
+        changed |= changes(before, after)
+    return changed
 
 
 def pop_change(changed: dict[str, Change], path: str, state: Mapping[str, int]) -> Change:

@@ -75,9 +75,9 @@ class RefinementCheck:
             upper_before = self.map_state(before)
             upper_after = self.map_state(after)
         except FAULT_ERRORS as error:
-            return RefinedStep(upper_before, None, None, allowed=False, fault=message_of(error))
+            return RefinedStep(upper_before, after=None, step=None, allowed=False, fault=message_of(error))
         if upper_before == upper_after:
-            return RefinedStep(upper_before, upper_after, None, allowed=True)
+            return RefinedStep(upper_before, upper_after, step=None, allowed=True)
         step = self._step_between(upper_before, upper_after)
         return RefinedStep(upper_before, upper_after, step, allowed=step is not None)
 

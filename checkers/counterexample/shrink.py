@@ -85,17 +85,17 @@ def violation_test(instance: Instance, name: str) -> ViolationTest:
         return lambda _before, _after: False
     if name == DEADLOCK:
         return lambda _before, after: next(instance.steps(after), None) is None
-    known = properties(instance.spec)
-    if name not in known or known[name].kind == "liveness":
-        names = ", ".join(predicate.name for predicate in known.values() if predicate.kind != "liveness")
+    declared = properties(instance.spec)
+    if name not in declared or declared[name].kind == "liveness":
+        names = ", ".join(predicate.name for predicate in declared.values() if predicate.kind != "liveness")
         raise UserError(f"{instance.spec.name} has no property {name!r} to shorten traces for; it has {names}")
-    source = known[name].source
-    if known[name].kind == "refinement":
+    source = declared[name].source
+    if declared[name].kind == "refinement":
         check = RefinementCheck(instance, cast("Refinement", source))
         return lambda before, after: (
             not (check.allows_initial(after) if before is None else check.check_step(before, after).allowed)
         )
     predicate = instance.predicate(cast("Predicate", source))
-    if known[name].kind == "invariant":
+    if declared[name].kind == "invariant":
         return lambda _before, after: not predicate(after)
     return lambda before, after: before is not None and not predicate(before, after)

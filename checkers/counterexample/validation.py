@@ -48,12 +48,12 @@ def violation_of(counterexample: Counterexample, instance: Instance) -> Violated
 
 
 def _check_property(counterexample: Counterexample, instance: Instance) -> None:
-    promises = properties(instance.spec)
-    known = (*promises, DEADLOCK, *FAULTS)
-    if counterexample.broken not in known:
-        requirement = f"{instance.spec.name} has no such property; there are {', '.join(known)}"
+    declared = properties(instance.spec)
+    valid_names = (*declared, DEADLOCK, *FAULTS)
+    if counterexample.broken not in valid_names:
+        requirement = f"{instance.spec.name} has no such property; there are {', '.join(valid_names)}"
         raise UserError(f"{counterexample.file}: property = {counterexample.broken!r}: {requirement}")
-    is_liveness = counterexample.broken in promises and promises[counterexample.broken].kind == "liveness"
+    is_liveness = counterexample.broken in declared and declared[counterexample.broken].kind == "liveness"
     if is_liveness != (counterexample.loop is not None):
         requirement = "a loop is there if, and only if, the property is a liveness property"
         raise UserError(f"{counterexample.file}: loop = {counterexample.loop}: {requirement}")

@@ -60,10 +60,10 @@ class Scope:
     def __add__(self, other: Scope) -> Scope:
         counts: dict[tuple[str, str, str], int] = {}
         for part in (*self.examined, *other.examined):
-            kind = (part.noun, part.detail, part.plural)
-            counts[kind] = counts.get(kind, 0) + part.count
+            wording = (part.noun, part.detail, part.plural)
+            counts[wording] = counts.get(wording, 0) + part.count
         return Scope(
-            tuple(Examined(count, *kind) for kind, count in counts.items()),
+            tuple(Examined(count, *wording) for wording, count in counts.items()),
             tuple(dict.fromkeys((*self.not_examined, *other.not_examined))),
         )
 
@@ -80,10 +80,10 @@ class Scope:
     def sentences(self, *, everything: bool = False) -> Iterator[str]:
         """Yield the account for people: one sentence for what was examined, and one for each reason, gaps first."""
         yield f"Examined: {'; '.join(str(part) for part in self.examined if part.count) or 'nothing'}."
-        parts: dict[tuple[str, str], list[str]] = {}
+        names_by_reason: dict[tuple[str, str], list[str]] = {}
         for omission in sorted(self.not_examined, key=lambda omission: bool(omission.rule)):
-            parts.setdefault((omission.reason, omission.rule), []).append(omission.what)
-        reasons = list(parts.items())
+            names_by_reason.setdefault((omission.reason, omission.rule), []).append(omission.what)
+        reasons = list(names_by_reason.items())
         shown_reasons = reasons if everything else reasons[:SHOWN_REASONS_MAX]
         for (reason, rule), names in shown_reasons:
             shown = names if everything else names[:NAMED_PARTS_MAX]

@@ -38,7 +38,7 @@ def columns_of(instance: Instance) -> Columns:
     fields = instance.struct.by_name
     main = fields.get(instance.spec.columns or "")
     if not isinstance(main, Vector):
-        return Columns((), (), tuple(fields))
+        return Columns(titles=(), spread=(), shared=tuple(fields))
     alike = [name for name, shape in fields.items() if shape is main or _has_same_index(shape, main)]
     title = main.index or str(instance.spec.columns).removesuffix("s")
     titles = tuple(f"{title} {index}" for index in range(main.length))
@@ -54,13 +54,13 @@ def _has_same_index(shape: Shape, main: Vector) -> bool:
 
 def one_column(instance: Instance) -> Columns:
     """All fields in a single column, with their full paths."""
-    return Columns((), (), tuple(instance.struct.by_name))
+    return Columns(titles=(), spread=(), shared=tuple(instance.struct.by_name))
 
 
 def describe_changes(states: Sequence[Record]) -> list[str]:
     """What each state has changed, in one text. The first one is compared with the defaults."""
     struct = struct_of(states[0])
-    renderer = CellRenderer(struct, Columns((), (), tuple(struct.by_name)))
+    renderer = CellRenderer(struct, Columns(titles=(), spread=(), shared=tuple(struct.by_name)))
     return [renderer.changes(before, after)[0] for before, after in pairwise((struct.default(), *states))]
 
 

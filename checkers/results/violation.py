@@ -80,7 +80,14 @@ class Property:
 
     def violated(self, found: str, place: Place = NOWHERE) -> Violation:
         """A violation of it."""
-        return Violation(self.guarantee, self.name, place, self.expected, found, self.check)
+        return Violation(
+            guarantee=self.guarantee,
+            property=self.name,
+            place=place,
+            expected=self.expected,
+            found=found,
+            check=self.check,
+        )
 
     def count(self, cases: int = 1) -> None:
         """Note that it was examined."""
