@@ -99,12 +99,20 @@ BLANK_METADATA: Final = (NONE, NONE, 0)
 def bounds_of(settings: Settings, replicas: int, min_insync_replicas: int, room: int = ROOM_MAX) -> dict[str, int]:
     """The bounds of the spec, with room for this many batches and changes of the partition."""
     return {
-        "replicas": replicas, "min_insync_replicas": min_insync_replicas,
-        "log_size": room, "max_records": room, "max_leader_epoch": room,
-        "max_partition_epoch": room, "max_fences": FAULTS, "max_lossy_restarts": FAULTS,
-        "max_clean_restarts": FAULTS // 2, "max_reassignments": FAULTS, "acks_1": 1,
-        "fetch_size": settings.fetch_size, "parked_fetches": int(settings.replica_fetch_wait_max_ms is not None),
-    }  # fmt: skip
+        "replicas": replicas,
+        "min_insync_replicas": min_insync_replicas,
+        "log_size": room,
+        "max_records": room,
+        "max_leader_epoch": room,
+        "max_partition_epoch": room,
+        "max_fences": FAULTS,
+        "max_lossy_restarts": FAULTS,
+        "max_clean_restarts": FAULTS // 2,
+        "max_reassignments": FAULTS,
+        "acks_1": 1,
+        "fetch_size": settings.fetch_size,
+        "parked_fetches": int(settings.replica_fetch_wait_max_ms is not None),
+    }
 
 
 def oracle_for(settings: Settings, replicas: int, min_insync_replicas: int, room: int = RECORDS) -> Oracle:
@@ -153,7 +161,8 @@ class Ranks(dict[int, int]):
 
     def __missing__(self, epoch: int) -> int:
         # Minus 2: bisect_right is one past the epoch, and `used` begins with NONE.
-        rank = self[epoch] = bisect_right(self.used, epoch) - 2 + max(epoch - self.used[-1], 0)
+        rank = bisect_right(self.used, epoch) - 2 + max(epoch - self.used[-1], 0)
+        self[epoch] = rank
         return rank
 
     def until(self, last: int) -> list[int]:
@@ -177,6 +186,16 @@ class Crossing(NamedTuple):
     """Whether the follower's log is empty afterwards, and starts exactly at its new end."""
 
 
+class GapResponse(NamedTuple):
+    """The step of a leader that responds to a fetch in a gap, and the fields of its response, as the spec has them."""
+
+    action: str
+    arguments: tuple[int, ...]
+    stage: int
+    epoch: int
+    end_offset: int
+
+
 class PartitionStates(PartitionObserver, Journal):
     """Writes the journal of a partition: each change, and the columns of the spec's state that it touches."""
 
@@ -187,7 +206,8 @@ class PartitionStates(PartitionObserver, Journal):
 
         With the `events` of a run, the journal ends when min.insync.replicas changes: a saved trace has one value.
         """
-        brokers = self.brokers = list(partition.replicas)
+        brokers = list(partition.replicas)
+        self.brokers = brokers
         self.min_isr = partition.state.min_isr
         self.is_of_a_run = events is not None
         is_disputed = any(replica.state.min_isr != self.min_isr for replica in partition.replicas.values())
@@ -205,8 +225,8 @@ class PartitionStates(PartitionObserver, Journal):
         self.committed = metadata
         self.index = {broker: index for index, broker in enumerate(brokers)}
         self.find_columns()
-        self.sets: dict[frozenset[int], int] = {}
-        self.oldest = 0
+        self.member_masks: dict[frozenset[int], int] = {}
+        self.metadata_start = 0
         """The records of the metadata log below this are blank: every broker is past them."""
         self.ids: dict[tuple[int, int], int] = {}
         """The number of each batch, by its leader epoch and its offset."""
@@ -216,7 +236,7 @@ class PartitionStates(PartitionObserver, Journal):
         self.batch_ends = {broker: log.ends for broker, log in self.whole.items()}
         self.crossings: dict[int, Crossing | None] = {}
         """The followers whose fetches touch a gap, with what they will have after the response."""
-        self.flights: dict[int, Part] = dict.fromkeys(brokers, NO_FETCH)
+        self.fetch_fields: dict[int, Part] = dict.fromkeys(brokers, NO_FETCH)
         """The fetch of each follower or its response, as the spec has it."""
         self.high_watermarks = dict.fromkeys(brokers, 0)
         """The high watermarks of leaders, in batches.
@@ -263,15 +283,16 @@ class PartitionStates(PartitionObserver, Journal):
             if whole.known_offset:
                 whole.ends.append(whole.known_offset)
                 whole.entries += 0, 0  # its id and its epoch
-            for header in (batch.header for batch in later):
+            for batch in later:
+                header = batch.header
                 whole.ends.append(header.next_offset)
                 self.ids.setdefault((header.leader_epoch, header.base_offset), len(self.ids))
             whole.entries += self.entries(later)
             self.high_watermarks[number] = whole.passed(self.replicas[number].high_watermark)
             if isinstance(fetch := self.partition.fetches[number], ParkedFetch):
-                self.flights[number] = state.PARKED, *self.note_request(fetch.request)[ECHOED_FIELDS], NONE, 0, 0
+                self.fetch_fields[number] = state.PARKED, *self.note_request(fetch.request)[ECHOED_FIELDS], NONE, 0, 0
             elif isinstance(fetch, FetchRequest):
-                self.flights[number] = self.note_request(fetch)
+                self.fetch_fields[number] = self.note_request(fetch)
         self.blank_metadata_part()
         self.initial = self.read_anew(self.initial)
 
@@ -332,24 +353,24 @@ class PartitionStates(PartitionObserver, Journal):
         newest = self.partition.state
         return max(self.partition_epochs[newest.partition_epoch], self.leader_epochs[newest.leader_epoch]) + 1
 
-    def use_min_isr(self, known: int) -> None:
+    def use_min_isr(self, min_isr: int) -> None:
         """Have the next step checked with min.insync.replicas as the acting node knows it."""
         current = self.min_isr
         if self.min_isr_changes:
             _, current = self.min_isr_changes[-1]
-        if known != current:
-            self.min_isr_changes.append((len(self.journal), known))
+        if min_isr != current:
+            self.min_isr_changes.append((len(self.journal), min_isr))
 
     def sections(self, start: int, end: int) -> Iterator[tuple[Oracle, int, int]]:
         """A part of the journal, cut where min.insync.replicas changes."""
         oracle = self.oracle
-        for position, known in self.min_isr_changes:
+        for position, min_isr in self.min_isr_changes:
             if position >= end:
                 continue
             if position > start:
                 yield oracle, start, position
             start = max(start, position)
-            oracle = oracle_for(self.partition.settings, len(self.index), known, self.room)
+            oracle = oracle_for(self.partition.settings, len(self.index), min_isr, self.room)
         yield oracle, start, end
 
     # -- the parts of the state
@@ -360,25 +381,30 @@ class PartitionStates(PartitionObserver, Journal):
 
     def members(self, brokers: frozenset[int]) -> int:
         """A set as the spec has it."""
-        if brokers not in self.sets:
-            self.sets[brokers] = sum(1 << self.index[broker] for broker in brokers if broker in self.index)
-        return self.sets[brokers]
+        if brokers not in self.member_masks:
+            self.member_masks[brokers] = sum(1 << self.index[broker] for broker in brokers if broker in self.index)
+        return self.member_masks[brokers]
 
     def broker_part(self, number: int) -> Part:
         """All that a replica knows, but its log."""
         replica = self.replicas[number]
         ends = self.batch_ends[number]
-        known = list[int]()
+        follower_fields = list[int]()
         for other in self.index:
             follower = replica.followers.get(other, UNHEARD)
             end = follower.log_end_offset
-            known += NONE if end is None else bisect_right(ends, end), self.session(other, follower.broker_epoch)
+            batch_count = NONE if end is None else bisect_right(ends, end)
+            follower_fields += batch_count, self.session(other, follower.broker_epoch)
         return (
-            self.heads[number], FOLLOWERS_AT + len(known), bisect_right(ends, replica.log.end_offset),
-            self.whole[number].passed(replica.high_watermark), self.session(number, replica.broker_epoch),
-            self.partition_epochs[replica.state.partition_epoch], bisect_right(ends, replica.epoch_start_offset),
-            *known,
-        )  # fmt: skip
+            self.heads[number],
+            FOLLOWERS_AT + len(follower_fields),
+            bisect_right(ends, replica.log.end_offset),
+            self.whole[number].passed(replica.high_watermark),
+            self.session(number, replica.broker_epoch),
+            self.partition_epochs[replica.state.partition_epoch],
+            bisect_right(ends, replica.epoch_start_offset),
+            *follower_fields,
+        )
 
     def entries(self, batches: Iterable[EncodedBatch]) -> list[int]:
         """Batches as the spec has them."""
@@ -399,9 +425,9 @@ class PartitionStates(PartitionObserver, Journal):
     def fetch_parts(self, number: int) -> tuple[Part, Part]:
         """The fetch in flight, which is a request or none."""
         if self.partition.fetches[number] is None:
-            self.flights[number] = NO_FETCH
+            self.fetch_fields[number] = NO_FETCH
         column = self.fetches[number]
-        return (column, FETCH_COLUMNS, *self.flights[number]), (column + FETCH_COLUMNS, -self.fetch_entries)
+        return (column, FETCH_COLUMNS, *self.fetch_fields[number]), (column + FETCH_COLUMNS, -self.fetch_entries)
 
     def request_part(self, number: int) -> Part:
         """The last request for another ISR."""
@@ -443,12 +469,13 @@ class PartitionStates(PartitionObserver, Journal):
 
     def blank_metadata_part(self) -> Part:
         """The records of the metadata log that every broker is past now."""
-        first = self.oldest
-        self.oldest = self.partition_epochs[min(replica.state.partition_epoch for replica in self.replicas.values())]
+        first = self.metadata_start
+        oldest_epoch = min(replica.state.partition_epoch for replica in self.replicas.values())
+        self.metadata_start = self.partition_epochs[oldest_epoch]
         return (
             self.metadata + METADATA_COLUMNS * first,
-            METADATA_COLUMNS * (self.oldest - first),
-            *BLANK_METADATA * (self.oldest - first),
+            METADATA_COLUMNS * (self.metadata_start - first),
+            *BLANK_METADATA * (self.metadata_start - first),
         )
 
     # -- the changes; see PartitionObserver
@@ -465,12 +492,11 @@ class PartitionStates(PartitionObserver, Journal):
         self.batches.append(log.batches[-1])
         ends.append(log.end_offset)
         self.whole[leader].entries += number, epoch
-        self.add((
-            self.numbers[action], self.index[leader], 3,
-            self.logs[leader] + ENTRY_COLUMNS * (len(ends) - 1), ENTRY_COLUMNS, number, epoch,
-            self.heads[leader], 1, len(ends),
-            self.next_record, 1, number + 1,
-        ))  # fmt: skip
+        entry_part = self.logs[leader] + ENTRY_COLUMNS * (len(ends) - 1), ENTRY_COLUMNS, number, epoch
+        log_end_part = self.heads[leader], 1, len(ends)
+        next_id_part = self.next_record, 1, number + 1
+        part_count = 3
+        self.add((self.numbers[action], self.index[leader], part_count, *entry_part, *log_end_part, *next_id_part))
         if number + 2 >= self.room:
             self.make_room()
 
@@ -509,7 +535,8 @@ class PartitionStates(PartitionObserver, Journal):
     def fetch(self, follower: int) -> None:
         request = self.partition.fetches[follower]
         assert isinstance(request, FetchRequest)
-        fields = self.flights[follower] = self.note_request(request)
+        fields = self.note_request(request)
+        self.fetch_fields[follower] = fields
         self.add(
             (self.numbers["follower_fetch"], self.index[follower], 1, self.fetches[follower], FETCH_COLUMNS, *fields)
         )
@@ -518,53 +545,43 @@ class PartitionStates(PartitionObserver, Journal):
         response = self.partition.fetches[follower]
         ends = self.batch_ends[leader]
         assert isinstance(response, ParkedFetch | AnyFetchResponse)
-        request = self.flights[follower][ECHOED_FIELDS]
+        echoed = self.fetch_fields[follower][ECHOED_FIELDS]
         gap_end = self.whole[leader].gap_end
         entries = list[int]()
         reached = response.end_offset if isinstance(response, DivergingResponse) else response.request.offset
         arguments: tuple[int, ...] = ()
         if follower in self.crossings or (gap_end and reached <= gap_end):  # in the follower's gap or the leader's
-            action, arguments, (stage, epoch, end_offset) = self.respond_across_gap(leader, follower, response)
-            fields = stage, *request, epoch, end_offset, 0
+            action, arguments, stage, epoch, end_offset = self.respond_across_gap(leader, follower, response)
+            fields = stage, *echoed, epoch, end_offset, 0
         elif isinstance(response, FetchResponse):
-            fields = (
-                state.RESPONSE,
-                *request,
-                NONE,
-                self.whole[leader].passed(response.high_watermark),
-                len(response.batches),
-            )
+            high_watermark = self.whole[leader].passed(response.high_watermark)
+            fields = state.RESPONSE, *echoed, NONE, high_watermark, len(response.batches)
             entries = self.entries(response.batches)
         elif isinstance(response, DivergingResponse):
-            fields = (
-                state.DIVERGING,
-                *request,
-                self.leader_epochs[response.epoch],
-                bisect_right(ends, response.end_offset),
-                0,
-            )
+            epoch = self.leader_epochs[response.epoch]
+            fields = state.DIVERGING, *echoed, epoch, bisect_right(ends, response.end_offset), 0
         else:
             stage = state.PARKED if isinstance(response, ParkedFetch) else state.NOTHING
-            fields = stage, *request, NONE, 0, 0
-        self.flights[follower] = fields
-        known = self.replicas[leader].followers[follower]
+            fields = stage, *echoed, NONE, 0, 0
+        self.fetch_fields[follower] = fields
+
+        # The step writes the fetch, what the leader knows of the follower, and the entries of the response.
+        part_count = 3
         column = self.fetches[follower]
-        end = NONE if known.log_end_offset is None else bisect_right(ends, known.log_end_offset)
-        self.add((
-            self.numbers[action], self.index[leader], self.index[follower], *arguments, 3,
-            column, FETCH_COLUMNS, *fields,
-            self.heads[leader] + FOLLOWERS_AT + FOLLOWER_COLUMNS * self.index[follower], FOLLOWER_COLUMNS,
-            end, self.session(follower, known.broker_epoch),
-            column + FETCH_COLUMNS, len(entries), *entries,
-        ))  # fmt: skip
+        progress = self.replicas[leader].followers[follower]
+        progress_column = self.heads[leader] + FOLLOWERS_AT + FOLLOWER_COLUMNS * self.index[follower]
+        follower_end = NONE if progress.log_end_offset is None else bisect_right(ends, progress.log_end_offset)
+        step = [self.numbers[action], self.index[leader], self.index[follower], *arguments, part_count]
+        step += column, FETCH_COLUMNS, *fields
+        step += progress_column, FOLLOWER_COLUMNS, follower_end, self.session(follower, progress.broker_epoch)
+        step += column + FETCH_COLUMNS, len(entries), *entries
+        self.add(step)
 
-    def respond_across_gap(
-        self, leader: int, follower: int, response: ParkedFetch | AnyFetchResponse
-    ) -> tuple[str, tuple[int, ...], tuple[int, int, int]]:
-        """The action and its arguments, and the stage, the epoch and the end offset of the response.
+    def respond_across_gap(self, leader: int, follower: int, response: ParkedFetch | AnyFetchResponse) -> GapResponse:
+        """Translate a response to a fetch that touches a gap, and note in `crossings` what the follower must get.
 
-        What the follower must get is read from the leader's log, whatever the response has. For a response across a
-        gap, the last argument says whether the fetch is parked.
+        That is read from the leader's log, whatever the response has. For a response across a gap, the last argument
+        says whether the fetch is parked.
         """
         whole = self.whole[leader]
         offset = response.request.offset
@@ -572,21 +589,24 @@ class PartitionStates(PartitionObserver, Journal):
         count = bisect_right(whole.ends, offset)
         self.crossings[follower] = None
         if isinstance(response, DivergingResponse):
-            diverging = self.leader_epochs[response.epoch], bisect_right(whole.ends, response.end_offset)
-            return "leader_answer_diverging_in_gap", diverging, (state.DIVERGING, *diverging)
+            epoch = self.leader_epochs[response.epoch]
+            end = bisect_right(whole.ends, response.end_offset)
+            return GapResponse("leader_answer_diverging_in_gap", (epoch, end), state.DIVERGING, epoch, end)
         if isinstance(response, ParkedFetch):
-            return "leader_answer_across_gap", (count, count, 1), (state.PARKED, NONE, 0)
+            return GapResponse("leader_answer_across_gap", (count, count, 1), state.PARKED, epoch=NONE, end_offset=0)
         if not isinstance(response, FetchResponse):
             prefix = whole.prefix(log.start_offset)
             self.crossings[follower] = Crossing(prefix, (), log.start_offset, begins_anew=True)
             stage = state.NOTHING if log.start_offset <= offset <= log.end_offset else state.RESPONSE
-            return "leader_answer_out_of_range", (len(prefix.ends),), (stage, NONE, len(prefix.ends))
+            end = len(prefix.ends)
+            return GapResponse("leader_answer_out_of_range", (end,), stage, epoch=NONE, end_offset=end)
         first = bisect_right(log.batches, offset, key=lambda batch: batch.header.next_offset)
         batches = log.batches[first : first + self.fetch_entries // ENTRY_COLUMNS]
         prefix = whole.prefix(batches[-1].header.next_offset if batches else offset)
         self.crossings[follower] = Crossing(prefix, batches, max(log.start_offset, whole.known_offset))
         high_watermark = whole.passed(response.high_watermark)
-        return "leader_answer_across_gap", (count, len(prefix.ends), 0), (state.RESPONSE, NONE, high_watermark)
+        arguments = count, len(prefix.ends), 0
+        return GapResponse("leader_answer_across_gap", arguments, state.RESPONSE, epoch=NONE, end_offset=high_watermark)
 
     def complete_parked_fetch(self, leader: int, follower: int) -> None:
         self.serve_fetch(leader, follower, "leader_answer_parked_fetch")
@@ -597,21 +617,15 @@ class PartitionStates(PartitionObserver, Journal):
         action = "follower_take_response"
         log = whole.log
         ends = whole.ends
-        reported = self.flights[follower][FETCH_END_OFFSET_AT]
-        self.flights[follower] = NO_FETCH
+        reported_end = self.fetch_fields[follower][FETCH_END_OFFSET_AT]
+        self.fetch_fields[follower] = NO_FETCH
         arguments: tuple[int, ...] = ()
         parts: tuple[Part, ...]
         if (crossing := self.crossings.get(follower)) is not None:  # its log becomes a prefix of the leader's
             action = "follower_cross_gap"
             parts = self.crossed_parts(follower, crossing)
-        elif isinstance(response, FetchResponse):  # it appends; what it holds counts, unless that is removed already
-            batches = log.read(ends[-1] if ends else 0, self.room) if response.batches else ()
-            if log.start_offset > response.request.offset:
-                batches = response.batches
-            entries = self.entries(batches)
-            parts = ((self.logs[follower] + ENTRY_COLUMNS * len(ends), len(entries), *entries),)
-            ends += [batch.header.next_offset for batch in batches]
-            whole.entries += entries
+        elif isinstance(response, FetchResponse):  # it appends
+            parts = (self.appended_part(follower, response),)
         else:  # the logs diverge, so it truncates
             is_in_gap = follower in self.crossings or whole.is_in_former_gap(log.end_offset)
             parts = (self.cut_part(follower),)
@@ -621,17 +635,32 @@ class PartitionStates(PartitionObserver, Journal):
         end = bisect_right(ends, log.end_offset)
         high_watermark = self.replicas[follower].high_watermark
         if self.is_resumed and action != "follower_take_response":  # the log may now end within its first batch
-            passed = reported if crossing is not None else self.high_watermarks[follower]
+            passed = reported_end if crossing is not None else self.high_watermarks[follower]
             whole.unpassed_offset = 0 if passed else min(high_watermark, *ends[:1], log.end_offset)
-        step = [
-            self.numbers[action], self.index[follower], *arguments, 3 + len(parts),
-            column, FETCH_COLUMNS, *NO_FETCH,
-            column + FETCH_COLUMNS, -self.fetch_entries,
-            self.heads[follower], 2, end, whole.passed(high_watermark),
-        ]  # fmt: skip
+        parts = (
+            (column, FETCH_COLUMNS, *NO_FETCH),
+            (column + FETCH_COLUMNS, -self.fetch_entries),
+            (self.heads[follower], 2, end, whole.passed(high_watermark)),
+            *parts,
+        )
+        step = [self.numbers[action], self.index[follower], *arguments, len(parts)]
         for part in parts:
             step += part
         self.add(step)
+
+    def appended_part(self, follower: int, response: FetchResponse) -> Part:
+        """The batches that a follower has appended. They are read from its log, unless it has removed them already."""
+        whole = self.whole[follower]
+        ends = whole.ends
+        former_end = ends[-1] if ends else 0
+        batches = whole.log.read(former_end, self.room) if response.batches else ()
+        if whole.log.start_offset > response.request.offset:
+            batches = response.batches
+        entries = self.entries(batches)
+        column = self.logs[follower] + ENTRY_COLUMNS * len(ends)
+        ends += [batch.header.next_offset for batch in batches]
+        whole.entries += entries
+        return column, len(entries), *entries
 
     def crossed_parts(self, follower: int, crossing: Crossing) -> tuple[Part, Part]:
         """The log of a follower that has crossed a gap. A batch that it lacks, or should not have, has no id."""
@@ -713,9 +742,9 @@ class PartitionStates(PartitionObserver, Journal):
         self.index[number] = index
         self.whole[number] = WholeLog(replica.log)
         self.batch_ends[number] = self.whole[number].ends
-        self.flights[number] = NO_FETCH
+        self.fetch_fields[number] = NO_FETCH
         self.high_watermarks[number] = 0
-        self.sets.clear()
+        self.member_masks.clear()
         self.find_columns()
         self.initial[self.oracle.places["replicas", index, "partition_epoch"]] = self.room
         self.old_sessions[number] = old_sessions(replica.broker_epoch)
@@ -740,9 +769,13 @@ class PartitionStates(PartitionObserver, Journal):
     def started_parts(self, number: int) -> tuple[Part, ...]:
         """All that may change when a replica starts over."""
         return (
-            *self.controller_parts(), self.cut_part(number), self.broker_part(number), *self.fetch_parts(number),
-            self.request_part(number), self.blank_metadata_part(),
-        )  # fmt: skip
+            *self.controller_parts(),
+            self.cut_part(number),
+            self.broker_part(number),
+            *self.fetch_parts(number),
+            self.request_part(number),
+            self.blank_metadata_part(),
+        )
 
     def full_row(self, reported: Array) -> Array | None:
         """The whole state but its history, read again from the partition."""
@@ -757,10 +790,11 @@ class PartitionStates(PartitionObserver, Journal):
         partition = self.partition
         epochs = self.partition_epochs.until(partition.state.partition_epoch)
         parts = [
-            (self.metadata, METADATA_COLUMNS * self.oldest, *BLANK_METADATA * self.oldest),
+            (self.metadata, METADATA_COLUMNS * self.metadata_start, *BLANK_METADATA * self.metadata_start),
             (self.next_record, 1, len(self.ids)),
-            *map(self.metadata_part, epochs[self.oldest :]), *self.controller_parts(),
-        ]  # fmt: skip
+            *map(self.metadata_part, epochs[self.metadata_start :]),
+            *self.controller_parts(),
+        ]
         for number in self.replicas:
             fetch = partition.fetches[number]
             first = self.logs[number]
@@ -770,10 +804,8 @@ class PartitionStates(PartitionObserver, Journal):
             if isinstance(fetch, FetchResponse) and number not in self.crossings:
                 fetched = self.entries(fetch.batches)
             parts += (first, len(held), *held), self.broker_part(number)
-            parts += (
-                self.request_part(number),
-                (self.fetches[number], FETCH_COLUMNS, *(NO_FETCH if fetch is None else self.flights[number])),
-            )
+            fetch_fields = NO_FETCH if fetch is None else self.fetch_fields[number]
+            parts += self.request_part(number), (self.fetches[number], FETCH_COLUMNS, *fetch_fields)
             parts.append((self.fetches[number] + FETCH_COLUMNS, len(fetched), *fetched))
         for column, count, *values in parts:
             row[column : column + count] = values

@@ -10,7 +10,7 @@ from functools import cache
 from itertools import islice
 from pathlib import Path
 from types import CodeType, FrameType
-from typing import Any
+from typing import Any, NamedTuple
 
 from logproof.specs import language
 from logproof.specs.language import NONE, Record
@@ -22,17 +22,25 @@ Position = tuple[int, int, int, int]
 """The line and the column at which a piece of source begins, and those at which it ends."""
 
 
+class Refusal(NamedTuple):
+    """A call that has returned False: its code, the offsets of the instructions that it ran, and its variables."""
+
+    code: CodeType
+    executed_offsets: list[int]
+    names: dict[str, Any]
+
+
 def find_guard(instance: Instance, state: Record, action: BoundAction, binding: tuple[int, ...]) -> str:
     """The condition before the last `return False`, with its place and values. Of alternatives, the one that held."""
     offsets: dict[FrameType, list[int]] = {}
-    refusals: list[tuple[CodeType, list[int], dict[str, Any]]] = []
+    refusals: list[Refusal] = []
 
     def trace(frame: FrameType, event: str, value: object) -> Callable[..., Any]:
         frame.f_trace_opcodes = True
         if event == "opcode":
             offsets.setdefault(frame, []).append(frame.f_lasti)
         elif event == "return" and value is False and not is_of_the_language(frame):
-            refusals.append((frame.f_code, offsets.get(frame, []), frame.f_globals | dict(frame.f_locals)))
+            refusals.append(Refusal(frame.f_code, offsets.get(frame, []), frame.f_globals | dict(frame.f_locals)))
         return trace
 
     copy = instance.struct.stored_copy(state, "state")

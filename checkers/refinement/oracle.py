@@ -243,20 +243,16 @@ class TraceCheck:
         counts = zip(self.oracle.numbers, self.counts.tolist(), strict=True)
         return Counter({action: count for action, count in counts if count or action in self.oracle.expected})
 
-    def check(self, news: Sequence[int], position: int) -> WrongStep | None:
+    def check(self, new_steps: Sequence[int], position: int) -> WrongStep | None:
         """The first wrong step in the next part of the journal, which begins at a position of it."""
         self.cursor[0] = 0
         reported = self.reported.columns[: self.oracle.compared]
         try:
-            reason = self.oracle.check(
-                np.array(news, np.int64),
-                self.expected.states,
-                reported,
-                MEMCMP,
-                reported.nbytes,
-                self.counts,
-                self.cursor,
-            )
+            journal = np.array(new_steps, np.int64)
+            size = reported.nbytes
+            # Compiled code takes no keywords. `CHECK_SOURCE` has the parameters.
+            arguments = journal, self.expected.states, reported, MEMCMP, size, self.counts, self.cursor
+            reason = self.oracle.check(*arguments)
         except (ArithmeticError, AssertionError, IndexError):
             reason = FAULT
         return None if reason < 0 else WrongStep(position + int(self.cursor[0]), int(reason))

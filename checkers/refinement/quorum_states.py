@@ -23,6 +23,7 @@ from logproof.model.quorum.quorum import Quorum
 from logproof.specs.language import NONE
 from logproof.specs.quorum import state
 
+Part = tuple[int, ...]
 ROLES: Final[Mapping[Role, int]] = {
     Role.UNATTACHED: state.UNATTACHED,
     Role.FOLLOWER: state.FOLLOWER,
@@ -108,7 +109,7 @@ class QuorumStates(Observer, Journal):
         """Observe a quorum that has just been created."""
         self.quorum = quorum
 
-    def write(self, action: str, arguments: tuple[int, ...], *parts: tuple[int, ...]) -> None:
+    def write(self, action: str, arguments: tuple[int, ...], *parts: Part) -> None:
         """Append a step. Each part is a column, the number of values, and the values from there on."""
         step = [self.oracle.numbers[action], *arguments, len(parts)]
         for part in parts:
@@ -127,41 +128,53 @@ class QuorumStates(Observer, Journal):
 
     # -- the parts of the state
 
-    def role_part(self, number: int) -> tuple[int, ...]:
+    def role_part(self, number: int) -> Part:
         """The role of a node, and what it has on disk besides its log."""
         node: Node = self.quorum.nodes[number]
         return (
-            self.roles[number - CONTROLLER], ROLE_COLUMNS, ROLES[node.role], node.epoch, spec_node(node.leader),
-            spec_node(node.voted), spec_set(node.granted), node.has_fetched,
-        )  # fmt: skip
+            self.roles[number - CONTROLLER],
+            ROLE_COLUMNS,
+            ROLES[node.role],
+            node.epoch,
+            spec_node(node.leader),
+            spec_node(node.voted),
+            spec_set(node.granted),
+            node.has_fetched,
+        )
 
-    def offsets_part(self, number: int) -> tuple[int, ...]:
+    def offsets_part(self, number: int) -> Part:
         """The offsets that a node knows, and the voters."""
         node: Node = self.quorum.nodes[number]
         log = node.log
         progress = node.progress
-        known = [progress[other].end_offset if other in progress else 0 for other in self.numbers]
+        follower_ends = [progress[other].end_offset if other in progress else 0 for other in self.numbers]
         return (
-            self.ends[number - CONTROLLER], OFFSET_COLUMNS + len(known), log.end_offset, voter_set(log.voters),
-            log.flushed, node.high_watermark, node.epoch_start_offset, *known,
-        )  # fmt: skip
+            self.ends[number - CONTROLLER],
+            OFFSET_COLUMNS + len(follower_ends),
+            log.end_offset,
+            voter_set(log.voters),
+            log.flushed,
+            node.high_watermark,
+            node.epoch_start_offset,
+            *follower_ends,
+        )
 
     def entries(self, entries: tuple[Entry, ...], offset: int) -> list[int]:
         """Entries as the spec has them: only the first value with an epoch and an offset is right."""
         first = self.first_values
         fields = list[int]()
         for entry_offset, (epoch, value, voters) in enumerate(entries, offset):
-            known = first.setdefault((epoch, entry_offset), value)
-            fields += (epoch, known != value, 0 if voters is None else voter_set(voters))
+            first_value = first.setdefault((epoch, entry_offset), value)
+            fields += (epoch, first_value != value, 0 if voters is None else voter_set(voters))
         return fields
 
-    def log_part(self, number: int, offset: int) -> tuple[int, ...]:
+    def log_part(self, number: int, offset: int) -> Part:
         """The entries of a node from an offset on."""
         log = self.quorum.nodes[number].log
         entries = self.entries(log.read(offset, self.room), offset)
         return self.logs[number - CONTROLLER] + ENTRY_COLUMNS * offset, len(entries), *entries
 
-    def blank_parts(self, number: int) -> tuple[tuple[int, ...], ...]:
+    def blank_parts(self, number: int) -> tuple[Part, ...]:
         """The room before the start and after the end of a node's log."""
         log = self.quorum.nodes[number].log
         column = self.logs[number - CONTROLLER]
@@ -169,12 +182,12 @@ class QuorumStates(Observer, Journal):
         after_end = column + ENTRY_COLUMNS * log.end_offset, -ENTRY_COLUMNS * (self.room - log.end_offset)
         return before_start, after_end
 
-    def snapshot_part(self, number: int) -> tuple[int, ...]:
+    def snapshot_part(self, number: int) -> Part:
         """The snapshot before the start of a node's log."""
         column = self.roles[number - CONTROLLER] + ROLE_COLUMNS
         return column, SNAPSHOT_COLUMNS, *snapshot_fields(self.quorum.nodes[number].log.snapshot)
 
-    def fetch_parts(self, number: int) -> tuple[tuple[int, ...], ...]:
+    def fetch_parts(self, number: int) -> tuple[Part, ...]:
         """The last fetch of a node, and the response to it."""
         column = self.fetches[number - CONTROLLER]
         blank = column, -FETCH_COLUMNS
@@ -195,7 +208,7 @@ class QuorumStates(Observer, Journal):
         reply = column, count, state.RESPONSE, epoch, offset, 0, response.high_watermark, *entries
         return blank, reply, (column + FETCH_SIZE_AT, 1, len(response.entries))
 
-    def committed_parts(self, number: int) -> tuple[tuple[int, ...], ...]:
+    def committed_parts(self, number: int) -> tuple[Part, ...]:
         """The entries that a leader is the first to commit."""
         node = self.quorum.nodes[number]
         before = len(self.committed) // ENTRY_COLUMNS
@@ -209,11 +222,11 @@ class QuorumStates(Observer, Journal):
 
     # -- the changes
 
-    def role_parts(self, number: int) -> tuple[tuple[int, ...], ...]:
+    def role_parts(self, number: int) -> tuple[Part, ...]:
         """All that a change of the role may touch."""
         return self.role_part(number), self.offsets_part(number), *self.fetch_parts(number)
 
-    def ballot_part(self, number: int) -> tuple[int, ...]:
+    def ballot_part(self, number: int) -> Part:
         """The last vote request of a node, and who has voted for it."""
         ballot = self.quorum.ballots[number]
         granted = {voter for voter, is_granted in ballot.votes.items() if is_granted} | {number}
@@ -222,7 +235,7 @@ class QuorumStates(Observer, Journal):
         column = self.requests[number - CONTROLLER]
         return column, VOTE_REQUEST_COLUMNS, stage, epoch, last_epoch, end_offset, spec_set(granted)
 
-    def leader_parts(self, number: int) -> tuple[tuple[int, ...], ...]:
+    def leader_parts(self, number: int) -> tuple[Part, ...]:
         """What a candidate changes that becomes the leader."""
         node = self.quorum.nodes[number]
         if not node.leads:
@@ -230,7 +243,7 @@ class QuorumStates(Observer, Journal):
         new_log_part = self.log_part(number, node.epoch_start_offset)
         return new_log_part, (self.leaders + node.epoch, 1, number - CONTROLLER)
 
-    def election_parts(self, number: int) -> tuple[tuple[int, ...], ...]:
+    def election_parts(self, number: int) -> tuple[Part, ...]:
         """All that an election may touch."""
         return *self.role_parts(number), self.ballot_part(number), *self.leader_parts(number)
 
@@ -281,7 +294,7 @@ class QuorumStates(Observer, Journal):
         parts = *self.role_parts(node), self.snapshot_part(node), *self.blank_parts(node), self.lost_part()
         self.write("voter_lose_disk", (node - CONTROLLER,), *parts)
 
-    def lost_part(self) -> tuple[int, ...]:
+    def lost_part(self) -> Part:
         """The nodes that have lost their disk."""
         lost = [number for number, node in self.quorum.nodes.items() if node.has_lost_disk]
         return self.lost_disks, 1, spec_set(lost)
@@ -299,7 +312,7 @@ class QuorumStates(Observer, Journal):
         parts = self.snapshot_part(node), *self.blank_parts(node), self.offsets_part(node)
         self.write("voter_take_snapshot", (node - CONTROLLER, self.quorum.nodes[node].log.snapshot.size), *parts)
 
-    def append_parts(self, leader: int) -> tuple[tuple[int, ...], ...]:
+    def append_parts(self, leader: int) -> tuple[Part, ...]:
         """The last entry of a leader, and the new end of its log."""
         log = self.quorum.nodes[leader].log
         head = self.ends[leader - CONTROLLER], LOG_END_COLUMNS, log.end_offset, voter_set(log.voters)
@@ -327,9 +340,13 @@ class QuorumStates(Observer, Journal):
     def take_response(self, follower: int, offset: int) -> None:
         """A follower has appended entries, or truncated its log."""
         parts = (
-            self.role_part(follower), self.snapshot_part(follower), self.log_part(follower, offset),
-            *self.blank_parts(follower), self.offsets_part(follower), *self.fetch_parts(follower),
-        )  # fmt: skip
+            self.role_part(follower),
+            self.snapshot_part(follower),
+            self.log_part(follower, offset),
+            *self.blank_parts(follower),
+            self.offsets_part(follower),
+            *self.fetch_parts(follower),
+        )
         self.write("follower_handle_fetch_response", (follower - CONTROLLER,), *parts)
 
     def full_row(self, _reported: Array) -> Array:

@@ -43,7 +43,7 @@ class Journal(ABC):
         self.journal: list[int] = []
         self.step_ends: list[int] = []
         """For each step, where it ends in the journal."""
-        self.earlier: list[int] = []
+        self.events_before: list[int] = []
         """For each step, how many events had ended before it."""
         self.stopped = ""
         """Why the system is not checked from the end of the journal on, if it is not."""
@@ -54,7 +54,7 @@ class Journal(ABC):
         """Append a step."""
         self.journal += step
         self.step_ends.append(len(self.journal))
-        self.earlier.append(len(self.events))
+        self.events_before.append(len(self.events))
 
     def widen(self, wider: Oracle) -> None:
         """Go on with the same spec at larger bounds. No write may span two fields that move apart."""
@@ -141,7 +141,7 @@ class SpecChecker:
         states = self.states
         if wrong_step.reason == UNREPORTED_CHANGE:
             return len(states.events)
-        return states.earlier[bisect_right(states.step_ends, wrong_step.position)] + 1
+        return states.events_before[bisect_right(states.step_ends, wrong_step.position)] + 1
 
     def violation_of(self, wrong_step: WrongStep) -> Violation:
         """A wrong step, without the details that take long to find."""
@@ -154,7 +154,13 @@ class SpecChecker:
             problem = f"the {self.system} did not tell of a change: {differences}"
             expected = "each change is a step of the spec"
             return Violation(
-                guarantee_of(spec, ""), "changes_are_steps", self.place, expected, problem, "journal", event
+                guarantee=guarantee_of(spec, ""),
+                property="changes_are_steps",
+                place=self.place,
+                expected=expected,
+                found=problem,
+                check="journal",
+                event=event,
             )
         action = self.oracle.instance.actions[self.states.journal[wrong_step.position]].name
         problem = FOUND.get(wrong_step.reason, "the result differs")

@@ -269,7 +269,7 @@ class AnyOf:
 
 Target = int | Role | tuple[Role | int, ...] | AnyOf | Leader | Coordinator | ActiveController | Affected
 """A node by its number, all nodes of some kinds, or a node that is found when the fault strikes."""
-ANY_LEADER: Final = Leader(None, None)
+ANY_LEADER: Final = Leader(topic=None, index=None)
 
 
 def nodes_among(run: Run, target: Target, role: Role) -> list[int]:

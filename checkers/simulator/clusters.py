@@ -43,7 +43,7 @@ def with_clients(cluster: Settings, bugs: Bugs, acks: Literal["all", 1, 0], coun
     )
     readers = (consumer,) * counts["consumers"]
     members = (replace(consumer, group_id="g"),) * counts["members"]
-    return System(cluster, (producer,) * counts["producers"], readers + members)
+    return System(cluster, producers=(producer,) * counts["producers"], consumers=readers + members)
 
 
 def cluster_with(  # noqa: PLR0913 - each is one feature
@@ -85,11 +85,18 @@ def cluster_with(  # noqa: PLR0913 - each is one feature
     group = replace(group_with("eager" if protocol == "classic" else protocol, names), switches=bugs.group)
     groups = (group,) if members else ()
     cluster = Settings(
-        brokers, configs, groups, offsets_topic=replace(usual, name=OFFSETS_TOPIC, is_compacted=True),
-        quorum=replace(QUORUM, switches=bugs.quorum) if controllers == 3 else None, replica_fetch_wait_max_ms=50,
-        fetch_size=8, log_cleanup_interval_ms=200, switches=bugs.cluster, producer_switches=bugs.state,
+        brokers=brokers,
+        topics=configs,
+        groups=groups,
+        offsets_topic=replace(usual, name=OFFSETS_TOPIC, is_compacted=True),
+        quorum=replace(QUORUM, switches=bugs.quorum) if controllers == 3 else None,
+        replica_fetch_wait_max_ms=50,
+        fetch_size=8,
+        log_cleanup_interval_ms=200,
+        switches=bugs.cluster,
+        producer_switches=bugs.state,
         disk=DiskSettings() if disks else None,
-    )  # fmt: skip
+    )
     system = with_clients(cluster, bugs, acks, counts)
     if transactions:
         system = with_processors(system, transactions, replace(group, topics=names[:1]), bug)
@@ -137,31 +144,51 @@ def require(name: str, value: object, allowed: Sequence[object]) -> None:
 def producer_with(acks: Literal["all", 1, 0]) -> ProducerSettings:
     """A producer that sends each record at once. With acks=all, it is idempotent."""
     return ProducerSettings(
-        acks=ACKS_ALL if acks == "all" else acks, enable_idempotence=acks == "all", batch_size=1, linger_ms=0,
-        request_timeout_ms=REQUEST_TIMEOUT_MS, delivery_timeout_ms=10 * REQUEST_TIMEOUT_MS, retry_backoff_ms=10,
-        retry_backoff_max_ms=100, metadata_max_age_ms=500,
-    )  # fmt: skip
+        acks=ACKS_ALL if acks == "all" else acks,
+        enable_idempotence=acks == "all",
+        batch_size=1,
+        linger_ms=0,
+        request_timeout_ms=REQUEST_TIMEOUT_MS,
+        delivery_timeout_ms=10 * REQUEST_TIMEOUT_MS,
+        retry_backoff_ms=10,
+        retry_backoff_max_ms=100,
+        metadata_max_age_ms=500,
+    )
 
 
 def group_with(protocol: GroupProtocol, topics: Sequence[str]) -> GroupSettings:
     """The group "g"."""
     return GroupSettings(
-        Protocol(protocol), ASSIGNORS[protocol], "g", tuple(topics), session_timeout_ms=300, heartbeat_interval_ms=50,
-        processing_ms=20, max_poll_interval_ms=600, auto_commit_interval_ms=100, request_timeout_ms=200,
-        retry_backoff_ms=10, group_initial_rebalance_delay_ms=30,
-    )  # fmt: skip
+        protocol=Protocol(protocol),
+        assignor=ASSIGNORS[protocol],
+        group_id="g",
+        topics=tuple(topics),
+        session_timeout_ms=300,
+        heartbeat_interval_ms=50,
+        processing_ms=20,
+        max_poll_interval_ms=600,
+        auto_commit_interval_ms=100,
+        request_timeout_ms=200,
+        retry_backoff_ms=10,
+        group_initial_rebalance_delay_ms=30,
+    )
 
 
 def with_processors(system: System, version: int, group: GroupSettings, bug: str | None) -> System:
     """Add the transactional id "a". Of its two processors, the second waits to take over."""
     cluster = system.cluster
-    log = system.cluster.offsets_topic
+    offsets_topic = cluster.offsets_topic
     settings = TransactionSettings(
-        version, replace(log, name=TRANSACTIONS_TOPIC), replace(log, name=OUTPUT_TOPIC, is_compacted=False),
-        replace(group, group_id="processors", enable_auto_commit=False), transaction_timeout_ms=1000,
-        request_timeout_ms=200, retry_backoff_ms=10, switches=bugs_of(bug).transactions,
-    )  # fmt: skip
-    topics = *cluster.topics, settings.output_topic, settings.topic, log
+        version=version,
+        topic=replace(offsets_topic, name=TRANSACTIONS_TOPIC),
+        output_topic=replace(offsets_topic, name=OUTPUT_TOPIC, is_compacted=False),
+        group=replace(group, group_id="processors", enable_auto_commit=False),
+        transaction_timeout_ms=1000,
+        request_timeout_ms=200,
+        retry_backoff_ms=10,
+        switches=bugs_of(bug).transactions,
+    )
+    topics = *cluster.topics, settings.output_topic, settings.topic, offsets_topic
     return replace(system, cluster=replace(cluster, topics=topics, transactions=settings), processors=("a", "a"))
 
 
@@ -169,8 +196,13 @@ def with_share_group(system: System, members: int, bug: str | None) -> System:
     """Add the share group "s"."""
     cluster = system.cluster
     settings = ShareSettings(
-        replace(cluster.offsets_topic, name=SHARE_STATE_TOPIC), record_lock_duration_ms=300, session_timeout_ms=1000,
-        request_timeout_ms=100, metadata_max_age_ms=300, switches=bugs_of(bug).share, topics=(cluster.topics[0].name,),
-    )  # fmt: skip
+        topic=replace(cluster.offsets_topic, name=SHARE_STATE_TOPIC),
+        record_lock_duration_ms=300,
+        session_timeout_ms=1000,
+        request_timeout_ms=100,
+        metadata_max_age_ms=300,
+        switches=bugs_of(bug).share,
+        topics=(cluster.topics[0].name,),
+    )
     cluster = replace(cluster, topics=(*cluster.topics, settings.topic), share=settings)
     return replace(system, cluster=cluster, share_members=("s",) * members)

@@ -54,7 +54,7 @@ def coverage_of_run(
     changing = set[int]()  # the numbers of the events that led to a step
     coverage = Coverage(states=Counter(dict.fromkeys(states, 1)))
     for checker in spec_checkers:
-        changing.update(checker.states.earlier)
+        changing.update(checker.states.events_before)
         if checker.system == ("cluster" if has_cluster else "quorum"):
             coverage.steps.update(checker.trace_check.steps_by_action())
     coverage.events.update(count_by_name(kinds))

@@ -76,10 +76,11 @@ class ClusterHealing:
         """Let the system do its work without some nodes, in time."""
         run = self.run
         scheduler = self.run.scheduler
+        # Time limits count from when the last effect of a fault is over: a slow message, its timeout, a wrong clock.
         clock_error_ms = max(map(abs, scheduler.clocks.values()), default=0)
         after_effects_ms = 2 * LATENCY_MS_MAX + scheduler.timeout_ms + clock_error_ms
-        start = len(run.events)
         calm_ms = run.now + after_effects_ms
+        start = len(run.events)
         links = both_ways((a, b) for a in missing for b in (*run.nodes(), *run.deployment.clients) if a != b)
 
         def is_late(pending: Violation) -> bool:
@@ -165,11 +166,7 @@ class QuorumHealing:
         if choices.flag("leaders come last"):
             order.sort(key=lambda number: nodes[number].leads)
         voter_sets = [node.log.voters for node in nodes.values()]
-        prefixes = (set(order[: number + 1]) for number in range(len(order)))
-        connected = next(
-            (chosen for chosen in prefixes if all(2 * len(voters & chosen) > len(voters) for voters in voter_sets)),
-            set(),
-        )
+        connected = smallest_majority(order, voter_sets)
         pairs = [LINK * a + b for a in nodes for b in nodes if a < b and not {a, b} <= connected]
         working = (pair for pair in pairs if choices.happens("link outside the majority", once_in=4))
         return *(number for number in nodes if number not in connected), *working
@@ -244,6 +241,15 @@ class QuorumHealing:
             if isinstance(event, events.RemoveVoter) and event.node == event.voter:
                 return {"the convergence of the quorum": REMOVED}
         return {}
+
+
+def smallest_majority(order: Sequence[int], voter_sets: Sequence[frozenset[int]]) -> set[int]:
+    """The fewest first nodes of an order that are a majority of each set of voters. Empty if even all are none."""
+    for count in range(1, len(order) + 1):
+        chosen = set(order[:count])
+        if all(2 * len(voters & chosen) > len(voters) for voters in voter_sets):
+            return chosen
+    return set()
 
 
 def can_elect(nodes: Collection[Node]) -> bool:

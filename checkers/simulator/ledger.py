@@ -90,7 +90,8 @@ class Ledger(Observer):
         if index == 0:
             self.creations[topic.name] += 1
         count = self.creations[topic.name]
-        place = self.places[number] = Place(f"{topic.name}.{count}" if count > 1 else topic.name, index)
+        place = Place(f"{topic.name}.{count}" if count > 1 else topic.name, index)
+        self.places[number] = place
         if self.is_running:
             self.changed.add(topic.name)
         if topic.name not in COORDINATOR_AND_OUTPUT_TOPICS:
@@ -153,7 +154,7 @@ class Ledger(Observer):
         self.committed[partition].clear()
         return self._records[partition]
 
-    def due(self, partition: int) -> Sequence[ConsumedRecord]:
+    def required_records(self, partition: int) -> Sequence[ConsumedRecord]:
         """The records that every reader must get: those that neither retention nor compaction may remove."""
         retained = [record for record in self.records(partition) if record.offset >= self.expired[partition]]
         if not self.topics[partition].is_compacted:

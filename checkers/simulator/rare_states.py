@@ -258,7 +258,8 @@ class RareStates(Observer):
     def states_of_record(self, partition: Partition, batch: EncodedBatch) -> Iterator[RareState]:
         """The states in a batch of `__transaction_state`. The first one of a coordinator has no transactional id."""
         written = dict(decode_records(batch.data))
-        for record in (stored for stored in written.values() if stored.is_ending):
+        ending = [record for record in written.values() if record.is_ending]
+        for record in ending:
             yield RareState.TRANSACTIONS_DECIDED
             if record.next_id != protocol.NO_PRODUCER_ID:
                 yield RareState.TRANSACTIONS_EPOCHS_EXHAUSTED

@@ -79,7 +79,8 @@ def describe_system(system: System | QuorumSettings) -> Iterator[str]:
     yield quantity(cluster.brokers, "broker")
     yield "logs in memory" if cluster.disk is None else "logs on disks"
     yield "a single controller" if cluster.quorum is None else f"a quorum of {cluster.quorum.voters} controllers"
-    for topic in (topic for topic in cluster.topics if not topic.name.startswith("__")):
+    user_topics = [topic for topic in cluster.topics if not topic.name.startswith("__")]
+    for topic in user_topics:
         kinds = {
             "retention": topic.retention_ms,
             "compacted": topic.is_compacted,

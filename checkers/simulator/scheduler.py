@@ -88,7 +88,8 @@ class Scheduler:
         lives = self._lives
         interceptors = self.interceptors
         while len(events) < count and heap and heap[0][0] <= until_ms:  # the time of the next item
-            self.now, _, node, life, event, loss = item = heappop(heap)
+            item = heappop(heap)
+            self.now, _, node, life, event, loss = item
             if not isinstance(event, Event):
                 event()
             elif type(event) in interceptors and not all(admit(event) for admit in interceptors[type(event)]):

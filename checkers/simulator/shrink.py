@@ -184,7 +184,9 @@ def simpler_systems(plan: Plan) -> Iterator[Plan]:
         return
     if system.cluster.quorum is not None:
         steps = list[Step]()
-        for step in (step for step in plan.steps if not isinstance(step.event, QuorumEvent)):
+        for step in plan.steps:
+            if isinstance(step.event, QuorumEvent):
+                continue
             changes = {"controller": CONTROLLER} if hasattr(step.event, "controller") else {}
             event = CheckSessions(CONTROLLER, epoch=0) if isinstance(step.event, CheckSessions) else step.event
             steps.append(step._replace(event=structs.replace(event, **changes)))

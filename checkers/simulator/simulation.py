@@ -48,7 +48,8 @@ class Simulation:
 
     def __init__(self, scenario: Scenario, seed: int = 0) -> None:
         """Begin at time 0, when no partition has a leader. Raises ValueError if the system contradicts itself."""
-        run = self.state = Run(scenario.system, choices_from_seed(seed))
+        run = Run(scenario.system, choices_from_seed(seed))
+        self.state = run
         self.scenario = scenario
         self.scheduler = run.scheduler
         self.events = run.events
@@ -60,7 +61,8 @@ class Simulation:
             run.scheduler.shell = run.deployment
             run.rare_states.cluster = run.cluster
         else:
-            run.quorum = run.scheduler.shell = Quorum(scenario.system, observer.observe_quorum())
+            run.quorum = Quorum(scenario.system, observer.observe_quorum())
+            run.scheduler.shell = run.quorum
         run.ledger.is_running = True
         for check in self.checks:
             check.begin()
@@ -307,7 +309,9 @@ class Simulation:
             for checker in spec_checkers
             if checker.states.narrowing and not checker.states.stopped
         ]
-        unfollowed = sum(count - max(states.earlier, default=0) for states in stopped)  # events after the last step
+        unfollowed = sum(
+            count - max(states.events_before, default=0) for states in stopped
+        )  # events after the last step
         return Result(
             runs=1,
             events=count,
@@ -315,7 +319,7 @@ class Simulation:
             batches=self.state.ledger.batches,
             watched=count * len(spec_checkers),
             followed=count * len(spec_checkers) - unfollowed,
-            followed_in_part=sum(count - since for since, _ in narrowings),
+            followed_in_part=sum(count - narrowed_at for narrowed_at, _ in narrowings),
             narrowings=Counter(dict.fromkeys((why for _, why in narrowings), 1)),
             idle_runs=int(self._is_idle() or (self.scenario.is_drawn and self._has_no_records())),
             stalled_runs=int(bool(self.state.expected_stalls)),

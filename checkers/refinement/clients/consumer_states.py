@@ -65,12 +65,12 @@ def batches_in(data: bytes) -> list[tuple[BatchHeader, list[ConsumedRecord]]]:
 def visible_records(result: Fetched, offset: int) -> list[ConsumedRecord]:
     """The records from an offset on, without markers. An aborted transaction lasts until its producer's next marker."""
     visible = list[ConsumedRecord]()
-    markers = dict[int, int]()
+    marker_offsets = dict[int, int]()  # of the last marker of each producer
     for header, batch_records in batches_in(result.records):
         producer = header.producer_id
-        last_marker = markers.get(header.producer_id, -1)
+        last_marker = marker_offsets.get(producer, NO_OFFSET)
         if header.is_control:
-            markers[producer] = header.base_offset
+            marker_offsets[producer] = header.base_offset
         elif not any(
             aborted_producer == producer and last_marker < first <= header.base_offset
             for aborted_producer, first in result.aborted_transactions
@@ -87,12 +87,12 @@ class ConsumerStates(PositionObserver, Journal):
         self.columns = [self.oracle.places["positions", position, "stage"] for position in range(POSITIONS)]
         self.numbers: dict[int, int] = {}
         """The number that each partition has in the spec. When all are taken, the oldest partition is dropped."""
-        self.due: dict[int, list[ConsumedRecord]] = {}
+        self.next_records: dict[int, list[ConsumedRecord]] = {}
         """The records that the application must get next."""
         self.is_at_leader: dict[int, bool] = {}
         self.read_replicas: dict[int, int] = {}
         """The replica that a leader has named, unless it has refused a fetch since."""
-        self.offsets: dict[int, int] = {}
+        self.fetch_offsets: dict[int, int] = {}
         """The offset of each partition's last fetch."""
 
     def write(self, action: str, position: Position, *arguments: int) -> None:
@@ -103,17 +103,22 @@ class ConsumerStates(PositionObserver, Journal):
             self.stopped = "a consumer reads more partitions than its spec"
         if number is None or self.stopped:
             return
-        is_right = not position.buffer or position.buffer == self.due[partition]
+        is_right = not position.buffer or position.buffer == self.next_records[partition]
         fetched_offset = NONE if fetched is None else fetched.offset
         fetched_epoch = NONE if fetched is None else fetched.leader_epoch
-        # The action and its arguments, and then 1 write: its first column, its length, and its values.
-        self.add((
-            self.oracle.numbers[action], number, *arguments, 1, self.columns[number], POSITION_COLUMNS,
-            STAGES[position.state], position.offset, position.offset_epoch, position.leader.epoch,
+        values = (
+            STAGES[position.state],
+            position.offset,
+            position.offset_epoch,
+            position.leader.epoch,
             len(position.buffer) if is_right else NONE,
-            fetched_offset, fetched_epoch,
+            fetched_offset,
+            fetched_epoch,
             position.settings.auto_offset_reset != "none",
-        ))  # fmt: skip
+        )
+        write_count = 1
+        write = self.columns[number], POSITION_COLUMNS, *values
+        self.add((self.oracle.numbers[action], number, *arguments, write_count, *write))
 
     def assign(self, position: Position, offset: int, epoch: int) -> None:
         """With auto.offset.reset=earliest, a consumer tries offset 0 first."""
@@ -122,7 +127,7 @@ class ConsumerStates(PositionObserver, Journal):
         policy = position.settings.auto_offset_reset
         if partition not in numbers:
             numbers[partition] = len(numbers) if len(numbers) < POSITIONS else numbers.pop(min(numbers))
-        self.due[partition] = []
+        self.next_records[partition] = []
         if offset == NO_OFFSET and policy == "earliest":
             offset = 0
         self.write("assign", position, offset, epoch, policy != "none")
@@ -139,7 +144,7 @@ class ConsumerStates(PositionObserver, Journal):
         if isinstance(query, FetchPartition):
             stage = spec.FETCHING
             requested = query.fetch_offset
-            self.offsets[partition] = query.fetch_offset
+            self.fetch_offsets[partition] = query.fetch_offset
             is_right_broker |= broker == self.read_replicas.get(partition)
         elif isinstance(query, EpochQuery):
             stage = spec.AWAIT_VALIDATION
@@ -163,9 +168,10 @@ class ConsumerStates(PositionObserver, Journal):
             if result.preferred_read_replica is not None:
                 self.read_replicas[partition] = result.preferred_read_replica
             if result.records:
-                due = self.due[partition] = visible_records(result, self.offsets[partition])
+                visible = visible_records(result, self.fetch_offsets[partition])
+                self.next_records[partition] = visible
                 last, _ = batches_in(result.records)[-1]
-                self.write("take_batches", position, len(due), last.next_offset, last.leader_epoch)
+                self.write("take_batches", position, len(visible), last.next_offset, last.leader_epoch)
         elif isinstance(query, EpochQuery):
             self.write("validate", position, query.current_leader_epoch, result.leader_epoch, result.offset)
         else:
@@ -176,11 +182,11 @@ class ConsumerStates(PositionObserver, Journal):
 
         If it has got others than are next, they count as too many.
         """
-        due = self.due[position.partition]
-        expected = due[:count]
-        self.due[position.partition] = due[count:]
+        next_records = self.next_records[position.partition]
+        expected = next_records[:count]
+        self.next_records[position.partition] = next_records[count:]
         end, epoch = (expected[-1].offset + 1, expected[-1].leader_epoch) if expected else (0, NONE)
-        reported_count = len(expected) if list(taken) == expected else len(due) + 1
+        reported_count = len(expected) if list(taken) == expected else len(next_records) + 1
         self.write("hand_over", position, reported_count, end, epoch)
 
     def full_row(self, _reported: Array) -> None:

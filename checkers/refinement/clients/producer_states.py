@@ -57,7 +57,8 @@ class ProducerStates(ProducerObserver, Journal):
         """
         sequences = self.producer.sequences[partition]
         batches = list[int]()
-        unfinished = self.in_flight[partition] = sequences.unfinished[: spec.IN_FLIGHT]
+        unfinished = sequences.unfinished[: spec.IN_FLIGHT]
+        self.in_flight[partition] = unfinished
         for batch in unfinished:
             numbered = batch if batch.is_resequenced or batch.encoded is None else batch.encoded.header
             sequence = numbered.base_sequence if numbered.producer_epoch == sequences.epoch else NONE
@@ -87,8 +88,8 @@ class ProducerStates(ProducerObserver, Journal):
 
     def write_batch(self, action: str, batch: ProducerBatch, *arguments: int) -> None:
         """Append a step of a batch that has a sequence number."""
-        known = self.in_flight[batch.partition]
-        index = known.index(batch) if batch in known else spec.IN_FLIGHT - 1
+        in_flight = self.in_flight[batch.partition]
+        index = in_flight.index(batch) if batch in in_flight else spec.IN_FLIGHT - 1
         self.write(action, (self.numbers[batch.partition], index, *arguments), (batch.partition,))
 
     def reopen(self, producer: Producer) -> None:
@@ -98,9 +99,8 @@ class ProducerStates(ProducerObserver, Journal):
     def take_epoch(self, producer: Producer) -> None:
         """A transactional producer has another sender of records."""
         given = producer.producer_id, producer.epoch
-        self.write(
-            "take_epoch", given, (), [self.oracle.places["given_id",], len(given), *given], *self.follow(producer)
-        )
+        given_part = [self.oracle.places["given_id",], len(given), *given]
+        self.write("take_epoch", given, (), given_part, *self.follow(producer))
 
     def follow(self, producer: Producer) -> list[list[int]]:
         """Go on with a producer that has sent nothing. Returns the parts that say so."""

@@ -18,9 +18,12 @@ INSTANCES: Final = 5
 def oracle_of_both(partitions: int) -> Oracle:
     """The spec with room for every run. What it says of disturbances only limits a search."""
     bounds = {
-        "members": MEMBERS, "partitions": partitions, "max_generation": GENERATIONS, "max_disturbances": 1_000_000,
+        "members": MEMBERS,
+        "partitions": partitions,
+        "max_generation": GENERATIONS,
+        "max_disturbances": 1_000_000,
         "instances": INSTANCES,
-    }  # fmt: skip
+    }
     return Oracle(changing_topics.CLASSIC, bounds, history=("disturbances",))
 
 

@@ -95,10 +95,15 @@ class ClassicGroupStates(GroupStates):
         leader = NONE if group.leader is None else group.leader
         columns = 3 + 4 * self.count  # three fields of the group, and four arrays by member
         return (
-            columns, group.generation, leader, set_of(group.members), *(member.owned for member in members),
-            *(max(member.generation, 0) for member in members), *(member.assignment for member in members),
+            columns,
+            group.generation,
+            leader,
+            set_of(group.members),
+            *(member.owned for member in members),
+            *(max(member.generation, 0) for member in members),
+            *(member.assignment for member in members),
             *(0 if member.instance is None else member.instance + 1 for member in members),
-        )  # fmt: skip
+        )
 
     def group_parts(self, group: Generations) -> tuple[Part, Part]:
         """All that only the coordinator's memory has."""
@@ -153,19 +158,20 @@ class ClassicGroupStates(GroupStates):
 
     def assign_partitions(self, group: Generations) -> None:
         """The leader has assigned the partitions of the subscribed topics that it knows, one after the other."""
-        assigned = dict.fromkeys(group.members, 0)
         leaders = (consumer for consumer in self.consumers_now() if id_of(consumer) == group.leader)
         assignments = (leader.assigned for leader in leaders if isinstance(leader, ClassicMember) and leader.assigned)
         topics = next((assignment.topics for assignment in assignments), {})
-        names = {name for member in group.members.values() for name in member.topics or topics}
-        known = set_of(partition for name in names for partition in topics.get(name, ()))
-        if known != self.all_partitions:
-            self.coordinate("leader_omit", (self.all_partitions & ~known,), (self.unassigned, 1, known))
-        for partition in partitions_of(known):
+        subscribed = {name for member in group.members.values() for name in member.topics or topics}
+        assignable = set_of(partition for name in subscribed for partition in topics.get(name, ()))
+        if assignable != self.all_partitions:
+            self.coordinate("leader_omit", (self.all_partitions & ~assignable,), (self.unassigned, 1, assignable))
+
+        assigned = dict.fromkeys(group.members, 0)
+        for partition in partitions_of(assignable):
             owner = next(
                 (number for number, member in group.members.items() if (member.assignment >> partition) & 1), NONE
             )
-            later_partitions = known >> (partition + 1) << (partition + 1)
+            later_partitions = assignable >> (partition + 1) << (partition + 1)
             parts = [(self.unassigned, 1, later_partitions)]
             if owner != NONE:
                 assigned[owner] |= 1 << partition
@@ -203,9 +209,14 @@ class ClassicGroupStates(GroupStates):
         owned: PartitionSet = consumer.owned if consumer.is_closing else consumer.owned & ~consumer.revoking
         instance = 0 if consumer.instance is None else consumer.instance + 1
         return (
-            self.consumers[id_of(consumer)], CONSUMER_COLUMNS, STAGES[consumer.stage], max(consumer.generation, 0),
-            owned, consumer.rejoin_needed, instance,
-        )  # fmt: skip
+            self.consumers[id_of(consumer)],
+            CONSUMER_COLUMNS,
+            STAGES[consumer.stage],
+            max(consumer.generation, 0),
+            owned,
+            consumer.rejoin_needed,
+            instance,
+        )
 
     def write_consumer(self, action: str, consumer: GroupMember) -> None:
         """Write down a step that changes a consumer, and after which it waits for no older response."""

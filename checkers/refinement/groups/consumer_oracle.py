@@ -24,7 +24,13 @@ def consumer_oracle(max_size: int = 0, partitions: int = PARTITIONS) -> Oracle:
     What the spec says of disturbances only limits a search.
     """
     bounds = {
-        "members": MEMBERS, "partitions": partitions, "max_epoch": EPOCHS, "max_disturbances": 100_000, "commits": 0,
-        "instances": INSTANCES, "late_names": 1, "max_size": max_size,
-    }  # fmt: skip
+        "members": MEMBERS,
+        "partitions": partitions,
+        "max_epoch": EPOCHS,
+        "max_disturbances": 100_000,
+        "commits": 0,
+        "instances": INSTANCES,
+        "late_names": 1,
+        "max_size": max_size,
+    }
     return Oracle(changing_topics.CONSUMER, bounds, history=("disturbances",))

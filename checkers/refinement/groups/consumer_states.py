@@ -88,13 +88,19 @@ class ConsumerGroupStates(GroupStates):
     def member_part(self, group: ConsumerGroup, number: int) -> Part:
         """What the coordinator knows of a member."""
         member = group.members.get(number, NOBODY)
-        since = [0] * self.partitions
+        assignment_epochs = [0] * self.partitions
         for partition, epoch in member.since.items():
-            since[partition] = epoch
+            assignment_epochs[partition] = epoch
         return (
-            self.members[number], MEMBER_COLUMNS + self.partitions, max(member.epoch, 0), member.previous_epoch,
-            member.assigned, member.pending_revocation, *since, instance_id_of(member.instance),
-        )  # fmt: skip
+            self.members[number],
+            MEMBER_COLUMNS + self.partitions,
+            max(member.epoch, 0),
+            member.previous_epoch,
+            member.assigned,
+            member.pending_revocation,
+            *assignment_epochs,
+            instance_id_of(member.instance),
+        )
 
     def add_member(self, group: ConsumerGroup, member: int) -> None:
         """A member has joined."""
@@ -105,22 +111,26 @@ class ConsumerGroupStates(GroupStates):
 
         Each epoch that the last heartbeat has begun without a new member is for a subscription or for the topics.
         """
-        everything = (1 << self.partitions) - 1
+        all_partitions = (1 << self.partitions) - 1
         subscriptions = [member.topics for member in group.members.values()]
         names = {name for topics in subscriptions for name in (group.settings.topics if topics is None else topics)}
         unassigned = set_of(partition for name in names for partition in group.topics.get(name, ()))
+
         new_epochs = sum(record.key.kind is Kind.GROUP_EPOCH for record in group.outbox.records)
         new_epochs -= sum(step[0] == self.oracle.numbers["coordinator_add_member"] for step in self.new_steps)
         for epoch in range(group.epoch - new_epochs + 1, group.epoch + 1):
-            parts = (self.epoch_column, 1, epoch), (self.unassigned, 1, everything)
+            parts = (self.epoch_column, 1, epoch), (self.unassigned, 1, all_partitions)
             if any(topics is not None for topics in subscriptions):
                 self.coordinate("coordinator_begin_epoch", (), *parts)
             else:
                 self.coordinate("coordinator_notice_topics", (unassigned,), *parts)
-        if omitted := everything & ~unassigned:
+
+        # Partitions to which nobody has subscribed go to nobody.
+        if omitted := all_partitions & ~unassigned:
             gone = ((self.target + partition, 1, NONE) for partition in partitions_of(omitted & self.ever_assigned))
             self.coordinate("coordinator_omit", (omitted,), (self.unassigned, 1, unassigned), *gone)
         self.ever_assigned |= unassigned
+
         for member, target in group.target.items():
             for partition in partitions_of(target):
                 unassigned &= ~(1 << partition)
@@ -144,8 +154,8 @@ class ConsumerGroupStates(GroupStates):
 
     def handle_heartbeat(self, group: ConsumerGroup, member: int, error: Error) -> None:
         """A heartbeat got a response."""
-        known = group.members.get(member, NOBODY) if error is Error.NONE else NOBODY
-        response = RESPONSES.get(error, state.FENCED), known.epoch, known.assigned
+        answered = group.members.get(member, NOBODY) if error is Error.NONE else NOBODY
+        response = RESPONSES.get(error, state.FENCED), answered.epoch, answered.assigned
         parts = (
             self.member_part(group, member),
             (self.heartbeats[member], -HEARTBEAT_COLUMNS),
@@ -161,9 +171,15 @@ class ConsumerGroupStates(GroupStates):
         column = self.consumers[consumer.member_id]
         is_running = 1
         return (
-            column, CONSUMER_COLUMNS, is_running, consumer.generation, consumer.assignment, consumer.owned,
-            consumer.unnamed, instance_id_of(consumer.instance),
-        )  # fmt: skip
+            column,
+            CONSUMER_COLUMNS,
+            is_running,
+            consumer.generation,
+            consumer.assignment,
+            consumer.owned,
+            consumer.unnamed,
+            instance_id_of(consumer.instance),
+        )
 
     def start(self, consumer: GroupMember) -> None:
         self.consume(

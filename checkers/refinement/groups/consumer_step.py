@@ -37,6 +37,7 @@ class Member(NamedTuple):
     pending_revocation: PartitionSet
     target: PartitionSet
     since: tuple[tuple[int, int], ...]
+    """Each of its partitions, with the epoch in which it was assigned."""
 
 
 class Snapshot(NamedTuple):
@@ -63,12 +64,12 @@ def snapshot_of(group: ConsumerGroup) -> Snapshot:
     """The group as it is now."""
     members = tuple(
         Member(
-            number,
-            member.instance,
-            member.epoch,
-            member.previous_epoch,
-            member.assigned,
-            member.pending_revocation,
+            number=number,
+            instance=member.instance,
+            epoch=member.epoch,
+            previous_epoch=member.previous_epoch,
+            assigned=member.assigned,
+            pending_revocation=member.pending_revocation,
             target=group.target.get(number, 0),
             since=tuple(member.since.items()),
         )

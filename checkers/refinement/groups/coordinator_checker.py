@@ -140,8 +140,8 @@ class CoordinatorChecker(GroupObserver):
                 self.wrong.append("a member is refused although its group has room for it")
             return
         step = self._heartbeat("coordinator_handle_heartbeat", member)._replace(response=RESPONSES.get(error, FENCED))
-        known = group.members.get(member)
-        changes_instance = known is not None and step.instance not in (None, known.instance)
+        current = group.members.get(member)
+        changes_instance = current is not None and step.instance not in (None, current.instance)
         if not (error and changes_instance):
             self._step(group, step)
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence, Sized
 from functools import cache
-from typing import Final
+from typing import Final, NamedTuple
 
 from logproof.checkers.refinement.oracle import Array, Oracle
 from logproof.checkers.refinement.spec_checker import Journal
@@ -37,12 +37,22 @@ def share_oracle(replicas: int) -> Oracle:
 
 
 def fields_of(lock: Lock | None) -> tuple[int, int, int]:
-    """A lock as the spec has it."""
+    """A lock as the spec has it: the state of the record, the member, and when the lock expires."""
     if lock is None:
         return spec.AVAILABLE, 0, 0
     if lock.end_ms == NEVER:
         return spec.HELD, lock.member, 0
     return spec.ACQUIRED, lock.member, lock.end_ms - EARLIEST_MS
+
+
+class ReplicaView(NamedTuple):
+    """What a broker knows of the partition."""
+
+    leader_epoch: int
+    """NONE unless it leads."""
+    log_start_offset: int
+    readable_end: int
+    """Up to where members may read."""
 
 
 class ShareStates(ShareObserver, Journal):
@@ -55,8 +65,9 @@ class ShareStates(ShareObserver, Journal):
         self.settings = partition.settings.share
         self.brokers = list(partition.replicas)
         self.shares: dict[int, SharePartition] = {}
+        """For each broker, its last memory of the group."""
         self.reported = {broker: (dict[int, Lock](), set[int]()) for broker in self.brokers}
-        """For each broker, its last memory of the group, and the locks and acknowledgements that the journal has."""
+        """For each broker, the locks and the acknowledged offsets that the journal has."""
         self.versions: dict[tuple[int, tuple[int, ...]], int] = {}
         """The last version of the group's state with each start offset and acknowledgements."""
         self.version = 0
@@ -95,13 +106,14 @@ class ShareStates(ShareObserver, Journal):
         self.reported[broker] = dict(share.locks), set(share.acknowledged)
         self.add(step)
 
-    def view(self, broker: int) -> tuple[int, int, int]:
-        """The epoch in which a broker leads, if it does, where its log starts, and up to where members may read."""
+    def view(self, broker: int) -> ReplicaView:
+        """What a broker knows of the partition now."""
         replica = self.partition.replicas[broker]
         is_read_committed = self.settings.isolation_level == "read_committed"
         end = replica.last_stable_offset if is_read_committed else replica.high_watermark
         self.has_room(end)  # stops the journal if it has none
-        return replica.state.leader_epoch if replica.leads else NONE, replica.log.start_offset, end
+        leader_epoch = replica.state.leader_epoch if replica.leads else NONE
+        return ReplicaView(leader_epoch, replica.log.start_offset, end)
 
     def commit(self, stored: Snapshot) -> None:
         """The next record of the group's state is committed."""
@@ -114,9 +126,9 @@ class ShareStates(ShareObserver, Journal):
 
     def begin(self, broker: int, share: SharePartition) -> None:
         """A leader starts over with an empty state of the group."""
-        epoch, _, end = self.view(broker)
+        view = self.view(broker)
         self.shares[broker] = share
-        self.write("leader_begin", broker, epoch, end)
+        self.write("leader_begin", broker, view.leader_epoch, view.readable_end)
 
     def learn(self, broker: int, _share: SharePartition, response: ShareGroupStateResponse) -> None:
         """An error must change nothing. If it does, the next step shows."""
@@ -133,14 +145,12 @@ class ShareStates(ShareObserver, Journal):
         count = len(offsets) if list(offsets) == locked else NONE
         time = now - EARLIEST_MS
         expiry = time + self.settings.record_lock_duration_ms
-        self.write(
-            "leader_acquire", broker, epoch, request.member_id, request.max_records, count, log_start, end, time, expiry
-        )
+        arguments = epoch, request.member_id, request.max_records, count, log_start, end, time, expiry
+        self.write("leader_acquire", broker, *arguments)
 
     def hold(self, broker: int, _share: SharePartition, request: ShareAcknowledgeRequest, error: Error) -> None:
         """With the acknowledgement, a leader tells its coordinator what retention has removed."""
-        _, log_start, _ = self.view(broker)
-        self.removed_before = max(self.removed_before, log_start)
+        self.removed_before = max(self.removed_before, self.view(broker).log_start_offset)
         self.name_offsets((*request.accepted, *request.gaps), spec.ACCEPTED)
         self.name_offsets(request.released, spec.RELEASED)
         self.write("leader_hold", broker, request.member_id, bool(error))

@@ -55,46 +55,61 @@ OFFSETS_FETCHED = Property("OFF-1", "fetched_offsets_are_committed", "OffsetFetc
 OFFSETS_STAY = Property("OFF-3", "offsets_stay", "only the old offsets of an empty group expire", "service")
 
 
+class StagedOffset(NamedTuple):
+    """An offset of an open transaction."""
+
+    producer_id: int
+    group_id: str
+    key: Key
+    value: Any
+
+
 class Groups(NamedTuple):
     """What a partition of `__consumer_offsets` says."""
 
     values: Mapping[str, Values] = {}
-    staged: tuple[tuple[int, str, Key, Any], ...] = ()
-    """The offsets of open transactions, with their producers and groups. A later record replaces them."""
+    staged: tuple[StagedOffset, ...] = ()
+    """The offsets of open transactions. A later record replaces them."""
 
     def after(self, batch: EncodedBatch) -> Groups:
         """What the partition says after another batch."""
         decoded = decode_batch(batch.data)
-        staged = self.staged
         written = [(decoded.group_id, key, value) for key, value in decoded.records]
-        if decoded.producer_id is not None and decoded.commits is None:  # a transaction stages offsets
-            return Groups(self.values, (*staged, *((decoded.producer_id, *entry) for entry in written)))
         if decoded.producer_id is None:  # records outside of transactions
-            staged = tuple(
-                (producer, group_id, key, value)
-                for producer, group_id, key, value in staged
-                if group_id != decoded.group_id or all(key != record.key for record in decoded.records)
-            )
-        else:  # a marker
-            committed_at = {
-                (group_id, key): position
-                for position, (producer, group_id, key, _) in enumerate(staged)
-                if producer == decoded.producer_id and decoded.commits
-            }
-            committed = (staged[position] for position in committed_at.values())
-            written = [(group_id, key, value) for _, group_id, key, value in committed]
-            # A commit also replaces what other transactions have staged earlier for the same key.
-            staged = tuple(
-                (producer, group_id, key, value)
-                for position, (producer, group_id, key, value) in enumerate(staged)
-                if producer != decoded.producer_id and position > committed_at.get((group_id, key), -1)
-            )
+            replaced = [(group_id, key) for group_id, key, _ in written]
+            staged = tuple(offset for offset in self.staged if (offset.group_id, offset.key) not in replaced)
+            return Groups(self.values_with(written), staged)
+        if decoded.commits is None:  # a transaction stages offsets
+            new_offsets = [StagedOffset(decoded.producer_id, *record) for record in written]
+            return Groups(self.values, (*self.staged, *new_offsets))
+        return self.after_marker(decoded.producer_id, commits=decoded.commits)
+
+    def after_marker(self, producer_id: int, *, commits: bool) -> Groups:
+        """What the partition says after a transaction has ended."""
+        committed_at = {
+            (offset.group_id, offset.key): position
+            for position, offset in enumerate(self.staged)
+            if offset.producer_id == producer_id and commits
+        }
+        committed = (self.staged[position] for position in committed_at.values())
+        written = [(offset.group_id, offset.key, offset.value) for offset in committed]
+        # A commit also replaces what other transactions have staged earlier for the same key.
+        staged = tuple(
+            offset
+            for position, offset in enumerate(self.staged)
+            if offset.producer_id != producer_id and position > committed_at.get((offset.group_id, offset.key), -1)
+        )
+        return Groups(self.values_with(written), staged)
+
+    def values_with(self, written: Iterable[tuple[str, Key, Any]]) -> Mapping[str, Values]:
+        """The values after some records, each of which has a group, a key and a value. None removes the key."""
         values = dict(self.values)
         for group_id, key, value in written:
-            group_values = values[group_id] = {**values.get(group_id, {}), key: value}
+            group_values = {**values.get(group_id, {}), key: value}
             if value is None:
                 del group_values[key]
-        return Groups(values, staged)
+            values[group_id] = group_values
+        return values
 
     def of(self, group_id: str) -> Values:
         """The values of a group."""
@@ -126,33 +141,43 @@ def describe_offsets(in_memory: Mapping[int, CommittedOffset], in_log: Mapping[i
 
 
 def is_in_log(group: Group, values: Values) -> bool:
-    """Whether a group in memory is what its log says. A classic one is written only between its rebalances."""
+    """Whether a group in memory is what its log says."""
     if isinstance(group, ConsumerGroup):
-        epochs = values.get(Key(Kind.GROUP_EPOCH), 0), values.get(Key(Kind.TARGET_EPOCH), 0)
-        stored_members = {
-            number: (member.instance, member.topics, member.rebalance_timeout_ms)
-            for number, member in of_kind(values, Kind.MEMBER).items()
-        }
-        members = {
-            number: (member.instance, member.topics, member.rebalance_timeout_ms)
-            for number, member in group.members.items()
-        }
-        assignments = {
-            number: (
-                member.epoch,
-                member.previous_epoch,
-                member.assigned,
-                member.pending_revocation,
-                tuple(member.since.items()),
-            )
-            for number, member in group.members.items()
-        }
-        return (
-            (group.epoch, group.target_epoch) == epochs
-            and group.target == of_kind(values, Kind.TARGET)
-            and members == stored_members
-            and assignments == {number: tuple(current) for number, current in of_kind(values, Kind.CURRENT).items()}
+        return is_consumer_group_in_log(group, values)
+    return is_classic_group_in_log(group, values)
+
+
+def is_consumer_group_in_log(group: ConsumerGroup, values: Values) -> bool:
+    """Whether the epochs, the target, the members and their assignments of a group of KIP-848 are as in its log."""
+    stored_epochs = values.get(Key(Kind.GROUP_EPOCH), 0), values.get(Key(Kind.TARGET_EPOCH), 0)
+    stored_members = {
+        number: (member.instance, member.topics, member.rebalance_timeout_ms)
+        for number, member in of_kind(values, Kind.MEMBER).items()
+    }
+    members = {
+        number: (member.instance, member.topics, member.rebalance_timeout_ms)
+        for number, member in group.members.items()
+    }
+    assignments = {
+        number: (
+            member.epoch,
+            member.previous_epoch,
+            member.assigned,
+            member.pending_revocation,
+            tuple(member.since.items()),
         )
+        for number, member in group.members.items()
+    }
+    return (
+        (group.epoch, group.target_epoch) == stored_epochs
+        and group.target == of_kind(values, Kind.TARGET)
+        and members == stored_members
+        and assignments == {number: tuple(current) for number, current in of_kind(values, Kind.CURRENT).items()}
+    )
+
+
+def is_classic_group_in_log(group: Generations, values: Values) -> bool:
+    """Whether a classic group is as in its log. It is written only between its rebalances."""
     stored = values.get(Key(Kind.CLASSIC_GROUP))
     if group.last_generation < values.get(Key(Kind.GENERATION), 0):
         return False
@@ -160,12 +185,13 @@ def is_in_log(group: Group, values: Values) -> bool:
         return True
     if stored is None:
         return group.state is State.EMPTY and not group.generation
-    return (
-        (group.generation, group.leader) == (stored.generation, stored.leader)
-        and (group.state is State.STABLE or group.empty_ms == stored.empty_ms)
-        and {number: (member.instance, member.assignment, member.topics) for number, member in group.members.items()}
-        == {member.member: (member.instance, member.assignment, member.topics) for member in stored.members}
-    )
+    if (group.generation, group.leader) != (stored.generation, stored.leader):
+        return False
+    if group.state is State.EMPTY and group.empty_ms != stored.empty_ms:
+        return False
+    members = {number: (member.instance, member.assignment, member.topics) for number, member in group.members.items()}
+    stored_members = {member.member: (member.instance, member.assignment, member.topics) for member in stored.members}
+    return members == stored_members
 
 
 def has_timeouts(group: Group, values: Values) -> bool:
@@ -381,7 +407,11 @@ class GroupRules:
         self.confirmed[coordinator] = max(end, self.confirmed.get(coordinator, replica.epoch_start_offset))
 
     def check_fetched_offsets(
-        self, log: ReplicaLog, request: protocol.OffsetFetchRequest, response: protocol.OffsetFetchResponse, since: int
+        self,
+        log: ReplicaLog,
+        request: protocol.OffsetFetchRequest,
+        response: protocol.OffsetFetchResponse,
+        confirmed_end: int,
     ) -> None:
         """Offsets are those of a committed state that is not before an earlier response. Stable ones are final."""
         if response.error not in (Error.NONE, Error.UNSTABLE_OFFSET_COMMIT):
@@ -393,22 +423,24 @@ class GroupRules:
             partitions = [offset.partition for offset in response.offsets if offset.partition in partitions]
         reported = offsets_of(response)
         OFFSETS_FETCHED.count()
-        for state in self.groups.committed_since(log, since):
-            is_staged = any(group == request.group_id and key.item in partitions for _, group, key, _ in state.staged)
+        for state in self.groups.committed_since(log, confirmed_end):
+            is_staged = any(
+                offset.group_id == request.group_id and offset.key.item in partitions for offset in state.staged
+            )
             is_unstable = request.require_stable and is_staged
             if offsets_in(state.of(request.group_id), partitions) == reported and not is_unstable:
                 return
         self.report(OFFSETS_FETCHED, f"group {request.group_id} has not committed these offsets: {response.offsets}")
 
     def check_staged_offsets(
-        self, log: ReplicaLog, request: protocol.TxnOffsetCommitRequest, response: Response, since: int
+        self, log: ReplicaLog, request: protocol.TxnOffsetCommitRequest, response: Response, end_before: int
     ) -> None:
         """The offsets of a transaction are confirmed once a batch of its producer with them is committed."""
         if response.error:
             return
         producer_id, _ = request.producer
         wanted = {(producer_id, request.group_id, partition, offset) for partition, offset, _ in request.offsets}
-        staged = (state.staged for state in self.groups.committed_since(log, since))
+        staged = (state.staged for state in self.groups.committed_since(log, end_before))
         is_committed = any(
             wanted <= {(producer, group, key.item, value.offset) for producer, group, key, value in entries}
             for entries in staged
@@ -435,21 +467,23 @@ class GroupRules:
         request = self.handling and self.handling.request
         if hosted is not None and GROUP_IN_LOG.fails_if(not has_timeouts(hosted.group, dict(decoded.records))):
             self.report(GROUP_IN_LOG, "a group coordinator writes other timeouts than members have")
-        for key in (key for key in removed if not broker.metadata.is_deleted(key.item)):
+        for key in removed:
+            if broker.metadata.is_deleted(key.item):
+                continue
             assert hosted is not None
             before = self.groups.at(log, batch.header.base_offset)
             old = before.of(decoded.group_id).get(key)
             if isinstance(request, protocol.OffsetDeleteRequest | protocol.DeleteGroupRequest):
-                is_due = isinstance(request, protocol.DeleteGroupRequest) or bool((request.partitions >> key.item) & 1)
+                has_cause = isinstance(request, protocol.DeleteGroupRequest) or bool(
+                    (request.partitions >> key.item) & 1
+                )
             else:
                 retention_ms = hosted.settings.offsets_retention_ms
                 is_expired = old is None or batch.header.max_timestamp - old.committed_ms > retention_ms
-                is_staged = any(
-                    (group, staged_key) == (decoded.group_id, key) for _, group, staged_key, _ in before.staged
-                )
-                is_due = is_expired and not is_staged
-            is_free = isinstance(request, protocol.OffsetDeleteRequest) and not is_subscribed(
+                is_staged = any(offset.group_id == decoded.group_id and offset.key == key for offset in before.staged)
+                has_cause = is_expired and not is_staged
+            is_unsubscribed = isinstance(request, protocol.OffsetDeleteRequest) and not is_subscribed(
                 hosted.group, 1 << key.item, broker.metadata
             )
-            if OFFSETS_STAY.fails_if(not (is_due and (is_free or hosted.group.is_empty))):
+            if OFFSETS_STAY.fails_if(not (has_cause and (is_unsubscribed or hosted.group.is_empty))):
                 self.report(OFFSETS_STAY, f"group {decoded.group_id} loses its offset of partition {key.item}: {old}")

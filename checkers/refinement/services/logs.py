@@ -88,7 +88,8 @@ class Fold(Generic[T]):
         """`after` must leave its argument as it is."""
         self.empty = empty
         self.after = after
-        self.known: dict[tuple[PartitionId, int], T] = {}
+        self.states: dict[tuple[PartitionId, int], T] = {}
+        """The state after each batch that was read, by its partition and its number."""
 
     def at(self, log: ReplicaLog, offset: int) -> T:
         """The state after the batches that end by an offset."""
@@ -98,13 +99,14 @@ class Fold(Generic[T]):
         """The state after the first `count` batches. It is computed from the last state before it that is known."""
         partition = log.replica.partition
         entries = log.whole.entries
-        known = self.known
+        states = self.states
         first = count
-        while first and (partition, entries[ENTRY_COLUMNS * (first - 1)]) not in known:
+        while first and (partition, entries[ENTRY_COLUMNS * (first - 1)]) not in states:
             first -= 1
-        state = known[partition, entries[ENTRY_COLUMNS * (first - 1)]] if first else self.empty
+        state = states[partition, entries[ENTRY_COLUMNS * (first - 1)]] if first else self.empty
         for number in entries[ENTRY_COLUMNS * first : ENTRY_COLUMNS * count : ENTRY_COLUMNS]:
-            state = known[partition, number] = self.after(state, log.batches[number])
+            state = self.after(state, log.batches[number])
+            states[partition, number] = state
         return state
 
     def committed_since(self, log: ReplicaLog, offset: int) -> Iterator[T]:
@@ -128,7 +130,7 @@ class Call(Generic[T]):
     """The log's end when the broker had handled the request. None until then."""
     must_be_accepted: bool | None = None
     """Whether the request must be accepted or refused, if a rule knows that."""
-    due: Sequence[tuple[FoundOffset, int] | None] = ()
+    expected_deletions: Sequence[tuple[FoundOffset, int] | None] = ()
     """For each part of a DeleteRecords that can be checked: its error or its offset, and where the log must start."""
 
     @property

@@ -198,18 +198,21 @@ class RecordRules:
         header = batch.header
         if leader is None or leader.state.topic.name in INTERNAL_TOPICS:
             return
-        is_due = dict(leader.state.topic.configs).get("message.timestamp.type") == "LogAppendTime"
+        must_be_stamped = dict(leader.state.topic.configs).get("message.timestamp.type") == "LogAppendTime"
         is_stamped = header.timestamp_type is TimestampType.LOG_APPEND_TIME
-        if TIMESTAMPS.fails_if(is_stamped != is_due or (is_due and header.max_timestamp != now)):
+        if TIMESTAMPS.fails_if(is_stamped != must_be_stamped or (must_be_stamped and header.max_timestamp != now)):
             self.report(TIMESTAMPS, "a batch lacks the timestamps that its topic asks for")
 
     def produce(self, call: Call[protocol.ProduceRequest], response: protocol.ProduceResponse) -> None:
         """The result for one of several partitions may be old by now. It is checked if the broker still leads."""
         for (partition, data), result in zip(call.request.batches, response.partitions, strict=True):
             log = self.log_at(call.broker, partition)
-            if len(response.partitions) == 1:
+            is_fresh = len(response.partitions) == 1
+            if is_fresh:
                 self.check_disk(call.broker, partition, result.error)
-            if log is not None and (len(response.partitions) == 1 or (log.replica.leads and not result.error)):
+            if log is None:
+                continue
+            if is_fresh or (log.replica.leads and not result.error):
                 self.check_result(log, data, result, is_replicated=call.request.acks == ACKS_ALL)
 
     def produce_in_transaction(
@@ -309,11 +312,13 @@ class RecordRules:
         """The log that a request without an error has read. The client must know the broker's leader epoch, or none."""
         if (log := self.log_at(broker, partition)) is None:
             return None
-        known = log.replica.state.leader_epoch
-        if leader_epoch not in (NO_EPOCH, known):
-            expected = Error.FENCED_LEADER_EPOCH if leader_epoch < known else Error.UNKNOWN_LEADER_EPOCH
+        own_epoch = log.replica.state.leader_epoch
+        if leader_epoch not in (NO_EPOCH, own_epoch):
+            expected = Error.FENCED_LEADER_EPOCH if leader_epoch < own_epoch else Error.UNKNOWN_LEADER_EPOCH
             if LEADER_EPOCH.fails_if(error is not expected):
-                problem = f"a broker in epoch {known} responds to a client of epoch {leader_epoch} with {error.name}"
+                problem = (
+                    f"a broker in epoch {own_epoch} responds to a client of epoch {leader_epoch} with {error.name}"
+                )
                 self.report(LEADER_EPOCH, problem)
         elif error and log.replica.leads:
             is_unsure = log.replica.high_watermark < log.replica.epoch_start_offset
@@ -345,23 +350,17 @@ class RecordRules:
     def check_batches(
         self, log: ReplicaLog, part: protocol.FetchPartition, result: Fetched, *, is_read_committed: bool
     ) -> None:
-        """Behind a gap, a replica may know only a later start of an open transaction."""
+        """A response has the next batches of the log, as many as fit, and none that is undecided.
+
+        Behind a gap, a replica may know only a later start of an open transaction. So it must return what is before
+        `safe_end`, and may return what is before `end`.
+        """
         replica = log.replica
-        end = log.replica.high_watermark
         batches = replica.log.batches
         first = bisect_right(replica.log.ends, part.fetch_offset)
-        producers = self.producers.at(log, end) if is_read_committed else Producers()
-        safe_end = min((end, *producers.open.values()))
-        if log.whole.gap_end and producers.open:
-            headers = (batch.header for batch in batches if batch.header.record_count)
-            undecided_offsets = (
-                header.base_offset
-                for header in headers
-                if header.base_offset >= producers.open.get(header.producer_id, end)
-            )
-            end = next(undecided_offsets, end)
-        else:
-            end = safe_end
+        producers = self.producers.at(log, replica.high_watermark) if is_read_committed else Producers()
+        safe_end = min((replica.high_watermark, *producers.open.values()))
+        end = first_undecided_offset(replica, producers) if log.whole.gap_end and producers.open else safe_end
         last = first  # after the loop, `batches[first:last]` are those of the response, and `data` is what is left
         data = result.records
         while data and last < len(batches) and data.startswith(batches[last].data):
@@ -386,10 +385,10 @@ class RecordRules:
     def check_aborted(self, producers: Producers, headers: Sequence[BatchHeader], result: Fetched) -> None:
         """Each aborted batch must have its entry, and each entry be of an aborted transaction that has not ended."""
         reported = result.aborted_transactions
-        due = [aborted for aborted in producers.aborted if aborted.marker_offset >= headers[0].base_offset]
+        unended = [aborted for aborted in producers.aborted if aborted.marker_offset >= headers[0].base_offset]
         named = {
             aborted: first_offset
-            for aborted in due
+            for aborted in unended
             for producer, first_offset in reported
             if producer == aborted.producer_id and aborted.first_offset <= first_offset < aborted.marker_offset
         }
@@ -397,7 +396,7 @@ class RecordRules:
         hidden = (
             named.get(aborted, header.next_offset) <= header.base_offset
             for header in headers
-            for aborted in due
+            for aborted in unended
             if header.record_count
             and header.producer_id == aborted.producer_id
             and aborted.first_offset <= header.base_offset < aborted.marker_offset
@@ -405,7 +404,7 @@ class RecordRules:
         if ABORTED.fails_if(len(named) != len(reported) or not all(hidden)):
             expected = [
                 (aborted.producer_id, aborted.first_offset)
-                for aborted in due
+                for aborted in unended
                 if aborted.first_offset < headers[-1].next_offset
             ]
             span = f"offsets {headers[0].base_offset} to {headers[-1].next_offset - 1}"
@@ -440,16 +439,16 @@ class RecordRules:
         """Note the expected results. A partition that is named twice is not checked."""
         named = [part.partition for part in call.request.partitions]
         logs = (self.logs.at(call.broker, partition) if named.count(partition) == 1 else None for partition in named)
-        call.due = [
+        call.expected_deletions = [
             log and deletion_in(log.replica, part.offset)
             for log, part in zip(logs, call.request.partitions, strict=True)
         ]
 
     def delete(self, call: Call[protocol.DeleteRecordsRequest]) -> None:
         """The log starts where it was asked to, or where it has started before. No follower waits for that news."""
-        for part, due in zip(call.request.partitions, call.due, strict=True):
-            if due is not None and (log := self.log_at(call.broker, part.partition)) is not None:
-                expected, expected_start = due
+        for part, deletion in zip(call.request.partitions, call.expected_deletions, strict=True):
+            if deletion is not None and (log := self.log_at(call.broker, part.partition)) is not None:
+                expected, expected_start = deletion
                 fetches = self.logs.cluster.partitions[part.partition].fetches.values()
                 if LOG_START.fails_if(log.replica.log.start_offset != expected_start):
                     problem = f"the log starts at {log.replica.log.start_offset}, not at {expected_start}"
@@ -462,14 +461,15 @@ class RecordRules:
     def confirm_deletion(self, call: Call[protocol.DeleteRecordsRequest], response: protocol.OffsetsResponse) -> None:
         """A deletion is confirmed once each follower that is not fenced has done it. See `produce` for old results."""
         fenced = self.logs.cluster.brokers[call.broker].metadata.fenced
-        for part, due, result in zip(call.request.partitions, call.due, response.partitions, strict=True):
-            if len(response.partitions) == 1:
+        is_fresh = len(response.partitions) == 1
+        parts = zip(call.request.partitions, call.expected_deletions, response.partitions, strict=True)
+        for part, deletion, result in parts:
+            if is_fresh:
                 self.check_disk(call.broker, part.partition, result.error)
-            if due is None or (log := self.log_at(call.broker, part.partition)) is None:
+            if deletion is None or (log := self.log_at(call.broker, part.partition)) is None:
                 continue
             replica = log.replica
-            expected, _ = due
-            is_fresh = len(response.partitions) == 1
+            expected, _ = deletion
             starts = [
                 follower.log_start_offset
                 for number, follower in replica.followers.items()
@@ -483,9 +483,8 @@ class RecordRules:
             elif result.error:
                 is_right = result.error is Error.REQUEST_TIMED_OUT and (bool(fenced) or lowest < expected.offset)
             else:
-                is_right = result.offset >= expected.offset and (
-                    not is_fresh or (replica.leads and result.offset == lowest)
-                )
+                is_current = replica.leads and result.offset == lowest
+                is_right = result.offset >= expected.offset and (is_current or not is_fresh)
             if DELETED.fails_if(not is_right):
                 problem = f"a deletion up to {part.offset} gets {result.error.name} and offset {result.offset}"
                 self.report(DELETED, f"{problem}; the replicas start at {lowest}")
@@ -517,7 +516,9 @@ class RecordRules:
         elif len(changed) > len(expired):
             self.compact(log, changed[len(expired) :], kept_by_offset)
 
-    def compact(self, log: ReplicaLog, changed: Sequence[EncodedBatch], left: Mapping[int, EncodedBatch]) -> None:
+    def compact(
+        self, log: ReplicaLog, changed: Sequence[EncodedBatch], kept_by_offset: Mapping[int, EncodedBatch]
+    ) -> None:
         """Compaction removes what is aborted or replaced by a decided record, and maybe tombstones and markers."""
         topic = log.replica.state.topic
         end = log.replica.high_watermark
@@ -532,12 +533,26 @@ class RecordRules:
             header = batch.header
             if producers.is_aborted(header):
                 continue
-            kept = records(left[header.base_offset].data) if header.base_offset in left else ()
-            for record in (record for record in records(batch.data) if record not in kept):
+            kept = records(kept_by_offset[header.base_offset].data) if header.base_offset in kept_by_offset else ()
+            removed = [record for record in records(batch.data) if record not in kept]
+            for record in removed:
                 may_expire = topic.delete_retention_ms is not None and (header.is_control or record.value is None)
                 is_replaced = not header.is_control and latest.get(record.key, -1) > record.offset
                 if LAST_VALUES.fails_if(not topic.is_compacted or not (may_expire or is_replaced)):
                     self.report(LAST_VALUES, f"compaction has removed offset {record.offset} with key {record.key!r}")
+
+
+def first_undecided_offset(replica: Replica, producers: Producers) -> int:
+    """Where the first batch with records begins that is in an open transaction, or is not committed.
+
+    Without such a batch, it is the high watermark.
+    """
+    end = replica.high_watermark
+    for batch in replica.log.batches:
+        header = batch.header
+        if header.record_count and header.base_offset >= producers.open.get(header.producer_id, end):
+            return header.base_offset
+    return end
 
 
 def describe_range(replica: Replica, part: protocol.FetchPartition, result: Fetched) -> str:

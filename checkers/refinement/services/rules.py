@@ -42,29 +42,38 @@ class ServiceRules:
         self.calls = dict[tuple[int, RequestId], tuple[Service, Call[Any]]]()
         self.handling: tuple[Service, Call[Any]] | None = None
         """The request that is being handled, if it is for a coordinator or has a rule for its end."""
-        records = self.records = RecordRules(logs, report)
-        groups = self.groups = GroupRules(logs, report)
-        transactions = self.transactions = TransactionRules(logs, report)
-        topics = self.topics = TopicRules(logs, report)
-        shares = self.shares = ShareRules(logs, records.producers, report)
-        self.group_progress = GroupProgress(groups.groups, report)
+        self.records = RecordRules(logs, report)
+        self.groups = GroupRules(logs, report)
+        self.transactions = TransactionRules(logs, report)
+        self.topics = TopicRules(logs, report)
+        self.shares = ShareRules(logs, self.records.producers, report)
+        self.group_progress = GroupProgress(self.groups.groups, report)
+        self.services = self.services_by_request()
+
+    def services_by_request(self) -> Mapping[type, Service]:
+        """The rules for each type of request."""
+        records = self.records
+        groups = self.groups
+        transactions = self.transactions
+        topics = self.topics
+        shares = self.shares
         group_service = Service(
-            groups.respond, groups.begin, groups.finish, OFFSETS_TOPIC, lambda request: request.group_id
+            groups.respond, groups.begin, groups.finish, topic=OFFSETS_TOPIC, key=lambda request: request.group_id
         )
         transaction_service = Service(
             transactions.respond, topic=TRANSACTIONS_TOPIC, key=lambda request: request.transactional_id
         )
-        self.services: Mapping[type, Service] = {
+        return {
             protocol.ProduceRequest: Service(records.produce),
             protocol.TransactionalProduceRequest: Service(records.produce_in_transaction),
-            protocol.WriteTxnMarkerRequest: Service(records.write_marker, transactions.send_marker),
+            protocol.WriteTxnMarkerRequest: Service(records.write_marker, begin=transactions.send_marker),
             protocol.FetchRequest: Service(records.fetch),
             protocol.DeleteRecordsRequest: Service(records.confirm_deletion, records.begin_deletion, records.delete),
             protocol.ListOffsetsRequest: Service(records.find_offsets),
             protocol.OffsetForLeaderEpochRequest: Service(records.find_offsets),
             protocol.MetadataRequest: Service(topics.describe),
             protocol.InitProducerIdRequest: Service(topics.give_producer_id),
-            **dict.fromkeys(get_args(protocol.TopicsRequest), Service(topics.respond, topics.begin)),
+            **dict.fromkeys(get_args(protocol.TopicsRequest), Service(topics.respond, begin=topics.begin)),
             protocol.ShareFetchRequest: Service(shares.acquire),
             protocol.ShareGroupStateRequest: Service(
                 shares.check_read_state, finish=shares.store, topic=SHARE_STATE_TOPIC, key=key_of

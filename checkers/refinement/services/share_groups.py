@@ -105,9 +105,9 @@ class ShareRules:
         end = replica.last_stable_offset if is_read_committed else replica.high_watermark
         held = dict.fromkeys(batch for offset in response.acquired for batch in replica.log.read(offset, 1, end))
         producers = self.producers.at(log, replica.high_watermark) if is_read_committed else None
-        due = {batch.data for batch in held if batch.header.record_count and not batch.header.is_control}
-        hidden = {batch.data for batch in held if producers and producers.is_aborted(batch.header)} & due
-        required = due - hidden
+        with_records = {batch.data for batch in held if batch.header.record_count and not batch.header.is_control}
+        hidden = {batch.data for batch in held if producers and producers.is_aborted(batch.header)} & with_records
+        required = with_records - hidden
         allowed = {batch.data for batch in held} - hidden
         if BATCHES.fails_if(not required <= set(response.batches) <= allowed):
             self.report(BATCHES, "a member gets other batches than it has acquired")

@@ -118,11 +118,11 @@ class TopicRules:
         """What was asked for, and has not happened yet."""
         self.claims: list[tuple[Change, tuple[Change, ...]]] = []
         """For each change that has several forms, the request that it has taken, and these forms."""
-        self.done: list[Change] = []
+        self.committed_changes: list[Change] = []
         """What has happened, in each form in which it can be asked for."""
         self.offset = 0
         """How many batches of the metadata log these are from."""
-        self.unfenced: dict[int, int] = {}
+        self.unfenced_at: dict[int, int] = {}
         """How many changes there were when each broker was last unfenced."""
         self.topics: dict[str, list[int]] = {}
         self.configs: dict[str, Topic] = {}
@@ -144,7 +144,7 @@ class TopicRules:
         """A request arrives. Its call notes how many changes there were before."""
         self.read_log()
         self.requested.update(changes_of(call.request))
-        call.end_before = len(self.done)
+        call.end_before = len(self.committed_changes)
 
     def are_brokers(self, replicas: Replicas) -> bool:
         """Whether a partition can have these replicas."""
@@ -154,7 +154,7 @@ class TopicRules:
 
     def note_change(self, *forms: Change, is_requested: bool = True) -> None:
         """A committed change must have been asked for, in one of its forms."""
-        self.done += forms
+        self.committed_changes += forms
         REQUESTED.count(int(is_requested))
         if not is_requested:
             return
@@ -183,7 +183,7 @@ class TopicRules:
             if isinstance(record, RemoveTopic):
                 for partition in self.topics.pop(record.name, ()):
                     del self.assignments[partition]
-                    self.done.append(Change(partition))
+                    self.committed_changes.append(Change(partition))
                 self.note_change(Change(record.name))
             elif isinstance(record, ConfigChange):
                 self.configure(record.topic)
@@ -193,7 +193,7 @@ class TopicRules:
                 if record.isr is not None:
                     self.isrs[record.partition] = record.isr
             elif isinstance(record, BrokerChange) and not record.is_fenced:
-                self.unfenced[record.broker] = len(self.done)
+                self.unfenced_at[record.broker] = len(self.committed_changes)
 
     def configure(self, topic: Topic) -> None:
         """A topic gets other settings, and keeps its size."""
@@ -213,22 +213,24 @@ class TopicRules:
         if not existing:
             self.configs[name] = new[0].state.topic
         topic = self.configs[name]
-        size = len(self.assignments[existing[0]].replicas) if existing else topic.replication_factor
-        change = Change(name, len(existing) + len(new), None if existing else topic, replicas=placed)
-        is_fixed = topic.replicas and not self.requested[change]
+        change = Change(name, len(existing) + len(new), created=None if existing else topic, replicas=placed)
+        is_fixed = topic.replicas and not self.requested[change]  # the topic names the replicas, and no request does
+
         actual = [(record.state.topic, record.state.index) for record in new]
         expected = [(topic, len(existing) + number) for number in range(len(new))]
         if REQUESTED.fails_if(actual != expected):
             self.report(REQUESTED, "the partitions of a topic do not fit together")
+
+        size = len(self.assignments[existing[0]].replicas) if existing else topic.replication_factor
         are_placed = all(
             self.are_brokers(replicas) and (replicas == topic.replicas if is_fixed else len(replicas) == size)
             for replicas in placed
         )
         if PLACED.fails_if(not are_placed):
             self.report(PLACED, "a partition has other replicas than its topic asks for")
-        self.note_change(
-            change, change._replace(replicas=()), is_requested=bool(existing) or name not in INTERNAL_TOPICS
-        )
+
+        is_requested = bool(existing) or name not in INTERNAL_TOPICS
+        self.note_change(change, change._replace(replicas=()), is_requested=is_requested)
         for partition, state in new:
             existing.append(partition)
             self.assignments[partition] = Assignment(state.replicas)
@@ -243,16 +245,23 @@ class TopicRules:
         target = target_of(new)
         isr = self.isrs[partition]
         original_replicas = set(old.replicas) - old.adding
+        target_set = set(target)
         everyone = {*old.replicas, *target}
+        is_unmoved = everyone == original_replicas == target_set
+        are_added_in_sync = target_set - original_replicas <= isr
         is_enough = isr.issuperset(target) if len(target) < len(original_replicas) else not isr.isdisjoint(target)
-        is_due = everyone == original_replicas == set(target) or (set(target) - original_replicas <= isr and is_enough)
-        moving = (everyone, everyone - original_replicas, everyone - set(target))
-        expected = (set(target), set[int](), set[int]()) if is_due else moving
-        if MOVED.fails_if(
-            not self.are_brokers(new.replicas) or (set(new.replicas), new.adding, new.removing) != expected  # type: ignore[comparison-overlap]
-        ):
+
+        # The replicas, those that are being added, and those that are being removed.
+        actual = set(new.replicas), set(new.adding), set(new.removing)
+        if is_unmoved or (are_added_in_sync and is_enough):
+            expected = target_set, set[int](), set[int]()
+        else:
+            expected = everyone, everyone - original_replicas, everyone - target_set
+        if MOVED.fails_if(not self.are_brokers(new.replicas) or actual != expected):
             self.report(MOVED, f"a partition with {old} and ISR {set(isr)} gets {new}")
-        is_back = set(target) == original_replicas and bool(old.adding | old.removing)
+
+        # A cancellation, which has no target, leads back to the original replicas, too.
+        is_back = target_set == original_replicas and bool(old.adding | old.removing)
         targets = (target, None) if is_back else (target,)
         forms = (Change(partition, replicas=(replicas,)) for replicas in targets)
         self.note_change(*forms, is_requested=target != target_of(old))
@@ -261,12 +270,12 @@ class TopicRules:
     def read_log(self) -> None:
         """Follow what was committed since the last time. The cluster must have just that."""
         cluster = self.logs.cluster
-        count = len(self.done)
+        count = len(self.committed_changes)
         for records in cluster.log[self.offset :]:
             self.replay(records)
         self.offset = len(cluster.log)
         metadata = cluster.metadata
-        if len(self.done) > count:
+        if len(self.committed_changes) > count:
             actual = {
                 partition: (state.topic, state.replicas, state.adding, state.removing, state.min_isr)
                 for partition, state in metadata.partitions.items()
@@ -307,15 +316,18 @@ class TopicRules:
         """A change is confirmed only after it is committed."""
         self.read_log()
         for change, error in zip(changes_of(call.request), response.errors, strict=True):
-            if not error and CONFIRMED.fails_if(change not in self.done[call.end_before :]):
+            if not error and CONFIRMED.fails_if(change not in self.committed_changes[call.end_before :]):
                 self.report(CONFIRMED, "a change of a topic is confirmed, not committed")
             elif error and REFUSALS.fails_if(not self.may_refuse(change, error, call.end_before)):
                 self.report(REFUSALS, f"a change of a topic is refused with {error.name}")
 
-    def may_refuse(self, change: Change, error: Error, since: int) -> bool:
-        """Whether an error fits a topic or a partition, unless that has changed since the request."""
+    def may_refuse(self, change: Change, error: Error, changes_before: int) -> bool:
+        """Whether an error fits a topic or a partition. Any does if that has changed since the request.
+
+        `changes_before` is how many changes were committed when the request arrived.
+        """
         existing = self.topics.get(change.name, []) if isinstance(change.name, str) else []
-        has_changed = any(other.name in (change.name, *existing) for other in self.done[since:])
+        has_changed = any(other.name in (change.name, *existing) for other in self.committed_changes[changes_before:])
         if error in (Error.REQUEST_TIMED_OUT, Error.NOT_CONTROLLER) or has_changed:
             return True
         if isinstance(change.name, int):
@@ -330,20 +342,21 @@ class TopicRules:
             Error.TOPIC_ALREADY_EXISTS: change.created and existing,
             Error.UNKNOWN_TOPIC_OR_PARTITION: not (change.created or existing),
             Error.INVALID_TOPIC_EXCEPTION: not change.name.isalnum(),
-            Error.INVALID_REPLICA_ASSIGNMENT: change.partitions and self.is_misplaced(change, existing, since),
+            Error.INVALID_REPLICA_ASSIGNMENT: change.partitions and self.is_misplaced(change, existing, changes_before),
             Error.INVALID_PARTITIONS: not len(existing) < change.partitions <= PARTITIONS_MAX,
             Error.INVALID_REPLICATION_FACTOR: change.partitions and not change.replicas,
         }
         return bool(causes.get(error))
 
-    def is_misplaced(self, change: Change, existing: list[PartitionId], since: int) -> bool:
+    def is_misplaced(self, change: Change, existing: list[PartitionId], changes_before: int) -> bool:
         """Whether new partitions can't have the replicas that were asked for.
 
         That is also so if all replicas of one partition were fenced at some time since the request.
         """
         topic = change.created or (self.configs[str(change.name)] if existing else Topic())
         size = len(self.assignments[existing[0]].replicas) if existing else topic.replication_factor
-        fenced = self.logs.cluster.metadata.fenced | {broker for broker, at in self.unfenced.items() if at >= since}
+        unfenced_meanwhile = {broker for broker, changes in self.unfenced_at.items() if changes >= changes_before}
+        fenced = self.logs.cluster.metadata.fenced | unfenced_meanwhile
         given = [replicas or () for replicas in change.replicas]
         if given and [len(replicas) for replicas in given] != [size] * (change.partitions - len(existing)):
             return True

@@ -154,7 +154,8 @@ class TransactionRules:
             return
         before = self.transactions.at(log, batch.header.base_offset)
         metadata = self.logs.cluster.metadata
-        for old in (before.get(name, DEAD) for name, _ in decode_records(batch.data)):
+        for name, _ in decode_records(batch.data):
+            old = before.get(name, DEAD)
             if not old.is_ending:
                 continue
             unmarked = self.unmarked.get((old.producer_id, old.epoch, COMMITS[old.state]), old.partitions)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
 from logproof.checkers.history.anomalies.catalogue import ANOMALIES
@@ -45,16 +45,12 @@ def find_anomalies(
         first = next((case for case in cases if not is_expected(name, str(case.get("key", "")))), None)
         if first is None:
             continue
-        text = ANOMALIES[name].explanation if name in ANOMALIES else name
-        details = ", ".join(
-            f"{key}: {str(value)[:SHOWN_CHARACTERS_MAX]}" for key, value in first.items() if key not in HIDDEN_EVIDENCE
-        )
-        text = text[0].lower() + text[1:].rstrip(".")
-        if details:
-            text += f" ({details})"
         place = place_of(str(first.get("key", "")), group)
-        yield property_of(name, is_of_group=bool(group)).violated(text, place)
-    for result in (result for result in outcome.linearizabilities if result.model in LINEARIZABLE):
+        yield property_of(name, is_of_group=bool(group)).violated(describe_anomaly(name, first), place)
+
+    for result in outcome.linearizabilities:
+        if result.model not in LINEARIZABLE:
+            continue
         rule = LINEARIZABLE[result.model]
         if result.verdict == "unknown" and gaps is not None:
             gaps.append(NotExamined(f"whether {rule.expected}", result.reason))
@@ -63,6 +59,16 @@ def find_anomalies(
         key = next((name for name in keys if not is_expected(rule.name, name)), None)
         if key is not None:
             yield rule.violated("no order of the operations explains them", place_of(key, group))
+
+
+def describe_anomaly(name: str, evidence: Mapping[str, object]) -> str:
+    """The explanation of an anomaly as a clause, with the evidence of one case."""
+    sentence = ANOMALIES[name].explanation if name in ANOMALIES else name
+    clause = sentence[0].lower() + sentence[1:].rstrip(".")
+    details = ", ".join(
+        f"{key}: {str(value)[:SHOWN_CHARACTERS_MAX]}" for key, value in evidence.items() if key not in HIDDEN_EVIDENCE
+    )
+    return f"{clause} ({details})" if details else clause
 
 
 def property_of(anomaly: str, *, is_of_group: bool) -> Property:

@@ -210,7 +210,7 @@ def acknowledged(seen: Sequence[Seen]) -> dict[int, tuple[Sent, int]]:
 def find_misplaced(run: Run) -> Iterator[Violation]:
     """The acknowledged records that are not committed where they belong."""
     ledger = run.ledger
-    homes = dict[tuple[str, int], int]()
+    homes = dict[tuple[str, int], int]()  # the first partition of each topic and key
     is_durable = all(producer.acks == ACKS_ALL for producer in run.system.producers)
     values = {partition: {record.value for record in ledger.records(partition)} for partition in ledger.topics}
     for ticket, (sent, partition) in acknowledged(run.deployment.seen).items():
@@ -254,24 +254,25 @@ def find_missed(
     values = {record.value for _, record in received}
     offsets = {(partition, record.offset) for partition, record in received}
     ends = dict(sorted(offsets))  # keeps the highest offset of each partition
-    for partition in (partition for name in topics for partition in run.cluster.metadata.topics.get(name, ())):
-        due = ledger.due(partition) if partition not in ledger.unclean else ()
+    partitions = [partition for name in topics for partition in run.cluster.metadata.topics.get(name, ())]
+    for partition in partitions:
+        required = ledger.required_records(partition) if partition not in ledger.unclean else ()
         if not is_drained:
-            due = [record for record in due if record.offset < ends.get(partition, 0)]
+            required = [record for record in required if record.offset < ends.get(partition, 0)]
         elif partition in ledger.unclean and reader is not None:
             position = reader.fetcher.positions[partition]
             stored = read_log(run.cluster.partitions[partition])
             retained = (record for record in stored if record.offset >= ledger.expired[partition])
-            due = [
+            required = [
                 record
                 for record in retained
                 if (partition, record.offset) not in offsets or not is_overlooked(record, position)
             ]
         start = max((offset for client, offset in ledger.resets[partition] if client in clients), default=0)
         rule = COMPLETE if reader is not None else COMPLETE_IN_GROUP
-        due = [record for record in due if record.offset >= start]
-        rule.count(len(due))
-        if missed := [record.offset for record in due if record.value not in values]:
+        required = [record for record in required if record.offset >= start]
+        rule.count(len(required))
+        if missed := [record.offset for record in required if record.value not in values]:
             problem = f"it has skipped {quantity(len(missed), 'record')}, from offset {missed[0]}"
             yield rule.violated(problem, place_of(partition))
     yield from find_disorder(run, received, place_of)
@@ -280,16 +281,16 @@ def find_missed(
 def find_disorder(run: Run, received: ReceivedRecords, place_of: Callable[[int], Place]) -> Iterator[Violation]:
     """Where a reader has got the records of one producer and key in another order than they were sent."""
     ledger = run.ledger
-    known = acknowledged(run.deployment.seen)
-    last = dict[tuple[int, int, int | None], int]()
+    sends = acknowledged(run.deployment.seen)
+    last = dict[tuple[int, int, int | None], int]()  # the last message, by partition, producer and key
     is_exact = all(settings.enable_idempotence for settings in run.system.producers)
-    ordered = ledger.exact if is_exact and known else ()
+    ordered = ledger.exact if is_exact and sends else ()
     first_receipts = dict.fromkeys(
         (partition, int(record.value or b"")) for partition, record in received if partition in ordered
     )
     for partition, ticket in first_receipts:
-        if ticket in known:
-            sent, _ = known[ticket]
+        if ticket in sends:
+            sent, _ = sends[ticket]
             stream = partition, sent.client, sent.key
             if stream in last and ORDERED.fails_if(last[stream] > ticket):
                 yield ORDERED.violated(f"it has got message {ticket} after {last[stream]}", place_of(partition))

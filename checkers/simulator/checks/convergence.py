@@ -147,7 +147,8 @@ def clients_pending(run: Run, stalled: Collection[int] = ()) -> Violation | None
     for sender in system.senders:
         if not stalled and CLIENTS.fails_if(sender.pending):
             return CLIENTS.violated(f"it waits for {sender.pending} records", Place(member=run.name_of(sender.number)))
-    for consumer in (consumer for consumer in system.consumers if consumer.member is None):
+    readers = [consumer for consumer in system.consumers if consumer.member is None]
+    for consumer in readers:
         for number in partitions_of(all_of(subscribed(run.cluster.metadata.topics, consumer.settings.topics))):
             if number not in stalled and CLIENTS.fails_if(not has_read_all(run.cluster.partitions[number], consumer)):
                 place = replace(run.ledger.places[number], member=run.name_of(consumer.number))
@@ -198,7 +199,8 @@ def group_pending(run: Run, group: GroupSettings, stalled: Collection[int]) -> V
             return None if is_orphaned(run, group) else violation
     if COORDINATOR.fails_if(cluster.active_coordinator(name) is None):
         return COORDINATOR.violated("it has no coordinator", Place(group=name))
-    for partition in (partition for partition in wanted if partition not in stalled):
+    available = [partition for partition in wanted if partition not in stalled]
+    for partition in available:
         reached = owners[partition].processed.get(partition)
         if reached is None or PROCESSED.fails_if(reached.offset != end_of(cluster.partitions[partition])):
             return PROCESSED.violated("not all are processed", replace(run.ledger.places[partition], group=name))

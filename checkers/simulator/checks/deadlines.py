@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
+from typing import NamedTuple
 
 from logproof.checkers.results.violation import Place, Property, Violation
 from logproof.checkers.simulator.checks.check import Check
@@ -44,11 +45,13 @@ def has_gone_back(events: Sequence[TimedEvent]) -> bool:
 def mistimed_members(group: Group, now: int) -> Iterator[int]:
     """The members for which a coordinator would wait for too long, or which have a deadline without a cause."""
     if isinstance(group, ConsumerGroup):
-        for number, known in group.members.items():
-            revocation_end = now + (known.rebalance_timeout_ms or group.settings.max_poll_interval_ms)
-            is_endless = known.pending_revocation and known.revocation_end > max(revocation_end, now + TIMEOUT_MS_MAX)
-            is_needless = not known.pending_revocation and known.revocation_end != NEVER
-            if is_endless or is_needless or known.session_end > now + group.settings.session_timeout_ms:
+        for number, consumer in group.members.items():
+            revocation_end = now + (consumer.rebalance_timeout_ms or group.settings.max_poll_interval_ms)
+            is_endless = consumer.pending_revocation and consumer.revocation_end > max(
+                revocation_end, now + TIMEOUT_MS_MAX
+            )
+            is_needless = not consumer.pending_revocation and consumer.revocation_end != NEVER
+            if is_endless or is_needless or consumer.session_end > now + group.settings.session_timeout_ms:
                 yield number
         return
     for number, member in group.members.items():
@@ -59,6 +62,23 @@ def mistimed_members(group: Group, now: int) -> Iterator[int]:
             yield number
 
 
+class Heartbeat(NamedTuple):
+    """The coordinator's group that has heard a member, the number of that event, and how long the member then has."""
+
+    group: Group
+    event: int
+    timeout_ms: int
+
+
+class Removal(NamedTuple):
+    """A timer has removed a member. Events are given by their numbers."""
+
+    member: int
+    heartbeat_event: int
+    removal_event: int
+    timeout_ms: int
+
+
 class GroupDeadlines(GroupObserver):
     """Watches the coordinators and the consumers of one group."""
 
@@ -66,10 +86,9 @@ class GroupDeadlines(GroupObserver):
         self.check = check
         self.events = check.run.events
         self.group_id = group_id
-        self.heard: dict[int, tuple[Group, int, int]] = {}
-        """For each member that owes its coordinator nothing: who has heard it in which event, and for how long."""
-        self.removals: list[tuple[int, int, int, int]] = []
-        """For each removal by a timer: the member, the event of its last heartbeat, this event, and its timeout."""
+        self.heartbeats: dict[int, Heartbeat] = {}
+        """The last heartbeat of each member that owes its coordinator nothing."""
+        self.removals: list[Removal] = []
         self.polled: dict[int, tuple[GroupMember, int]] = {}
         """For each client: the process that has polled last, and when."""
 
@@ -79,29 +98,29 @@ class GroupDeadlines(GroupObserver):
         is_current = (group.state, group.generation) == (GroupState.STABLE, request.generation)
         if member is not None and is_current and member.instance == request.instance_id and not member.must_sync:
             timeout_ms = min(member.timeouts_ms or group.settings.timeouts_ms)
-            self.heard[request.member_id] = group, len(self.events), timeout_ms
+            self.heartbeats[request.member_id] = Heartbeat(group, len(self.events), timeout_ms)
 
     def handle_heartbeat(self, group: ConsumerGroup, member: int, error: Error) -> None:
         """A member that has to give up partitions has another deadline, too."""
         if not error and group.members[member].pending_revocation:
-            self.heard.pop(member, None)
+            self.heartbeats.pop(member, None)
         elif not error:
-            self.heard[member] = group, len(self.events), group.settings.session_timeout_ms
+            self.heartbeats[member] = Heartbeat(group, len(self.events), group.settings.session_timeout_ms)
 
     def fence(self, group: Group, member: int) -> None:
         """Note a removal that no request has caused."""
-        if member not in self.heard:
+        if member not in self.heartbeats:
             return
-        heard_by, heartbeat_event, timeout_ms = self.heard.pop(member)
-        if heard_by is group and not self.check.is_handling:
-            self.removals.append((member, heartbeat_event, len(self.events), timeout_ms))
+        heartbeat = self.heartbeats.pop(member)
+        if heartbeat.group is group and not self.check.is_handling:
+            self.removals.append(Removal(member, heartbeat.event, len(self.events), heartbeat.timeout_ms))
 
     def expel(self, group: Generations, member: int) -> None:
         self.fence(group, member)
 
     def undo(self) -> None:
         """The group is what it was at some time before."""
-        self.heard.clear()
+        self.heartbeats.clear()
 
     def poll(self, consumer: GroupMember, records: object) -> None:
         """Note the time."""
@@ -134,12 +153,12 @@ class Deadlines(Check):
         self.groups = {group.group_id: GroupDeadlines(self, group.group_id) for group in run.system.cluster.all_groups}
         self.is_handling = False
         """Whether a broker is handling a request."""
-        self.written: dict[tuple[str, int, int], tuple[TransactionMetadata, int]] = {}
+        self.last_records: dict[tuple[str, int, int], tuple[TransactionMetadata, int]] = {}
         """By transactional id, partition and epoch: the last record, and when its state began (0 if unknown)."""
-        self.used: dict[tuple[int, str], tuple[Group, int]] = {}
+        self.last_with_members: dict[tuple[int, str], tuple[Group, int]] = {}
         """When each broker was last seen to have members in a group."""
-        self.began: dict[tuple[str, int, int], int] = {}
-        """With the keys of `written`: since when the coordinator counts the time of an open transaction."""
+        self.began_ms: dict[tuple[str, int, int], int] = {}
+        """With the keys of `last_records`: since when the coordinator counts the time of an open transaction."""
 
     @classmethod
     def applies_to(cls, run: Run) -> bool:
@@ -173,10 +192,10 @@ class Deadlines(Check):
             MEMBER_DEADLINE.violated(f"member {number} has a wrong one at {now} ms: {group.members[number]}", place)
             for number in mistimed_members(group, now)
         ]
-        known, used_ms = self.used.get(key, (None, 0))
+        earlier_group, used_ms = self.last_with_members.get(key, (None, 0))
         if group.members:
-            self.used[key] = group, now
-        elif known is group and group.is_empty and RETENTION.fails_if(group.empty_ms < used_ms):
+            self.last_with_members[key] = group, now
+        elif earlier_group is group and group.is_empty and RETENTION.fails_if(group.empty_ms < used_ms):
             violations.append(
                 RETENTION.violated(f"it counts from {group.empty_ms} ms, and had members at {used_ms} ms", place)
             )
@@ -196,7 +215,7 @@ class Deadlines(Check):
                 key = (name, coordinator.log.partition_id, coordinator.epoch)
                 if entry.current.state is not State.ONGOING:
                     continue
-                since_ms = self.began.setdefault(key, entry.since_ms)
+                since_ms = self.began_ms.setdefault(key, entry.since_ms)
                 if DEADLINE.fails_if(since_ms != entry.since_ms):
                     problem = f"it began at {since_ms} ms, and its time counts from {entry.since_ms} ms"
                     self.run.report(DEADLINE.violated(problem, Place(member=f"transactional id {name}")))
@@ -214,13 +233,13 @@ class Deadlines(Check):
             return
         for name, new in decode_records(batch.data):
             key = name, partition.id, batch.header.leader_epoch
-            old, since_ms = self.written.get(key, (None, 0))
+            old, since_ms = self.last_records.get(key, (None, 0))
             goes_on = new.state is State.ONGOING and (old is None or old.state is State.ONGOING)
             if goes_on:
-                self.written[key] = new, since_ms
+                self.last_records[key] = new, since_ms
             else:
-                self.written[key] = new, now
-                self.began.pop(key, None)
+                self.last_records[key] = new, now
+                self.began_ms.pop(key, None)
             if old is None or old.is_ending or self.is_handling or not since_ms:
                 continue
             timeout_ms = old.timeout_ms or settings.transaction_timeout_ms
@@ -237,9 +256,9 @@ class Deadlines(Check):
         del is_drained
         events = self.run.events
         for name, group in self.groups.items():
-            for member, heard, removed, timeout_ms in group.removals:
-                heard_ms = min(time_ms for _, time_ms in events[heard : removed + 1])
-                _, removed_ms = events[removed]
+            for member, heartbeat_event, removal_event, timeout_ms in group.removals:
+                heard_ms = min(time_ms for _, time_ms in events[heartbeat_event : removal_event + 1])
+                _, removed_ms = events[removal_event]
                 silent_ms = removed_ms - heard_ms
                 if SESSION.fails_if(silent_ms < timeout_ms):
                     problem = f"it was removed {silent_ms} ms after a heartbeat, and had {timeout_ms} ms"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 from dataclasses import replace
+from typing import NamedTuple
 
 from logproof.checkers.history.settings import Settings as HistorySettings
 from logproof.checkers.results.violation import NOWHERE, Place, Property, Violation
@@ -58,6 +59,15 @@ SKIP_PROPERTIES = frozenset({"lost_write", "unseen", "missed_by_group"})
 """The properties that auto.offset.reset=latest breaks. `find_missed` knows which records it may skip."""
 
 
+class Ownership(NamedTuple):
+    """The last owner of a partition, and the generation in which it got the partition."""
+
+    generation: int
+    client: int
+    turn: int
+    """How often the partition has gone to another client."""
+
+
 class GroupRules(GroupObserver):
     """Watches one group, after its history has been notified."""
 
@@ -83,16 +93,16 @@ class GroupRules(GroupObserver):
         """The generation of the last ownership of a partition that the coordinator has ended, for each client."""
         self.late_commits = set[int]()
         """The partitions in which a commit has counted after its member had got them again; see `accept_commit`."""
-        self.void = ""
+        self.void_reason = ""
         """Why two members may own a partition from now on, if they may."""
         self.late_event = -1
         """The last event in which a request has arrived that its member had given up."""
         self.held: dict[int, tuple[ConsumerGroup, PartitionSet]] = {}
         """The coordinator that has last heard each member, and the partitions that it has kept for it."""
-        self.sent: dict[tuple[int, int], int] = {}
+        self.sent_offsets: dict[tuple[int, int], int] = {}
         """The last offset that each client has tried to commit for each partition that it owns."""
-        self.turns: dict[int, tuple[int, int, int]] = {}
-        """For each partition, the generation and the client of its last owner, and how often it went to another one."""
+        self.ownerships: dict[int, Ownership] = {}
+        """By partition."""
         self.turns_of_commits: dict[RequestId, dict[int, tuple[int, int]]] = {}
         """For each partition of a commit, `turn_of` when the commit was sent, and the generation of its owner."""
         self.committed = set[int]()
@@ -102,7 +112,7 @@ class GroupRules(GroupObserver):
 
     def report(self, rule: Property, problem: str, client: int | None, partition: int | None = None) -> None:
         """Note that a rule is broken."""
-        if not self.void:
+        if not self.void_reason:
             place = NOWHERE if partition is None else self.run.ledger.places[partition]
             member = None if client is None else f"consumer {client}"
             self.run.report(rule.violated(problem, replace(place, group=self.group_id, member=member)))
@@ -115,35 +125,33 @@ class GroupRules(GroupObserver):
                 self.report(SUBSCRIBED, f"it has not subscribed to {topic}", consumer.client, partition)
             self.without_position.add((consumer.client, partition))
             self.polled.discard((consumer.client, partition))
-            self.sent.pop((consumer.client, partition), None)
-            generation, owner, turn = self.turns.get(partition, (0, consumer.client, 0))
-            if consumer.generation >= generation:
-                if owner != consumer.client:
-                    turn += 1
-                self.turns[partition] = consumer.generation, consumer.client, turn
+            self.sent_offsets.pop((consumer.client, partition), None)
+            last = self.ownerships.get(partition, Ownership(generation=0, client=consumer.client, turn=0))
+            if consumer.generation >= last.generation:
+                turn = last.turn if last.client == consumer.client else last.turn + 1
+                self.ownerships[partition] = Ownership(consumer.generation, consumer.client, turn)
 
     def turn_of(self, partition: int) -> int:
         """How often a partition has gone to another client."""
-        _, _, turn = self.turns[partition]
-        return turn
+        return self.ownerships[partition].turn
 
     def revoke(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """The coordinator has taken partitions away, so it must refuse earlier commits of them."""
         keys = ((consumer.client, partition) for partition in partitions_of(partitions))
-        self.revoked |= {key: self.history.since[key] for key in keys}
+        self.revoked |= {key: self.history.assigned_generations[key] for key in keys}
 
     def add_member(self, group: ConsumerGroup, member: int) -> None:
         """The coordinator must refuse commits for what a member had before it was removed."""
         del group
-        clients = {client for client, owner in self.history.owners.items() if owner["member"] == str(member)}
-        self.revoked |= {
-            (client, partition): since for (client, partition), since in self.history.since.items() if client in clients
-        }
+        clients = {client for client, owner in self.history.identities.items() if owner["member"] == str(member)}
+        for (client, partition), generation in self.history.assigned_generations.items():
+            if client in clients:
+                self.revoked[client, partition] = generation
 
     def hand_over(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """Whether the last commit succeeds is not up to the consumer. If not, the next owner may repeat records."""
         for partition in partitions_of(partitions):
-            sent = self.sent.get((consumer.client, partition))
+            sent = self.sent_offsets.get((consumer.client, partition))
             position = consumer.positions.get(partition)
             if sent is not None and position is not None and HANDOVER.fails_if(position.offset > sent):
                 problem = f"it has read up to offset {position.offset}, and its last commit was of {sent}"
@@ -162,14 +170,15 @@ class GroupRules(GroupObserver):
     def send(self, consumer: GroupMember, number: int, request: Request) -> None:
         """Note a commit."""
         if isinstance(request, OffsetCommitRequest):
-            since = self.history.since
+            generations = self.history.assigned_generations
             partitions = (commit.partition for commit in request.offsets)
             turns = {
-                partition: (self.turn_of(partition), since[consumer.client, partition]) for partition in partitions
+                partition: (self.turn_of(partition), generations[consumer.client, partition])
+                for partition in partitions
             }
             self.turns_of_commits[RequestId(consumer.client, number)] = turns
             exact = (commit for commit in request.offsets if commit.partition in self.history.exact)
-            self.sent |= {(consumer.client, commit.partition): commit.offset for commit in exact}
+            self.sent_offsets |= {(consumer.client, commit.partition): commit.offset for commit in exact}
 
     def accept_commit(self, request_id: RequestId) -> None:
         """Nobody else may have owned a partition since the commit was sent.
@@ -177,14 +186,15 @@ class GroupRules(GroupObserver):
         A member of KIP-848 that drops its partitions and joins again has owned them all the time, as its coordinator
         sees it. So a commit from before still counts (KIP-1251), although the history has two owners.
         """
-        for partition, (turn, since) in self.turns_of_commits.get(request_id, {}).items():
+        for partition, (turn, generation) in self.turns_of_commits.get(request_id, {}).items():
             self.committed.add(partition)
-            if request_id not in self.history.former and FORMER_OWNER.fails_if(self.turn_of(partition) > turn):
+            is_current = request_id not in self.history.answered_by_former_coordinator
+            if is_current and FORMER_OWNER.fails_if(self.turn_of(partition) > turn):
                 self.report(FORMER_OWNER, "the commit of a former owner was accepted", request_id.client, partition)
             elif self.history.settings.protocol is Protocol.CONSUMER:
                 key = request_id.client, partition
-                was_revoked = self.revoked.get(key, -1) >= since
-                if not was_revoked and since != self.history.since[key]:
+                was_revoked = self.revoked.get(key, -1) >= generation
+                if not was_revoked and generation != self.history.assigned_generations[key]:
                     self.late_commits.add(partition)
 
     def complete_join(self, group: Generations, requests: MemberRequests) -> None:
@@ -199,12 +209,14 @@ class GroupRules(GroupObserver):
         is_classic_static = consumer.instance is not None and consumer.settings.protocol is not Protocol.CONSUMER
         if response is not None and is_classic_static and not self.has_rivals:
             SELF_FENCED.count()
+        is_current = (client, number) not in self.history.answered_by_former_coordinator
+        may_be_fenced = self.has_rivals or consumer.is_closing
         if isinstance(response, OffsetFetchResponse):
             self.begin_reading(consumer, response)
-        elif error is Error.NONE and implies_members(consumer, request) and (client, number) not in self.history.former:
+        elif error is Error.NONE and implies_members(consumer, request) and is_current:
             sent_ms = number // IDS_PER_MS
             self.used_ms = max(self.used_ms, sent_ms)
-        elif error is Error.FENCED_INSTANCE_ID and consumer.is_closed and not (self.has_rivals or consumer.is_closing):
+        elif error is Error.FENCED_INSTANCE_ID and consumer.is_closed and not may_be_fenced:
             if not isinstance(request, ConsumerGroupHeartbeatRequest):
                 self.report(SELF_FENCED, "it was fenced by an earlier request of its own", client)
         elif error is not None and isinstance(request, OffsetCommitRequest):
@@ -214,7 +226,8 @@ class GroupRules(GroupObserver):
         """With KIP-848, an epoch is good for the partitions that a member has owned since."""
         partitions = [offset.partition for offset in request.offsets]
         has_owned_all = consumer.settings.protocol is Protocol.CONSUMER and all(
-            (consumer.owned >> partition) & 1 and self.history.since[consumer.client, partition] <= request.generation
+            (consumer.owned >> partition) & 1
+            and self.history.assigned_generations[consumer.client, partition] <= request.generation
             for partition in partitions
         )
         if has_owned_all and OWNER.fails_if(error is Error.STALE_MEMBER_EPOCH):
@@ -246,7 +259,7 @@ class GroupRules(GroupObserver):
 
     def remove_group(self) -> None:
         """A member that has not heard of its removal may be of the same generation as a new one."""
-        self.void = self.void or "the group was removed, and its generations began anew"
+        self.void_reason = self.void_reason or "the group was removed, and its generations began anew"
 
     def request_in_vain(self, _request: Request) -> None:
         """Note the event."""
@@ -255,12 +268,12 @@ class GroupRules(GroupObserver):
     def handle_heartbeat(self, group: ConsumerGroup, member: int, error: Error) -> None:
         """A coordinator takes an old heartbeat of KIP-848 for news of what the member owns, as Apache Kafka's does."""
         if not error:
-            known, held = self.held.get(member, (None, 0))
+            earlier_group, held = self.held.get(member, (None, 0))
             held_now = group.members[member].assigned | group.members[member].pending_revocation
             self.held[member] = group, held_now
             is_late = self.late_event == len(self.run.events) and bool(group.outbox.records)
-            if is_late and (known is not group or held & ~held_now):
-                self.void = "a heartbeat of KIP-848 was delivered after a later one, and has released partitions"
+            if is_late and (earlier_group is not group or held & ~held_now):
+                self.void_reason = "a heartbeat of KIP-848 was delivered after a later one, and has released partitions"
 
     def undo(self) -> None:
         """The group is what it was at some time before."""
@@ -312,7 +325,7 @@ class Groups(Check):
         """Groups may lose their log."""
         if partition.state.topic.name == OFFSETS_TOPIC:
             for rules in self.groups.values():
-                rules.void = rules.void or f"{OFFSETS_TOPIC} was deleted"
+                rules.void_reason = rules.void_reason or f"{OFFSETS_TOPIC} was deleted"
 
     def pending(self, stalled: Collection[int]) -> Violation | None:
         """The coordinators must remove the offsets of deleted partitions."""
@@ -339,8 +352,8 @@ class Groups(Check):
         for (name, rules), recorder in zip(self.groups.items(), self.recorders(), strict=True):
             history = rules.history
             is_whole = is_drained and not self.run.ledger.deleted
-            if rules.void:
-                self.run.expected_stalls[f"the history of group {name}"] = rules.void
+            if rules.void_reason:
+                self.run.expected_stalls[f"the history of group {name}"] = rules.void_reason
             else:
                 settings = HistorySettings(drained=is_whole)
                 yield from find_anomalies(recorder.build(), settings, name, rules.is_expected, self.run.gaps)

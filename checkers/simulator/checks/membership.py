@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import NamedTuple
+
 from logproof.checkers.results.violation import Place, Property
 from logproof.checkers.simulator.checks.check import Check
 from logproof.checkers.simulator.run import Run
@@ -27,12 +29,20 @@ def waits_for_nobody(group: Generations) -> bool:
     return all(member.join is not None for member in group.members.values())
 
 
+class Leave(NamedTuple):
+    """A LeaveGroup at its coordinator."""
+
+    request_id: RequestId
+    coordinator: Coordinator
+    request: protocol.LeaveGroupRequest
+
+
 class Membership(Check):
     """Compares a group before and after a request to leave or to join it."""
 
     def __init__(self, run: Run) -> None:
         super().__init__(run)
-        self.leave: tuple[RequestId, Coordinator, protocol.LeaveGroupRequest] | None = None
+        self.leave: Leave | None = None
         """The LeaveGroup that is being handled, unless it was refused."""
         self.first_joins: dict[tuple[int, RequestId], str] = {}
         """The group of each request that has found no members, until its response."""
@@ -46,17 +56,15 @@ class Membership(Check):
         group = group_of(coordinator, request.group_id)
         if isinstance(request, protocol.LeaveGroupRequest):
             if isinstance(group, Generations) and request.member_id in group.members:
-                self.leave = request_id, coordinator, request
+                self.leave = Leave(request_id, coordinator, request)
         elif isinstance(request, protocol.JoinGroupRequest | protocol.ConsumerGroupHeartbeatRequest):
             is_empty = group is None or group.is_empty
             if is_empty and request.group_id not in coordinator.configured:
                 self.first_joins[broker, request_id] = request.group_id
 
     def send_response(self, broker: int, request_id: RequestId, response: Response) -> None:
-        if self.leave is not None:
-            leave_id, _, _ = self.leave
-            if leave_id == request_id and response.error:
-                self.leave = None
+        if self.leave is not None and self.leave.request_id == request_id and response.error:
+            self.leave = None
         group_id = self.first_joins.pop((broker, request_id), None)
         if group_id is not None and JOINS.fails_if(response.error is Error.INCONSISTENT_GROUP_PROTOCOL):
             self.run.report(JOINS.violated(f"its first member gets {response.error.name}", Place(group=group_id)))
@@ -64,7 +72,8 @@ class Membership(Check):
     def finish_request(self, _broker: int, _request_id: RequestId) -> None:
         if self.leave is None:
             return
-        _, coordinator, request = self.leave
+        coordinator = self.leave.coordinator
+        request = self.leave.request
         self.leave = None
         group = group_of(coordinator, request.group_id)
         if not isinstance(group, Generations):

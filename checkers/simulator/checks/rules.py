@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from logproof.checkers.refinement.services.records import REMEMBERED_BATCHES
 from logproof.checkers.results.violation import Place, Property
 from logproof.checkers.simulator.checks.check import Check
 from logproof.checkers.simulator.run import Run
@@ -23,16 +24,16 @@ class Rules(Check):
 
     def __init__(self, run: Run) -> None:
         super().__init__(run)
-        self.heard: dict[tuple[int, int, int | None], int] = {}
-        """When a controller has last heard each broker in an epoch, and (None) when it began to listen."""
+        self.heard_ms: dict[tuple[int, int, int | None], int] = {}
+        """By controller, epoch and broker: when it was last heard. With None for a broker: when listening began."""
         self.epoch_starts: dict[tuple[int, int], int] = {}
         """The first offset of each leader epoch of each partition."""
 
     def hear_broker(self, controller: int, epoch: int, broker: int | None, now: int) -> None:
         """Note the time, and look at the logs of the broker."""
-        self.heard.setdefault((controller, epoch, None), now)
+        self.heard_ms.setdefault((controller, epoch, None), now)
         if broker is not None:
-            self.heard[controller, epoch, broker] = now
+            self.heard_ms[controller, epoch, broker] = now
             self.check_log_starts(broker)
 
     def check_log_starts(self, broker: int) -> None:
@@ -47,7 +48,7 @@ class Rules(Check):
 
     def expire_session(self, controller: int, epoch: int, broker: int, now: int) -> None:
         """The broker must have been silent."""
-        silent_ms = now - self.heard.get((controller, epoch, broker), self.heard[controller, epoch, None])
+        silent_ms = now - self.heard_ms.get((controller, epoch, broker), self.heard_ms[controller, epoch, None])
         if SESSION.fails_if(silent_ms <= self.run.system.cluster.broker_session_timeout_ms):
             self.run.report(SESSION.violated(f"it was fenced after {silent_ms} ms", Place(member=f"broker {broker}")))
 
@@ -58,7 +59,8 @@ class Rules(Check):
         if replica.log.intact_offset or replica.log.failure or replica.producers.switches.state_kept_on_truncation:
             return
         last = dict[int, tuple[int, list[int]]]()  # by producer id: its last epoch, and the offsets of its batches
-        for header in (batch.header for batch in replica.log.batches if batch.header.producer_id >= 0):
+        headers = [batch.header for batch in replica.log.batches if batch.header.producer_id >= 0]
+        for header in headers:
             epoch, offsets = last.get(header.producer_id, (header.producer_epoch, []))
             if epoch != header.producer_epoch:
                 offsets = []
@@ -66,11 +68,12 @@ class Rules(Check):
             last[header.producer_id] = header.producer_epoch, offsets
         for producer, (_, offsets) in last.items():
             entry = replica.producers.states.entries.get(producer)
-            known = [] if entry is None else [batch.first_offset for batch in entry.batches]
-            if PRODUCERS.fails_if(known != offsets[-len(known) :]):
+            remembered = [] if entry is None else [batch.first_offset for batch in entry.batches]
+            if PRODUCERS.fails_if(remembered != offsets[-len(remembered) :]):
                 place = replace(self.run.ledger.places[replica.partition], member=f"broker {replica.number}")
+                latest = offsets[-REMEMBERED_BATCHES:]
                 problem = (
-                    f"it remembers the batches of producer id {producer} at {known}, and its log has {offsets[-5:]}"
+                    f"it remembers the batches of producer id {producer} at {remembered}, and its log has {latest}"
                 )
                 self.run.report(PRODUCERS.violated(problem, place))
 

@@ -29,7 +29,8 @@ Key = tuple[str, int]
 def starts_of(reported: Sequence[Shared]) -> dict[Key, int]:
     """The lowest start offset that was reported to members."""
     starts = dict[Key, int]()
-    for item in (item for item in reported if item.what == "acquired"):
+    acquisitions = [item for item in reported if item.what == "acquired"]
+    for item in acquisitions:
         key = (item.request.group_id, item.request.partition)
         start = item.response.start_offset
         starts[key] = min(starts.get(key, start), start)
@@ -80,7 +81,7 @@ def find_violations(reported: Sequence[Shared], ledger: Ledger, *, is_drained: b
     accepted = set[tuple[Key, int]]()
     # For each record and each of its confirmations: the index in `reported`, and the leader epoch.
     confirmed = dict[tuple[Key, int], list[tuple[int, int]]]()
-    for index, (what, request, response, records, since) in enumerate(reported):
+    for index, (what, request, response, records, request_index) in enumerate(reported):
         key = (request.group_id, request.partition)
         epoch = response.current_leader.epoch
         if ledger.is_lost(request.partition):
@@ -94,7 +95,7 @@ def find_violations(reported: Sequence[Shared], ledger: Ledger, *, is_drained: b
                 values.get((request.partition, record.offset)) != record.value
             ):
                 yield violated(COMMITTED, key, record.offset, "was delivered with a record that is not committed there")
-            elif FINAL.fails_if(was_confirmed(confirmed.get((key, record.offset), ()), since, epoch)):
+            elif FINAL.fails_if(was_confirmed(confirmed.get((key, record.offset), ()), request_index, epoch)):
                 yield violated(FINAL, key, record.offset, "was delivered again after its acknowledgement was confirmed")
     if is_drained:
         yield from find_skipped(reported, ledger, accepted)
@@ -108,9 +109,9 @@ def was_confirmed(confirmations: Sequence[tuple[int, int]], before_index: int, e
 def find_skipped(reported: Sequence[Shared], ledger: Ledger, accepted: set[tuple[Key, int]]) -> Iterator[Violation]:
     for key, start in starts_of(reported).items():
         _, partition = key
-        kept = ledger.due(partition) if partition in ledger.topics else ()
+        required = ledger.required_records(partition) if partition in ledger.topics else ()
         end = ledger.ends[partition]
-        due = (record.offset for record in kept if record.offset >= start)
-        skipped = [end] if start > end else [offset for offset in due if (key, offset) not in accepted]
+        offsets = (record.offset for record in required if record.offset >= start)
+        skipped = [end] if start > end else [offset for offset in offsets if (key, offset) not in accepted]
         if not ledger.is_lost(partition) and COMPLETE.fails_if(skipped):
             yield violation_at(ledger, COMPLETE, key, skipped[0], "was skipped")

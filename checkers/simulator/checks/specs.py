@@ -10,7 +10,7 @@ from logproof.checkers.refinement.cluster_states import PartitionStates
 from logproof.checkers.refinement.groups.follower import PARTITIONS, GroupFollower
 from logproof.checkers.refinement.groups.share_states import ShareStates
 from logproof.checkers.refinement.quorum_oracle import NODES, oracle_for
-from logproof.checkers.refinement.quorum_states import QuorumStates
+from logproof.checkers.refinement.quorum_states import Part, QuorumStates
 from logproof.checkers.refinement.spec_checker import SpecChecker
 from logproof.checkers.results.violation import Place, Property
 from logproof.checkers.simulator.checks.check import Check
@@ -94,7 +94,7 @@ class WatchedQuorum(QuorumStates):
                 problem = f"of the voters {sorted(voters)}, it has heard only {sorted(heard & voters)}"
                 self.run.report(CHECK_QUORUM.violated(problem, Place(member=f"controller {leader}")))
 
-    def write(self, action: str, arguments: tuple[int, ...], *parts: tuple[int, ...]) -> None:
+    def write(self, action: str, arguments: tuple[int, ...], *parts: Part) -> None:
         """Append a step, after which a leader may have lost its role."""
         super().write(action, arguments, *parts)
         quorum = self.quorum

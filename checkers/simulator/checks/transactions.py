@@ -83,7 +83,7 @@ class TransactionRules(TransactionObserver):
         """Whether each attempt is committed, according to its first marker."""
         self.processed = set[tuple[int, int]]()
         """The inputs that have a committed output."""
-        self.due = defaultdict[int, dict[int, bytes | None]](dict)
+        self.unread_outputs = defaultdict[int, dict[int, bytes | None]](dict)
         """The committed outputs that the reader has yet to get, by partition and offset."""
 
     @property
@@ -167,7 +167,7 @@ class TransactionRules(TransactionObserver):
                 if not self.run.ledger.is_lost(source) and ONCE.fails_if((source, offset) in self.processed):
                     self.report(ONCE, f"the input at offset {offset} has two committed outputs", source)
                 self.processed.add((source, offset))
-                self.due[partition][output.offset] = output.value
+                self.unread_outputs[partition][output.offset] = output.value
 
     def check_stable_offset(self, partition: Partition) -> None:
         """Every leader must know where the first transaction begins that has no marker below its high watermark."""
@@ -219,19 +219,21 @@ class TransactionRules(TransactionObserver):
 
     def read(self, partition: int, records: Sequence[ConsumedRecord]) -> None:
         """The reader must get the committed outputs, in their order."""
-        due = self.due[partition]
+        outputs = self.unread_outputs[partition]
         ledger = self.run.ledger
         if ledger.is_lost(partition):
             return
         for record in records:
-            removed = [offset for offset in due if offset < record.offset and self.may_be_removed(partition, offset)]
+            removed = [
+                offset for offset in outputs if offset < record.offset and self.may_be_removed(partition, offset)
+            ]
             for offset in removed:
-                del due[offset]
-            if VISIBLE.fails_if(due.get(record.offset) != record.value):
+                del outputs[offset]
+            if VISIBLE.fails_if(outputs.get(record.offset) != record.value):
                 self.report(VISIBLE, f"a consumer has got offset {record.offset}, which is not committed", partition)
-            elif COMPLETE.fails_if(record.offset != min(due)):
-                self.report(COMPLETE, f"a consumer has skipped offset {min(due)}", partition)
-            due.pop(record.offset, None)
+            elif COMPLETE.fails_if(record.offset != min(outputs)):
+                self.report(COMPLETE, f"a consumer has skipped offset {min(outputs)}", partition)
+            outputs.pop(record.offset, None)
 
     def may_be_removed(self, partition: int, offset: int) -> bool:
         """Whether retention or compaction may have taken an output before the reader came."""
@@ -256,22 +258,22 @@ class TransactionRules(TransactionObserver):
         for source in inputs:
             if ledger.is_lost(source):
                 continue
-            due = [record.offset for record in ledger.due(source)]
-            unprocessed = [offset for offset in due if (source, offset) not in self.processed]
+            required = [record.offset for record in ledger.required_records(source)]
+            unprocessed = [offset for offset in required if (source, offset) not in self.processed]
             if are_outputs_known and PROCESSED.fails_if(unprocessed):
                 return PROCESSED.violated(
                     f"the input at offset {unprocessed[0]} has no committed output", ledger.places[source]
                 )
-            if not due:
+            if not required:
                 continue
-            is_committed = source in offsets and max(due) < offsets[source].offset <= ledger.ends[source]
+            is_committed = source in offsets and max(required) < offsets[source].offset <= ledger.ends[source]
             if PROCESSED.fails_if(not is_committed):
-                return PROCESSED.violated(f"the offset after {max(due)} is not committed", ledger.places[source])
-        READ.count(len(self.due))
+                return PROCESSED.violated(f"the offset after {max(required)} is not committed", ledger.places[source])
+        READ.count(len(self.unread_outputs))
         unread = (
             (partition, offset)
-            for partition, due in self.due.items()
-            for offset in due
+            for partition, outputs in self.unread_outputs.items()
+            for offset in outputs
             if not self.may_be_removed(partition, offset)
         )
         for partition, offset in unread:

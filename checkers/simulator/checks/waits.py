@@ -34,7 +34,7 @@ MAY_WAIT: Final = protocol.FetchRequest, protocol.ProduceRequest, protocol.Delet
 class LastFetch(NamedTuple):
     """What a leader has heard of a follower."""
 
-    now: int = LONG_AGO
+    fetched_ms: int = LONG_AGO
     offset: int = 0
     leader_end: int = NEVER
     caught_up_ms: int = LONG_AGO
@@ -66,15 +66,18 @@ class Waits(Check):
         del stalled
         cluster = self.run.cluster
         timers = self.run.scheduler.timers()
-        due: list[Event] = [
+        regular_work: list[Event] = [
             kind(broker.number) for broker in cluster.brokers for kind in (events.SendHeartbeat, events.CheckLogs)
         ]
         leaders = (replica for broker in cluster.brokers for replica in broker.replicas.values() if replica.leads)
-        due += [events.CheckIsr(leader.partition, leader.number) for leader in leaders]
+        regular_work += [events.CheckIsr(leader.partition, leader.number) for leader in leaders]
         if (active := cluster.controllers.active(cluster.controllers.newest)) is not None:
-            due.append(events.CheckSessions(cluster.controllers.newest, active.epoch))
-        REGULAR.count(len(due))
-        return next((REGULAR.violated(f"no timer runs for {event}") for event in due if event not in timers), None)
+            regular_work.append(events.CheckSessions(cluster.controllers.newest, active.epoch))
+        REGULAR.count(len(regular_work))
+        for event in regular_work:
+            if event not in timers:
+                return REGULAR.violated(f"no timer runs for {event}")
+        return None
 
     # -- followers
 
@@ -91,7 +94,7 @@ class Waits(Check):
         if request.offset >= end:
             caught_up_ms = now
         elif request.offset >= last.leader_end:
-            caught_up_ms = max(caught_up_ms, last.now)
+            caught_up_ms = max(caught_up_ms, last.fetched_ms)
         fetch = LastFetch(now, request.offset, end, caught_up_ms)
         self.fetches[leader.partition, request.follower] = leader.state.leader_epoch, fetch
 
@@ -104,9 +107,15 @@ class Waits(Check):
                 continue
             if pending is not None and follower not in pending.isr and LAG.fails_if(now - last.caught_up_ms <= lag_ms):
                 self.report(LAG, leader, f"it drops broker {follower} after {now - last.caught_up_ms} of {lag_ms} ms")
-            is_silent = last.offset < leader.log.end_offset and now - last.now > lag_ms
-            if pending is None and is_silent and LAG.fails_if(leader.followers[follower].last_caught_up_ms <= last.now):
-                self.report(LAG, leader, f"it keeps broker {follower}, which has not fetched for {now - last.now} ms")
+            is_silent = last.offset < leader.log.end_offset and now - last.fetched_ms > lag_ms
+            if (
+                pending is None
+                and is_silent
+                and LAG.fails_if(leader.followers[follower].last_caught_up_ms <= last.fetched_ms)
+            ):
+                self.report(
+                    LAG, leader, f"it keeps broker {follower}, which has not fetched for {now - last.fetched_ms} ms"
+                )
 
     # -- what is held back
 
@@ -118,7 +127,7 @@ class Waits(Check):
 
     def send_response(self, broker: int, request_id: RequestId, response: Response) -> None:
         """A response without news must have waited for its time."""
-        request, since_ms = self.calls.pop((broker, request_id), (None, 0))
+        request, arrived_ms = self.calls.pop((broker, request_id), (None, 0))
         if isinstance(request, protocol.ProduceRequest | protocol.DeleteRecordsRequest) and isinstance(
             response, protocol.ProduceResponse | protocol.OffsetsResponse
         ):
@@ -131,7 +140,7 @@ class Waits(Check):
             limit_ms = request.max_wait_ms
         else:
             return
-        waited_ms = self.run.now + self.run.scheduler.clocks.get(broker, 0) - since_ms
+        waited_ms = self.run.now + self.run.scheduler.clocks.get(broker, 0) - arrived_ms
         if is_idle and PATIENT.fails_if(limit_ms > 0 and waited_ms < limit_ms):
             problem = f"it responds without news after {waited_ms} of {limit_ms} ms"
             self.run.report(PATIENT.violated(problem, Place(member=f"broker {broker}")))
@@ -145,7 +154,9 @@ class Waits(Check):
 
     def check_leaders(self, broker: int) -> None:
         """A leader has committed what its ISR has, and holds back only the fetches of followers that have all."""
-        for replica in (replica for replica in self.run.cluster.brokers[broker].replicas.values() if replica.leads):
+        for replica in self.run.cluster.brokers[broker].replicas.values():
+            if not replica.leads:
+                continue
             if PROMPT.fails_if(replica.log.read(replica.high_watermark, 1, replica.next_high_watermark())):
                 self.report(PROMPT, replica, f"the ISR has offset {replica.high_watermark}, which is not committed")
             for follower, fetch in self.run.cluster.partitions[replica.partition].fetches.items():

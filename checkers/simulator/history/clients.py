@@ -65,6 +65,15 @@ class Operation:
         return Event(type_, self.process, "send", value, ", ".join(dict.fromkeys(self.errors)) or None)
 
 
+def partitions_by_ticket(seen: Sequence[Seen], others: Iterable[Records]) -> dict[int, int]:
+    """The partition of each record that somebody has polled, or whose producer has got an outcome."""
+    polls = (*others, *(Records(item.partition, item.records) for item in seen if isinstance(item, Polled)))
+    polled = {int(record.value or b""): partition for partition, received in polls for record in received}
+    deliveries = (item.delivery for item in seen if isinstance(item, Delivered))
+    delivered = {ticket: delivery.partition for delivery in deliveries for ticket in delivery.tickets}
+    return polled | delivered
+
+
 def client_entries(
     seen: Sequence[Seen], keys: Mapping[int, str], *, is_durable: bool = True, others: Iterable[Records] = ()
 ) -> Iterator[Entry]:
@@ -75,14 +84,7 @@ def client_entries(
     """
     processes: dict[int, int] = {}
     operations: dict[int, Operation] = {}
-    polls = (*others, *(Records(item.partition, item.records) for item in seen if isinstance(item, Polled)))
-    homes = {int(record.value or b""): partition for partition, received in polls for record in received}
-    homes |= {
-        ticket: item.delivery.partition
-        for item in seen
-        if isinstance(item, Delivered)
-        for ticket in item.delivery.tickets
-    }
+    homes = partitions_by_ticket(seen, others)
     default_home = 0 if len(keys) == 1 else -1  # among several partitions, nobody knows which one a record was for
     for place, item in enumerate(seen):
         process = processes.setdefault(item.client, item.client)
@@ -99,11 +101,8 @@ def client_entries(
             keys_by_ticket = {ticket: keys[partition] for ticket, partition in partitions.items() if partition in keys}
             if keys_by_ticket:
                 operations[item.client] = Operation(process, keys_by_ticket)
-                yield (
-                    place,
-                    item.now,
-                    Event("invoke", process, "send", [["send", key, ticket] for ticket, key in keys_by_ticket.items()]),
-                )
+                sends: list[Json] = [["send", key, ticket] for ticket, key in keys_by_ticket.items()]
+                yield place, item.now, Event("invoke", process, "send", sends)
         elif item.delivery.partition in keys and operations[item.client].learn(item):
             completion = operations.pop(item.client).completion(is_durable=is_durable)
             if completion.type == "info":

@@ -49,30 +49,30 @@ class GroupHistory(GroupObserver):
     def __init__(self, ledger: Ledger, settings: Settings, clock: Callable[[], int]) -> None:
         self.keys = ledger.keys
         self.exact = ledger.exact
+        """The partitions that must keep all records."""
         self.settings = settings
         self.clock = clock
         ledger.on_commit.append(self.produce)
         self.recorder = Recorder()
         self.processed: list[tuple[int, ConsumedRecord]] = []
         """All records that applications have processed, with their partitions."""
-        self.unwritten: list[tuple[int, int]] = []
-        """Records that were produced: their partitions and offsets."""
+        self.unrecorded_sends: list[tuple[int, int]] = []
+        """The partitions and offsets of the records that were produced, and are not in the history yet."""
         self.processes: list[tuple[int, int | None]] = []
         """The processes from 1 on: the client of each, and the partition that it reads, if it does not commit."""
         self.readers: dict[tuple[int, int], int] = {}
         """The process that reads a partition, by client and partition."""
-        self.unprocessed: dict[int, list[tuple[int, Records]]] = {}
+        self.open_polls: dict[int, list[tuple[int, Records]]] = {}
         """The polls of each client whose records are not processed yet, with their processes."""
-        self.owners: dict[int, dict[str, Json]] = {}
+        self.identities: dict[int, dict[str, Json]] = {}
         """Who each client was in the group when it last got partitions."""
-        self.since: dict[tuple[int, int], int] = {}
+        self.assigned_generations: dict[tuple[int, int], int] = {}
         """The generation or member epoch in which each client got each partition."""
-        self.former = set[RequestId]()
-        """The requests that a former coordinator has responded to."""
-        self.absent: dict[int, int] = {}
-        """What stands for no offset in the partitions whose offsets may have been removed."""
-        self.pending: dict[tuple[int, int], list[Event]] = {}
-        """The events that each request for offsets has begun with."""
+        self.answered_by_former_coordinator = set[RequestId]()
+        self.offsets_after_removal: dict[int, int] = {}
+        """For each partition whose offset may have been removed, what the history has in place of NO_OFFSET."""
+        self.invocations: dict[tuple[int, int], list[Event]] = {}
+        """The events that each open commit or fetch of offsets has begun with, by client and request number."""
 
     def add(self, event: Event) -> Event:
         self.recorder.add(event, self.clock())
@@ -86,29 +86,32 @@ class GroupHistory(GroupObserver):
     def produce(self, partition: Partition, batch: EncodedBatch) -> None:
         """Records are written down before anybody reads them."""
         if partition.id in self.exact and partition.state.topic.name in self.settings.topics:
-            self.unwritten += (
+            self.unrecorded_sends += (
                 (partition.id, offset) for offset in range(batch.header.base_offset, batch.header.next_offset)
             )
 
     def write_records(self) -> None:
         """Write down the records that were produced since the last time."""
-        if self.unwritten:
-            sends: Json = [["send", self.keys[partition], offset] for partition, offset in self.unwritten]
-            results: Json = [["send", self.keys[partition], [offset, offset]] for partition, offset in self.unwritten]
+        if self.unrecorded_sends:
+            sends: Json = [["send", self.keys[partition], offset] for partition, offset in self.unrecorded_sends]
+            results: Json = [
+                ["send", self.keys[partition], [offset, offset]] for partition, offset in self.unrecorded_sends
+            ]
             self.add(Event("invoke", PRODUCER, "send", sends))
             self.add(Event("ok", PRODUCER, "send", results))
-            self.unwritten.clear()
+            self.unrecorded_sends.clear()
 
     def poll(self, consumer: GroupMember, records: list[Records]) -> None:
         """Complete the last poll, and begin the next one."""
-        for process, (partition, read) in self.unprocessed.pop(consumer.client, ()):
+        for process, (partition, read) in self.open_polls.pop(consumer.client, ()):
             self.processed += ((partition, record) for record in read)
             if partition in self.exact:
                 polled: list[Json] = [[record.offset, record.offset] for record in read]
                 self.add(Event("ok", process, "poll", [["poll", {self.keys[partition]: polled}]]))
         if records:
             self.write_records()
-            polls = self.unprocessed[consumer.client] = []
+            polls = list[tuple[int, Records]]()
+            self.open_polls[consumer.client] = polls
             for part in records:
                 process = self.readers[consumer.client, part.partition]
                 if part.partition in self.exact:
@@ -119,14 +122,15 @@ class GroupHistory(GroupObserver):
         """A consumer begins to read partitions."""
         for partition in partitions_of(partitions):
             self.readers[consumer.client, partition] = self.next_process(consumer.client, partition)
-            self.since[consumer.client, partition] = consumer.generation
-        identity = self.owners[consumer.client] = self.identity_of(consumer, consumer.generation)
+            self.assigned_generations[consumer.client, partition] = consumer.generation
+        identity = self.identity_of(consumer, consumer.generation)
+        self.identities[consumer.client] = identity
         self.add(Event("ok", -consumer.client, "assigned", self.keys_of(partitions), fields=identity))
 
     def revoke(self, consumer: GroupMember, partitions: PartitionSet) -> None:
         """A consumer has stopped reading partitions."""
         self.add(
-            Event("ok", -consumer.client, "revoked", self.keys_of(partitions), fields=self.owners[consumer.client])
+            Event("ok", -consumer.client, "revoked", self.keys_of(partitions), fields=self.identities[consumer.client])
         )
 
     def lose(self, consumer: GroupMember, partitions: PartitionSet) -> None:
@@ -135,7 +139,7 @@ class GroupHistory(GroupObserver):
 
     def stop(self, consumer: GroupMember) -> None:
         """The polls of a dead consumer never end."""
-        self.unprocessed.pop(consumer.client, None)
+        self.open_polls.pop(consumer.client, None)
         if consumer.owned:
             self.revoke(consumer, consumer.owned)
 
@@ -155,13 +159,13 @@ class GroupHistory(GroupObserver):
         for partition in sorted(self.exact.intersection(partitions)):
             process = self.next_process(COORDINATOR)
             value = {self.keys[partition]: 0}
-            self.absent[partition] = 0
+            self.offsets_after_removal[partition] = 0
             for type_ in ("invoke", "info"):
                 self.add(Event(type_, process, "commit", value, fields={"group": self.settings.group_id}))
 
     def reach_former_coordinator(self, request_id: RequestId) -> None:
         """Whatever the response is, it shows nothing."""
-        self.former.add(request_id)
+        self.answered_by_former_coordinator.add(request_id)
 
     def send(self, consumer: GroupMember, number: int, request: Request) -> None:
         """A commit or a fetch of offsets begins.
@@ -174,37 +178,40 @@ class GroupHistory(GroupObserver):
         client = consumer.client
         if isinstance(request, OffsetCommitRequest):
             commits = defaultdict[int, dict[str, Json]](dict)
-            for committed in (commit for commit in request.offsets if commit.partition in self.exact):
-                commits[self.since[client, committed.partition]][self.keys[committed.partition]] = committed.offset
-            self.pending[client, number] = []
+            for committed in request.offsets:
+                if committed.partition in self.exact:
+                    generation = self.assigned_generations[client, committed.partition]
+                    commits[generation][self.keys[committed.partition]] = committed.offset
+            self.invocations[client, number] = []
             for generation, offsets in commits.items():
                 identity = self.identity_of(consumer, generation)
-                invocation = Event("invoke", self.next_process(client), "commit", offsets, None, identity)
-                self.pending[client, number].append(self.add(invocation))
+                invocation = Event("invoke", self.next_process(client), "commit", offsets, fields=identity)
+                self.invocations[client, number].append(self.add(invocation))
         elif isinstance(request, OffsetFetchRequest) and (requested := request.partitions & set_of(self.exact)):
             group = {"group": self.settings.group_id}
             fetch = Event("invoke", self.next_process(client), "fetch", self.keys_of(requested), fields=group)
-            self.pending[client, number] = [self.add(fetch)]
+            self.invocations[client, number] = [self.add(fetch)]
 
     def receive(self, consumer: GroupMember, number: int, request: Request, response: Response | None) -> None:
         """A commit or a fetch of offsets ends. A commit may still take effect without a response.
 
         That is also so if the coordinator has been replaced before it could respond.
         """
-        for invocation in self.pending.pop((consumer.client, number), ()):
-            end: Completion = "info"
-            is_former = isinstance(request, OffsetFetchRequest) and (consumer.client, number) in self.former
-            if response is not None and response.error is not Error.NOT_COORDINATOR and not is_former:
-                end = "ok" if response.error is Error.NONE else "fail"
+        for invocation in self.invocations.pop((consumer.client, number), ()):
+            completion: Completion = "info"
+            is_fetch = isinstance(request, OffsetFetchRequest)
+            may_be_stale = is_fetch and (consumer.client, number) in self.answered_by_former_coordinator
+            if response is not None and response.error is not Error.NOT_COORDINATOR and not may_be_stale:
+                completion = "ok" if response.error is Error.NONE else "fail"
             value = invocation.value
-            if isinstance(response, OffsetFetchResponse) and end == "ok":
+            if isinstance(response, OffsetFetchResponse) and completion == "ok":
                 commits = (commit for commit in response.offsets if commit.partition in self.exact)
                 value = {
                     self.keys[commit.partition]: self.recorded_offset(commit.partition, commit.offset)
                     for commit in commits
                 }
-            self.add(Event(end, invocation.process, invocation.function, value, None, invocation.fields))
+            self.add(Event(completion, invocation.process, invocation.function, value, fields=invocation.fields))
 
     def recorded_offset(self, partition: int, offset: int) -> int | None:
         """A fetched offset as the history has it."""
-        return self.absent.get(partition) if offset == NO_OFFSET else offset
+        return self.offsets_after_removal.get(partition) if offset == NO_OFFSET else offset

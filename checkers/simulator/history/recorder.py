@@ -43,9 +43,12 @@ class Recorder:
         """The events with the fields that a line of a history has."""
         for now, event in self.events():
             fields: dict[str, Json] = {
-                "process": event.process, "type": event.type, "f": event.function, "value": event.value,
+                "process": event.process,
+                "type": event.type,
+                "f": event.function,
+                "value": event.value,
                 "time": now * NANOSECONDS_PER_MS,
-            }  # fmt: skip
+            }
             if event.error is not None:
                 fields["error"] = event.error
             fields.update(event.fields)

@@ -39,7 +39,7 @@ def event_of(attempt: Attempt, process: int, keys: Mapping[int, str], *, is_end:
     fields = {"group": offsets.group_id, "transactional_id": attempt.transactional_id, **READ_COMMITTED}
     fields |= dict(zip(("producer_id", "producer_epoch"), transaction.producer, strict=True))
     if not is_end:
-        return Event("invoke", process, "txn", value, None, fields)
+        return Event("invoke", process, "txn", value, fields=fields)
     type_ = COMPLETIONS.get(transaction.outcome, "info")
     if type_ == "ok":
         error = None

@@ -38,12 +38,12 @@ def draw_scenario(seed: int, options: RunOptions = DEFAULTS, checks: Checks = AL
     if options.profile == "controllers":
         quorum = draw_quorum(choices, options.bugs)
         return Scenario(
-            quorum,
-            draw_quorum_workload(choices),
-            draw_quorum_faults(choices, quorum),
-            checks,
-            options.events,
-            (),
+            system=quorum,
+            workload=draw_quorum_workload(choices),
+            faults=draw_quorum_faults(choices, quorum),
+            checks=checks,
+            events=options.events,
+            heals_without=(),
             is_drawn=True,
         )
     system = draw_system(choices, options)
@@ -61,7 +61,8 @@ def draw_scenario(seed: int, options: RunOptions = DEFAULTS, checks: Checks = AL
     events = options.events
     if options.profile == "transactions" or options.size.transactions:
         events *= TRANSACTION_FACTOR
-    return Scenario(system, workload, faults, checks, events, protected if is_majority_first else None, is_drawn=True)
+    heals_without = protected if is_majority_first else None
+    return Scenario(system, workload, faults, checks, events, heals_without, is_drawn=True)
 
 
 def draw_recording(seed: int, bugs: Bugs = NO_BUGS, acks: int = ACKS_ALL) -> Scenario:

@@ -84,9 +84,9 @@ class Swarm:
         slow = share_of_messages(16)
         lost = share_of_messages(8)
         repeated = share_of_messages(8)
-        return Network(
-            choices.between(2, 8, "latency in ms"), slow, lost, repeated, choices.between(20, 100, "timeout")
-        )
+        latency_ms = choices.between(2, 8, "latency in ms")
+        timeout_ms = choices.between(20, 100, "timeout")
+        return Network(latency_ms, slow, lost, repeated, timeout_ms)
 
     def common_faults(self, nodes: Nodes) -> Iterator[Action]:
         """The faults that any system can have."""
@@ -109,14 +109,15 @@ def draw_quorum_faults(choices: Choices, settings: QuorumSettings) -> tuple[Acti
     has_changes = choices.flag("voters change")
     has_spare_voter = settings.voters > 2 and not has_changes
     may_lose_a_disk = has_spare_voter or (settings.nodes > 1 and choices.happens("reckless", once_in=12))
-    crashes = swarm.some(
+    possible_crashes = (
         Kill(anyone, USUAL_MS, "unflushed", when=swarm.every(50, 1000)),
         Kill(anyone, USUAL_MS, when=swarm.every(200, 2000)),
         Kill(Role.CONTROLLERS, USUAL_MS, "unflushed", when=swarm.every(500, 4000)),
         Kill(anyone, USUAL_MS, "disk", when=Every(1000, times=1)) if may_lose_a_disk else Resign(anyone, when=operator),
-        Isolate(anyone, range(50, 1000), Role.CONTROLLERS, when=swarm.every(100, 1000)),
-        Isolate(anyone, range(50, 1000), anyone, "sent", when=swarm.every(50, 300)),
+        Isolate(anyone, range(50, 1000), from_=Role.CONTROLLERS, when=swarm.every(100, 1000)),
+        Isolate(anyone, range(50, 1000), from_=anyone, only="sent", when=swarm.every(50, 300)),
     )
+    crashes = swarm.some(*possible_crashes)
     voter_changes = (
         ChangeVoters(anyone, when=Every(change_ms)),
         ChangeVoters(anyone, adds=False, when=Every(10 * change_ms)),
@@ -274,7 +275,9 @@ def draw_aimed_faults(choices: Choices, system: System) -> Iterator[Action]:
         "TRANSACTIONS": system.processors,
         "SHARES": system.share_members,
     }
-    for part in (name for name, is_present in parts.items() if is_present):
+    for part, is_present in parts.items():
+        if not is_present:
+            continue
         for _ in range(choices.choose(AIMED_MAX + 1, "aimed faults")):
             state = choices.pick([state for state in RareState if state.name.startswith(part)], "rare state")
             when = OnState(state, choices.pick((1, 3), "times from one fault to the next"), times=2)

@@ -246,7 +246,8 @@ def add_group(choices: Choices, system: System, bugs: Bugs, members_max: int) ->
         replace(consumer, group_instance_id=max(number, first_instance) if is_static else None)
         for number in range(members)
     ]
-    if len(group.topics) > 1 and group.group_max_size >= members and not (is_static and has_rivals):
+    is_first_member_sure = group.group_max_size >= members and not (is_static and has_rivals)
+    if len(group.topics) > 1 and is_first_member_sure:
         subscriptions = None, None, *((topic,) for topic in group.topics)
         consumers[1:] = (
             replace(member, subscription=choices.pick(subscriptions, "subscription")) for member in consumers[1:]

@@ -60,7 +60,8 @@ def draw_writes(choices: Choices, system: System, topics: list[Topic]) -> Iterat
     for topic in topics:
         if not system.producers:
             kinds = (ACKS_ALL, *choices.subset((1,), "acks"))
-            yield from (Write(Leader(topic.name, None), acks, when=Every(len(kinds) * interval_ms)) for acks in kinds)
+            for acks in kinds:
+                yield Write(Leader(topic.name, index=None), acks, when=Every(len(kinds) * interval_ms))
         else:
             records = range(1, 3 if system.processors else RECORDS_AT_ONCE_MAX + 1)
             yield from (Send(topic.name, records, key, when=Every(2 * interval_ms)) for key in (None, KEYS))
@@ -69,9 +70,10 @@ def draw_writes(choices: Choices, system: System, topics: list[Topic]) -> Iterat
 def draw_changes(choices: Choices, system: System, topics: list[Topic]) -> Iterator[Action]:
     """Topics grow, are deleted and are created again, and the offsets of groups are deleted."""
     interval_ms = len(topics) * choices.between(300, 1500, "interval of changes in ms")
-    for name in (topic.name for topic in topics):
-        yield from (GrowTopic(name, when=Every(interval_ms)), DeleteTopic(name, when=Every(interval_ms)))
-        yield CreateTopic(name, when=Every(interval_ms // 10))
+    for topic in topics:
+        yield GrowTopic(topic.name, when=Every(interval_ms))
+        yield DeleteTopic(topic.name, when=Every(interval_ms))
+        yield CreateTopic(topic.name, when=Every(interval_ms // 10))
     yield from (DeleteOffsets(group.group_id, when=Every(interval_ms)) for group in system.cluster.groups)
 
 

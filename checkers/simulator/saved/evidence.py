@@ -134,7 +134,9 @@ def check_saved_trace(node: Node) -> CheckedTrace:
     subject = SUBJECTS[fields["subject"].text()]
     instance = read_instance(subject, fields["bounds"])
     builder = TraceBuilder(node.file, instance)
-    initial = state = builder.initial(read_integers(fields["initial"]))
+    initial = builder.initial(read_integers(fields["initial"]))
+
+    state = initial
     steps = list[TraceStep]()
     problem = ""
     for place in fields["steps"].items():
@@ -149,6 +151,7 @@ def check_saved_trace(node: Node) -> CheckedTrace:
             problem = describe_difference(reported.changed, expected, subject.history)
         if problem:
             break
+
     guard = ""
     if problem == FOUND[NOT_ALLOWED]:
         step = steps[-1].step

@@ -171,8 +171,8 @@ class FailureRun:
 def outcome_of(promised: list[int], log: list[int]) -> FailureResult:
     """Compare the acknowledged messages with the log."""
     copies = Counter(log)
-    known = set(promised)
-    first_copies = [number for number in copies if number in known]
+    promised_set = set(promised)
+    first_copies = [number for number in copies if number in promised_set]
     harmed: dict[Harm, list[int]] = {
         "lost": [number for number in promised if not copies[number]],
         "repeated": [number for number in promised if copies[number] > 1],

@@ -37,6 +37,14 @@ class Repetition(NamedTuple):
     records: int
 
 
+class PollSeries(NamedTuple):
+    """An unbroken series of polls of one client that could read a partition."""
+
+    first_ms: int
+    last_ms: int
+    client: int
+
+
 class Stretch(NamedTuple):
     """A time in which the same happens to a partition."""
 
@@ -57,8 +65,7 @@ class Reading:
 
     owners: list[Span] = field(default_factory=list)
     """Who owns it. If a consumer has not heard that it has lost the partition, there are two owners."""
-    polls: list[tuple[int, int, int]] = field(default_factory=list)
-    """Each unbroken series of polls that could read the partition: its first time, its last time, and the client."""
+    polls: list[PollSeries] = field(default_factory=list)
     offset: int = 0
     """The offset up to which records have been read."""
     repetitions: list[Repetition] = field(default_factory=list)
@@ -71,15 +78,15 @@ class Reading:
     def stretches(self, start: int, end: int, poll_ms: int) -> Iterator[Stretch]:
         """What happens from `start` to `end`, without gaps. A consumer that reads polls every `poll_ms`."""
         pieces = list[Stretch]()
-        for since, last, client in self.polls:
+        for first_ms, last_ms, client in self.polls:
             time_ms = pieces[-1].end if pieces else start
-            until = min(last + poll_ms, end)
-            if until <= time_ms or since >= end:
+            until = min(last_ms + poll_ms, end)
+            if until <= time_ms or first_ms >= end:
                 continue
-            if since - time_ms > poll_ms:
-                pieces += self.standstills(time_ms, since)
-            elif pieces and since > time_ms:
-                pieces[-1] = pieces[-1]._replace(end=since)
+            if first_ms - time_ms > poll_ms:
+                pieces += self.standstills(time_ms, first_ms)
+            elif pieces and first_ms > time_ms:
+                pieces[-1] = pieces[-1]._replace(end=first_ms)
             pieces.append(Stretch(pieces[-1].end if pieces else start, until, client, is_read=True))
         time_ms = pieces[-1].end if pieces else start
         if end - time_ms > poll_ms or not pieces:
@@ -98,8 +105,8 @@ class Reading:
             for time_ms in (span.start, span.end)
             if time_ms is not None and start < time_ms < end
         }
-        for since, until in pairwise(sorted({start, end, *changes})):
-            yield Stretch(since, until, self.owner_at(since), is_read=False)
+        for start_ms, end_ms in pairwise(sorted({start, end, *changes})):
+            yield Stretch(start_ms, end_ms, self.owner_at(start_ms), is_read=False)
 
 
 class Readers(GroupObserver):
@@ -145,11 +152,11 @@ class Readers(GroupObserver):
         for partition in partitions_of(consumer.owned & ~consumer.revoking):
             if partition in consumer.positions:
                 polls = self.partitions[partition].polls
-                first_ms, last_ms, last_client = polls[-1] if polls else (0, 0, None)
-                if last_client == client and now - last_ms <= 2 * self.poll_ms:
-                    polls[-1] = first_ms, now, client
+                last = polls[-1] if polls else None
+                if last is not None and last.client == client and now - last.last_ms <= 2 * self.poll_ms:
+                    polls[-1] = PollSeries(last.first_ms, now, client)
                 else:
-                    polls.append((now, now, client))
+                    polls.append(PollSeries(now, now, client))
         for partition, read in records:
             reading = self.partitions[partition]
             start = read[0].offset

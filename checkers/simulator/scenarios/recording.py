@@ -158,7 +158,11 @@ def record(scenario: Scenario, seed: int, is_done: Callable[[Simulation], bool],
     simulation = Simulation(scenario, seed)
     run = simulation.state
     planned = [fault for fault in scenario.faults if isinstance(fault.when, When) and fault.when.is_alone]
-    while (not is_done(simulation) or (planned and run.noted_faults)) and len(run.events) < EVENTS_MAX:
+
+    def is_over() -> bool:
+        return is_done(simulation) and not (planned and run.noted_faults)
+
+    while not is_over() and len(run.events) < EVENTS_MAX:
         simulation.run_events(EVENTS_AT_ONCE)
     missing = describe_missing(len(planned), sum(fault not in simulation.unapplied for fault in planned))
     run.is_healed = True
@@ -192,7 +196,7 @@ def number_processes(recorder: Recorder) -> Recorder:
 def name_processes(history: GroupHistory, notes: Recorder) -> Recorder:
     """The history of a group, with the faults. A consumer has a letter, and each of its processes a name."""
     history.write_records()
-    names: dict[int | str, str] = {-client: name_of(client) for client in history.owners}
+    names: dict[int | str, str] = {-client: name_of(client) for client in history.identities}
     names[PRODUCER] = "producer"
     uses = Counter[str]()
     for process, (client, partition) in enumerate(history.processes, 1):

@@ -117,6 +117,16 @@ class Narrator:
         role = states[node][subject][0]
         return not role.startswith("leads")
 
+    def involved_nodes(self) -> list[int]:
+        """The nodes that act, send or change in any line, and those that have the partition of the violation."""
+        involved = set[int | None]()
+        for line in self.lines:
+            involved |= {line.node, line.sender}
+            involved |= {node for node, _ in line.changes}
+        # A replica to which nothing happens can be the one that lacks a record.
+        involved |= {node for node, subjects in self.before.items() if self.focus in subjects}
+        return sorted(node for node in involved if node is not None)
+
 
 def build_story(failure: Failure) -> Story:
     """Repeat a failing plan, and describe what happens."""
@@ -128,17 +138,13 @@ def build_story(failure: Failure) -> Story:
         narrator.number = number
         replay.take(step)
     if failure.stage is Stage.AFTER_HEALING:
-        absent = [run.name_of(node) for node in failure.violation.missing if node in run.nodes()]
+        missing_names = [run.name_of(node) for node in failure.violation.missing if node in run.nodes()]
         text = ENDING.format(quantity(len(failure.simulation.events) - len(run.events), "event"))
-        if absent:
-            text += f", without {' and '.join(absent)}"
-        narrator.begin_line(Line(None, run.now, text, None, None), states_of(run))
+        if missing_names:
+            text += f", without {' and '.join(missing_names)}"
+        narrator.begin_line(Line(number=None, at=run.now, text=text, node=None, sender=None), states_of(run))
         run = failure.simulation.state
     narrator.begin_line(None, states_of(run))
-    lines = tuple(narrator.lines)
-    involved = {node for line in lines for node in (line.node, line.sender, *(changed for changed, _ in line.changes))}
-    # A replica to which nothing happens can be the one that lacks a record.
-    involved |= {node for node, subjects in narrator.before.items() if narrator.focus in subjects}
-    nodes = {node: run.name_of(node) for node in sorted(node for node in involved if node is not None)}
+    nodes = {node: run.name_of(node) for node in narrator.involved_nodes()}
     system = ", ".join(describe_system(failure.plan.system))
-    return Story(failure.explain(), system, nodes, lines, tuple(trace_last_events(failure)))
+    return Story(failure.explain(), system, nodes, tuple(narrator.lines), tuple(trace_last_events(failure)))

@@ -130,23 +130,32 @@ REQUEST_EVENTS: Final = client_events.HandleRequest, client_events.ReceiveRespon
 ROUTINE_APIS: Final = frozenset({"Metadata", "FindCoordinator", "Fetch", "ListOffsets", "Heartbeat", "ShareFetch"})
 
 
-def describe_event(run: Run, event: Event) -> tuple[str, int | None, int | None]:
-    """An event that is about to happen: its text, the node at which it does, and the sender if it is a message."""
+class Description(NamedTuple):
+    """An event in words, the node at which it happens, and its sender if it is a message."""
+
+    text: str
+    node: int | None = None
+    sender: int | None = None
+
+
+def describe_event(run: Run, event: Event) -> Description:
+    """An event that is about to happen."""
     if isinstance(event, REQUEST_EVENTS):
         exchange = run.deployment.clients[event.client].exchanges.get(event.correlation_id)
         if exchange is None:
-            return "", None, None
+            return Description("")
         if isinstance(event, client_events.HandleRequest):
             expects_response = getattr(exchange.request, "acks", None) != 0
             is_given_up = exchange.done is None and expects_response
             late = ", which it has given up" if is_given_up else ""
-            return describe_request(run, exchange.request) + late, event.broker, event.client
+            return Description(describe_request(run, exchange.request) + late, node=event.broker, sender=event.client)
         if isinstance(event, client_events.GiveUp) or exchange.response is None:
-            return f"gives up waiting for its {api_of(exchange.request)}", event.client, None
-        return describe_response(run, exchange.request, exchange.response), event.client, exchange.broker
+            return Description(f"gives up waiting for its {api_of(exchange.request)}", node=event.client)
+        text = describe_response(run, exchange.request, exchange.response)
+        return Description(text, node=event.client, sender=exchange.broker)
     wording = WORDINGS[type(event)]
     values = values_of(run, event)
-    return wording.text.format_map(values), values[wording.node], values.get(wording.sender)
+    return Description(wording.text.format_map(values), node=values[wording.node], sender=values.get(wording.sender))
 
 
 def values_of(run: Run, event: Event) -> dict[str, Any]:

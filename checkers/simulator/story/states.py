@@ -36,7 +36,10 @@ def states_of(run: Run) -> States:
 
 
 def changes_between(before: States, after: States) -> Iterator[tuple[int, str, str]]:
-    """The facts that are new, for each node and subject. The metadata is the same whichever controller is active."""
+    """Each node and subject that has new facts, with these as one text.
+
+    The metadata is the same whichever controller is active.
+    """
     metadata = {
         name: facts for subjects in before.values() for name, facts in subjects.items() if "metadata of" in name
     }
@@ -77,12 +80,10 @@ def broker_facts(run: Run, broker: Broker) -> Iterator[Facts]:
     if broker.transactions:
         for coordinator in broker.transactions.coordinators.values():
             for name, entry in coordinator.entries.items():
-                known = entry.current
-                producer = f"producer id {known.producer_id}, epoch {known.epoch}"
-                yield (
-                    f"transactional id {name}",
-                    (known.state.name, producer, f"partitions {name_partitions(run, known.partitions)}"),
-                )
+                transaction = entry.current
+                producer = f"producer id {transaction.producer_id}, epoch {transaction.epoch}"
+                partitions = f"partitions {name_partitions(run, transaction.partitions)}"
+                yield f"transactional id {name}", (transaction.state.name, producer, partitions)
     if not broker.shares:
         return
     for (name, number), share in broker.shares.shares.items():

@@ -80,12 +80,22 @@ class EndRead(NamedTuple):
 
     place: int
     """How much the applications had seen."""
-    since: int
+    request_place: int
     """How much the applications had seen when the request was sent."""
-    since_ms: int
+    request_ms: int
     now: int
     client: int
     end_offset: int
+
+
+class Acknowledgement(NamedTuple):
+    """A producer has learnt that a record is written."""
+
+    place: int
+    """How much the applications had seen."""
+    offset: int
+    ticket: int
+    """The number of the record."""
 
 
 class EndReads(Check):
@@ -99,15 +109,22 @@ class EndReads(Check):
     def admit(self, event: ReceiveResponse) -> bool:
         """A response is about to arrive."""
         seen = self.run.deployment.seen
-        since_ms = event.correlation_id // IDS_PER_MS
+        request_ms = event.correlation_id // IDS_PER_MS
         exchange = self.run.deployment.clients[event.client].exchanges.get(event.correlation_id)
         response = exchange and exchange.response
         if not isinstance(response, FetchResponse):
             return True
         for part in response.partitions:
             if part.error is Error.NONE and part.preferred_read_replica is None:
-                since = bisect_left(seen, since_ms, key=lambda item: item.now)
-                self.ends.append(EndRead(len(seen), since, since_ms, self.run.now, event.client, part.high_watermark))
+                read = EndRead(
+                    place=len(seen),
+                    request_place=bisect_left(seen, request_ms, key=lambda item: item.now),
+                    request_ms=request_ms,
+                    now=self.run.now,
+                    client=event.client,
+                    end_offset=part.high_watermark,
+                )
+                self.ends.append(read)
         return True
 
 
@@ -190,7 +207,13 @@ class Configuration:
         )
         racks = (partition.alone, REPLICAS - 1) if self.follower_reads else (None, None)
         readers = (
-            ConsumerSettings("earliest", rack, request_timeout_ms=100, retry_backoff_ms=10, fetch_max_wait_ms=40)
+            ConsumerSettings(
+                auto_offset_reset="earliest",
+                client_rack=rack,
+                request_timeout_ms=100,
+                retry_backoff_ms=10,
+                fetch_max_wait_ms=40,
+            )
             for rack in racks
         )
         return System(self.settings(), (producer, producer), tuple(readers))
@@ -228,25 +251,25 @@ def outcomes_of(simulation: Simulation) -> Outcomes:
     ends = simulation.check(EndReads).ends
     acknowledged = list(acknowledgements(cluster))
     # highest[n] is the highest offset among the first n acknowledgements.
-    highest = list(accumulate((offset for _, offset, _ in acknowledged), max, initial=-1))
-    highest_before_reads = [highest[bisect_left(acknowledged, (end.since,))] for end in ends]
+    highest = list(accumulate((record.offset for record in acknowledged), max, initial=-1))
+    highest_before_reads = [highest[bisect_left(acknowledged, (end.request_place,))] for end in ends]
     stored = {int(record.value or b"") for record in read_log(simulation.cluster.partitions[0])}
     history = Recorder((*simulation.recorder.entries, *end_read_entries(ends))).build()
     return Outcomes(
         side_of(cluster, ends, PRODUCERS[0], CONSUMERS[0]),
         side_of(cluster, ends, PRODUCERS[1], CONSUMERS[1]),
-        lost=sum(ticket not in stored for _, _, ticket in acknowledged),
+        lost=sum(record.ticket not in stored for record in acknowledged),
         outdated=sum(offset >= end.end_offset for offset, end in zip(highest_before_reads, ends, strict=True)),
         is_linearizable=check_history(history, CheckOptions(settings=HistorySettings(drained=True))).verdict == "holds",
     )
 
 
-def acknowledgements(cluster: Deployment) -> Iterator[tuple[int, int, int]]:
-    """When each record was acknowledged, its offset, and its number."""
+def acknowledgements(cluster: Deployment) -> Iterator[Acknowledgement]:
+    """The acknowledgement of each record, in their order."""
     for place, item in enumerate(cluster.seen):
         if isinstance(item, Delivered) and item.delivery.outcome is SendOutcome.ACKNOWLEDGED:
             for index, ticket in enumerate(item.delivery.tickets):
-                yield place, item.delivery.base_offset + index, ticket
+                yield Acknowledgement(place, item.delivery.base_offset + index, ticket)
 
 
 def side_of(cluster: Deployment, ends: Sequence[EndRead], producer: int, consumer: int) -> Side:
@@ -259,7 +282,7 @@ def side_of(cluster: Deployment, ends: Sequence[EndRead], producer: int, consume
         and (item.client, item.delivery.outcome) == (producer, SendOutcome.ACKNOWLEDGED)
         and sent_ms[item.delivery.tickets[0]] >= CUT_MS
     ]
-    reads = [end.now for end in ends if end.client == consumer and end.since_ms >= CUT_MS]
+    reads = [end.now for end in ends if end.client == consumer and end.request_ms >= CUT_MS]
     return Side(served_share(writes), served_share(reads))
 
 
@@ -273,5 +296,5 @@ def end_read_entries(ends: Sequence[EndRead]) -> Iterator[Entry]:
     """Each read of the end of the log as two events, as `client_entries` has them, and as a process of its own."""
     for process, end in enumerate(ends, FIRST_READER):
         # The fractions put each event before the item at its place, and an invocation before its completion.
-        yield end.since - 0.75, end.since_ms, HistoryEvent("invoke", process, "end_offset", ["t-0"])
+        yield end.request_place - 0.75, end.request_ms, HistoryEvent("invoke", process, "end_offset", ["t-0"])
         yield end.place - 0.25, end.now, HistoryEvent("ok", process, "end_offset", {"t-0": end.end_offset})

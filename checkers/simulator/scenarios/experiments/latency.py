@@ -59,6 +59,7 @@ class WatchedLeader:
         self.choices = choices
         self.leader = simulation.cluster.partitions[0].replicas[0]
         self.sent = list[int]()
+        """For each offset, when its record was sent for the last time. The next two lists have times, too."""
         self.appended = list[int]()
         self.committed = list[int]()
         simulation.scheduler.interceptors[HandleRequest] = [self.admit]
@@ -122,12 +123,15 @@ def measure_latency(load: Load, hardware: Hardware, records: int, seed: int = 0)
         simulation.run_events(100)
         read_times += [item.now for item in cluster.seen if isinstance(item, Polled) for _ in item.records]
         cluster.seen.clear()
+
+    # The mean time at which a record reaches each stage.
     began = fmean(send_times)
+    sent = fmean(watched.sent)
+    appended = fmean(watched.appended)
+    committed = fmean(watched.committed)
     ended = fmean(read_times)
-    sent, appended, committed = map(fmean, (watched.sent, watched.appended, watched.committed))
-    return Measured(
-        producer=sent - began, network=appended - sent + ended - committed, replication=committed - appended
-    )
+    network = appended - sent + ended - committed
+    return Measured(producer=sent - began, network=network, replication=committed - appended)
 
 
 def records_to_measure(load: Load, hardware: Hardware) -> int:

@@ -135,7 +135,7 @@ def wrong_retries(seed: int, make: MakeProducer = make_producer) -> str | None:
     now = 0
     failures = 0
     failed_ms = 0
-    refusals = list[tuple[int, int]]()
+    refusals = list[tuple[int, int]]()  # the time of the response that is on its way, and the number of its request
     producer.send(PARTITION, 0, Record(0, now, None, b""))
     while True:
         for request in producer.poll(now, choices.choose(DRAWS, "jitter")):
@@ -146,7 +146,7 @@ def wrong_retries(seed: int, make: MakeProducer = make_producer) -> str | None:
                     return (
                         f"seed {seed}: {now - failed_ms} ms passed after failure {failures}; the backoff is {usual} ms"
                     )
-            failures = failures + 1
+            failures += 1
             failed_ms = now + settings.request_timeout_ms
             if choices.flag("refuse"):
                 failed_ms = now + choices.between(1, settings.request_timeout_ms - 1, "latency")
@@ -170,7 +170,7 @@ def wrong_backpressure(seed: int, make: MakeProducer = make_producer) -> str | N
     blocked_since = 0
     held = dict[int, int]()  # the size of each record that has no outcome yet
     outcomes = list[int]()
-    due = list[tuple[int, int]]()  # the time of each response, and the number of its request
+    responses = list[tuple[int, int]]()  # the time of each response, and the number of its request
     while len(outcomes) < RECORDS:
         ticket = len(held) + len(outcomes)
         size = choices.choose(300, "size")
@@ -180,7 +180,7 @@ def wrong_backpressure(seed: int, make: MakeProducer = make_producer) -> str | N
         elif ticket < RECORDS and now - blocked_since > settings.max_block_ms:
             return f"seed {seed}: the application was blocked for {now - blocked_since} ms"
         for request in producer.poll(now, FIXED_DRAW):
-            due.append((now + choices.between(1, settings.request_timeout_ms, "latency"), request.number))
+            responses.append((now + choices.between(1, settings.request_timeout_ms, "latency"), request.number))
         for delivery in producer.deliveries:
             for done in delivery.tickets:
                 if held.pop(done, None) is None:
@@ -191,9 +191,11 @@ def wrong_backpressure(seed: int, make: MakeProducer = make_producer) -> str | N
         if sum(held.values()) - newest_size > settings.buffer_memory:
             return f"seed {seed}: {sum(held.values())} bytes are held; buffer.memory is {settings.buffer_memory}"
         now = min(
-            producer.next_poll_ms(now), now + choices.between(1, 9, "time"), *(time for time, _ in due if time > now)
+            producer.next_poll_ms(now),
+            now + choices.between(1, 9, "time"),
+            *(time for time, _ in responses if time > now),
         )
-        for time, number in [(time, number) for time, number in due if time <= now]:
-            due.remove((time, number))
+        for time, number in [(time, number) for time, number in responses if time <= now]:
+            responses.remove((time, number))
             producer.handle_response(number, Produced(Error.NONE, base_offset=0), now, FIXED_DRAW)
     return None

@@ -154,19 +154,25 @@ def add_refusals(graph: Graph, steps: Sequence[PlannedStep]) -> tuple[Graph, Seq
         [step.arguments[FOLLOWER_ARGUMENT[step.action]] if step.action in FOLLOWER_ARGUMENT else -1 for step in steps]
     )
     loses = np.array([step.arguments[0] if step.action == LOST else -1 for step in steps])
+
     # For each edge: the state that it leaves, and the same two followers.
     sources = np.repeat(np.arange(graph.nodes), np.diff(graph.indptr))
     accepted = accepts[graph.labels]
     lost = loses[graph.labels]
+
+    # The edges that lose a fetch in a state in which no other edge delivers its message.
     can_accept = np.zeros((graph.nodes, followers), np.bool_)
     can_accept[sources[accepted >= 0], accepted[accepted >= 0]] = True
     refused = (lost >= 0) & ~can_accept[sources, lost]
+
     # Copy each of the refused edges with a new label, and sort all edges by their sources again.
     all_sources = np.concatenate([sources, sources[refused]])
     order = np.argsort(all_sources, kind="stable")
     targets = np.concatenate([graph.targets, graph.targets[refused]])[order]
     labels = np.concatenate([graph.labels, graph.label_count + lost[refused]])[order]
     indptr = np.concatenate([[0], np.cumsum(np.bincount(all_sources, minlength=graph.nodes))])
-    number = next(step.journal[0] for step in steps if step.action == LOST)
-    refusals = [PlannedStep(LOST, (follower,), [number, follower], is_refusal=True) for follower in range(followers)]
+
+    # The new labels, one for each follower.
+    action = next(step.journal[0] for step in steps if step.action == LOST)
+    refusals = [PlannedStep(LOST, (follower,), [action, follower], is_refusal=True) for follower in range(followers)]
     return Graph(indptr, targets, labels, graph.initial, graph.label_count + followers), [*steps, *refusals]
