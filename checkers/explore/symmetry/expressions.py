@@ -32,6 +32,7 @@ from logproof.checkers.explore.symmetry.obstacles import Obstacle
 from logproof.checkers.explore.symmetry.ranges import bit, constant_result, result_range
 from logproof.checkers.explore.symmetry.remarks import code, describe, describe_missing_field
 from logproof.checkers.explore.symmetry.roles import Meaning, Role, Subset, is_closed, is_message
+from logproof.checkers.explore.symmetry.taken_records import forget_taken_since
 from logproof.checkers.explore.symmetry.values import (
     MIRRORED,
     PRESENT,
@@ -372,6 +373,7 @@ def value_binop(walk: Walk, node: ast.BinOp) -> Value:
 def value_quantifier(walk: Walk, node: ast.Call, generator: ast.GeneratorExp, function: object) -> Value:
     """`all`, `any`, `sum`, `min` or `max` over a generator expression."""
     outer = walk.flow
+    taken_before = len(walk.taken)
     moves_before = len(walk.moved)
     walk.flow = walk.flow.copy()
     starts: list[tuple[Loop, int]] = []
@@ -393,6 +395,7 @@ def value_quantifier(walk: Walk, node: ast.Call, generator: ast.GeneratorExp, fu
     outer.unset |= walk.flow.unset
     outer.messages &= walk.flow.messages
     walk.flow = outer
+    forget_taken_since(walk, taken_before)
     mark_moved_since(walk, moves_before)
     return result
 

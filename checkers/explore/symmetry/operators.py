@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Callable, Hashable
-from dataclasses import replace
 from math import inf
 
 from logproof.checkers.explore.symmetry.abstract_state import (
@@ -32,6 +31,7 @@ from logproof.checkers.explore.symmetry.ranges import all_ones, bit
 from logproof.checkers.explore.symmetry.records import note_unset_ids
 from logproof.checkers.explore.symmetry.remarks import code, describe
 from logproof.checkers.explore.symmetry.roles import Role, Subset, first_ids, role_of
+from logproof.checkers.explore.symmetry.taken_records import ANY_INDEX, forget_taken
 from logproof.checkers.explore.symmetry.values import (
     compare,
     counted_shape,
@@ -48,13 +48,6 @@ from logproof.checkers.explore.symmetry.walk_state import Walk
 from logproof.specs import language
 from logproof.specs.language.schema import MAX_SET, Scalar, Struct
 
-REPLACED = UnknownValue(
-    "names a place whose record was taken out, so that another may lie there: use what `take` returns"
-)
-OVERWRITTEN = UnknownValue("was taken out, and is overwritten by the next `take`: use it before that")
-MOVED = UnknownValue("names a place where another record may lie after `discard`: use a copy_of(...) from before")
-ANY_INDEX = "any index"
-"""Stands for the index of the element that `discard` has removed."""
 FOR_RECORDS = "for records write `in`, len, include and discard"
 
 
@@ -282,22 +275,6 @@ def note_removal(walk: Walk, path: Path, index: Hashable) -> None:
     walk.flow.messages = frozenset((term, bag) for term, bag in walk.flow.messages if not may_overlap(bag, path))
     walk.taken.append((path, index))
     forget_taken(walk, path, index)
-
-
-def forget_taken(walk: Walk, path: Path, index: Hashable) -> None:
-    """Mark the locals that refer to the removed element, or to the one removed before, as no longer valid."""
-    for name, binding in walk.flow.names.items():
-        if not isinstance(binding.value, Place):
-            continue
-        if binding.value.path[: len(path)] == path:
-            # After the container, a path goes on with "removed", or with the name of the slots and an index.
-            slot = binding.value.path[len(path) : len(path) + 2]
-            if slot[:1] == ("removed",):
-                walk.flow.names[name] = replace(binding, value=OVERWRITTEN)
-            elif slot[1:] == (index,):
-                walk.flow.names[name] = replace(binding, value=REPLACED)
-            elif slot and index == ANY_INDEX:
-                walk.flow.names[name] = replace(binding, value=MOVED)
 
 
 def truncate(walk: Walk, node: ast.Call) -> Value:

@@ -37,10 +37,10 @@ from logproof.checkers.explore.symmetry.abstract_state import (
 from logproof.checkers.explore.symmetry.expressions import called_function, value_of, value_quantifier
 from logproof.checkers.explore.symmetry.loop_order import Locals
 from logproof.checkers.explore.symmetry.moved_messages import mark_moved_since
-from logproof.checkers.explore.symmetry.operators import forget_taken
 from logproof.checkers.explore.symmetry.remarks import code, describe, remark_at
 from logproof.checkers.explore.symmetry.roles import role_of
 from logproof.checkers.explore.symmetry.statements import walk_body
+from logproof.checkers.explore.symmetry.taken_records import forget_taken_since
 from logproof.checkers.explore.symmetry.values import any_of, either
 from logproof.checkers.explore.symmetry.walk_state import Frame, Walk
 from logproof.specs import language
@@ -127,8 +127,7 @@ def follow(walk: Walk, source: Source, arguments: Sequence[Value], *, is_verdict
     walk.frames.append(frame)
     walk_body(walk, source)
     walk.flow = outer
-    for path, index in walk.taken[taken_before:]:
-        forget_taken(walk, path, index)
+    forget_taken_since(walk, taken_before)
     mark_moved_since(walk, moves_before)
     version = outer.version
     result = call_result(walk, frame)

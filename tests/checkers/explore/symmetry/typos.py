@@ -222,3 +222,19 @@ def two_taken_at_once(s: Any) -> bool:
     second = pop(s)
     s.epoch = second.epoch - first.epoch
     return True
+
+
+@typo(5, "first names a place whose record was taken out, so that another may lie there: use what `take` returns")
+def read_after_a_quantifier_took_it(s: Any) -> bool:
+    first = s.network[0]
+    is_old = all(pop(s).epoch == 0 for _ in range(1))
+    s.epoch = first.epoch
+    return is_old
+
+
+@typo(5, "first was taken out, and is overwritten by the next `take`: use it before that")
+def another_taken_in_a_quantifier(s: Any) -> bool:
+    first = pop(s)
+    is_old = all(pop(s).epoch == 0 for _ in range(1))
+    s.epoch = first.epoch
+    return is_old
