@@ -59,6 +59,11 @@ class Write(Action):
     limit: int | None = RECORDS
     """The most records that are written for each partition of the cluster."""
 
+    def __post_init__(self) -> None:
+        super().__post_init__()
+        if self.acks not in (1, ACKS_ALL):
+            raise ValueError(f"Write: acks={self.acks}: must be 1, or {ACKS_ALL} for all; for acks=0, use Send")
+
     def apply(self, run: Run) -> bool:
         partition = self.target.partition(run)
         cluster = run.cluster
@@ -68,7 +73,7 @@ class Write(Action):
         if not leaders:
             return False
         leader = run.choices.pick(leaders, "leader")
-        return run.scheduler.perform(Produce(partition.id, leader, 1 if self.acks == 1 else ACKS_ALL))
+        return run.scheduler.perform(Produce(partition.id, leader, self.acks))
 
 
 @dataclass(frozen=True)
@@ -101,8 +106,9 @@ class GrowTopic(Action):
     more_max: int = 2
 
     def apply(self, run: Run) -> bool:
+        count_max = run.find_topic(self.topic).partitions + self.more_max
         count = len(run.cluster.metadata.topics.get(self.topic, ()))
-        if count == 0 or count >= run.find_topic(self.topic).partitions + self.more_max:
+        if count == 0 or count >= count_max:
             return False
         return run.scheduler.perform(client_events.GrowTopic(run.deployment.operator, self.topic, count + 1))
 

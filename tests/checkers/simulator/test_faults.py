@@ -194,6 +194,8 @@ def test_a_broker_loses_its_disk_again_and_again():
         (lambda: begin().apply(s.Kill(200)), "producer 200 can't restart"),
         (lambda: begin().apply(s.Send("order")), "there is no topic 'order'; this system has orders"),
         (lambda: begin().apply(s.Isolate(s.Leader("order"))), "there is no topic 'order'; this system has orders"),
+        (lambda: begin().apply(s.GrowTopic("order")), "there is no topic 'order'; this system has orders"),
+        (lambda: s.Write(s.Leader(), acks=0), "acks=0: must be 1, or -1 for all"),
         (lambda: s.Kill(0, loses="all"), "loses='all': must be one of nothing, unflushed, disk"),
         (lambda: s.OnRequest("produce"), "must be one of AddOffsetsToTxn, "),
         (lambda: s.Every(0), "at least 1 ms"),
