@@ -154,8 +154,8 @@ class ConsumerGroupStates(GroupStates):
 
     def handle_heartbeat(self, group: ConsumerGroup, member: int, error: Error) -> None:
         """A heartbeat got a response."""
-        answered = group.members.get(member, NOBODY) if error is Error.NONE else NOBODY
-        response = RESPONSES.get(error, state.FENCED), answered.epoch, answered.assigned
+        recipient = group.members.get(member, NOBODY) if error is Error.NONE else NOBODY
+        response = RESPONSES.get(error, state.FENCED), recipient.epoch, recipient.assigned
         parts = (
             self.member_part(group, member),
             (self.heartbeats[member], -HEARTBEAT_COLUMNS),

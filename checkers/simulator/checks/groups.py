@@ -188,7 +188,7 @@ class GroupRules(GroupObserver):
         """
         for partition, (turn, generation) in self.turns_of_commits.get(request_id, {}).items():
             self.committed.add(partition)
-            is_current = request_id not in self.history.answered_by_former_coordinator
+            is_current = request_id not in self.history.served_by_former_coordinator
             if is_current and FORMER_OWNER.fails_if(self.turn_of(partition) > turn):
                 self.report(FORMER_OWNER, "the commit of a former owner was accepted", request_id.client, partition)
             elif self.history.settings.protocol is Protocol.CONSUMER:
@@ -209,7 +209,7 @@ class GroupRules(GroupObserver):
         is_classic_static = consumer.instance is not None and consumer.settings.protocol is not Protocol.CONSUMER
         if response is not None and is_classic_static and not self.has_rivals:
             SELF_FENCED.count()
-        is_current = (client, number) not in self.history.answered_by_former_coordinator
+        is_current = (client, number) not in self.history.served_by_former_coordinator
         may_be_fenced = self.has_rivals or consumer.is_closing
         if isinstance(response, OffsetFetchResponse):
             self.begin_reading(consumer, response)

@@ -68,7 +68,7 @@ class GroupHistory(GroupObserver):
         """Who each client was in the group when it last got partitions."""
         self.assigned_generations: dict[tuple[int, int], int] = {}
         """The generation or member epoch in which each client got each partition."""
-        self.answered_by_former_coordinator = set[RequestId]()
+        self.served_by_former_coordinator = set[RequestId]()
         self.offsets_after_removal: dict[int, int] = {}
         """For each partition whose offset may have been removed, what the history has in place of NO_OFFSET."""
         self.invocations: dict[tuple[int, int], list[Event]] = {}
@@ -165,7 +165,7 @@ class GroupHistory(GroupObserver):
 
     def reach_former_coordinator(self, request_id: RequestId) -> None:
         """Whatever the response is, it shows nothing."""
-        self.answered_by_former_coordinator.add(request_id)
+        self.served_by_former_coordinator.add(request_id)
 
     def send(self, consumer: GroupMember, number: int, request: Request) -> None:
         """A commit or a fetch of offsets begins.
@@ -200,7 +200,7 @@ class GroupHistory(GroupObserver):
         for invocation in self.invocations.pop((consumer.client, number), ()):
             completion: Completion = "info"
             is_fetch = isinstance(request, OffsetFetchRequest)
-            may_be_stale = is_fetch and (consumer.client, number) in self.answered_by_former_coordinator
+            may_be_stale = is_fetch and (consumer.client, number) in self.served_by_former_coordinator
             if response is not None and response.error is not Error.NOT_COORDINATOR and not may_be_stale:
                 completion = "ok" if response.error is Error.NONE else "fail"
             value = invocation.value
