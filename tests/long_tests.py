@@ -3,6 +3,8 @@
 Each result is recorded at once, with a digest of what it depends on: its file, the test files that this imports, all
 other files of the tree that are no tests, and the installed packages. pytest's own cache only knows what has failed
 last, and that of `verify` follows imports, which misses the programs that these tests start.
+
+The number of our own version does not count, so that a release can be tested before it gets one.
 """
 
 import json
@@ -22,6 +24,9 @@ from tests.tree import files_of_the_tree
 LONG = "(deep and not in_verify) or real or browser"
 """The checks of `logproof verify --deep` run once, as a command that the manual shows."""
 READS_THE_MANUAL = re.compile(r"\.md\b|\bdocs\b")
+PACKAGES = "packages.txt"
+"""The file beside the results that lets another machine install the same packages, so that the results count there."""
+OWN_VERSION = re.compile(rb'^version = ".*"$', re.MULTILINE)
 
 
 def pytest_addoption(parser):
@@ -40,21 +45,34 @@ def pytest_configure(config):
 def digest_of_files(root, paths):
     digest = sha256()
     for path in sorted(paths):
-        digest.update(f"{path.relative_to(root)} {sha256(path.read_bytes()).hexdigest()}".encode())
+        content = path.read_bytes()
+        if path == root / "pyproject.toml":
+            content = OWN_VERSION.sub(b"", content)
+        digest.update(f"{path.relative_to(root)} {sha256(content).hexdigest()}".encode())
     return digest.hexdigest()
 
 
-class Dependencies:
-    """What the tests of a tree depend on."""
+def installed_packages():
+    """The packages besides logproof, as `pip install -r` reads them."""
+    pins = {f"{package.name}=={package.version}\n" for package in distributions() if package.name != "logproof"}
+    return "".join(sorted(pins))
 
-    def __init__(self, root):
+
+def is_result(path, results):
+    return path.parent == results and (path.suffix == ".jsonl" or path.name == PACKAGES)
+
+
+class Dependencies:
+    """What the tests of a tree depend on. That is never their results, which may be kept in the tree."""
+
+    def __init__(self, root, results):
         self.root = root
-        files = {path for path in files_of_the_tree(root) if path.is_file()}
+        files = {path for path in files_of_the_tree(root) if path.is_file() and not is_result(path, results)}
         self.tests = {path for path in files if path.match("test_*.py") and path.is_relative_to(root / "tests")}
         self.manual = {path for path in files if path.suffix == ".md" and path.parent.name != "findings"}
         shared = files - self.tests - self.manual
-        packages = sorted({f"{package.name} {package.version}" for package in distributions()})
-        self.shared = f"{sys.version} {packages} {digest_of_files(root, shared)}"
+        self.packages = installed_packages()
+        self.shared = f"{sys.version} {self.packages} {digest_of_files(root, shared)}"
         self.digest_of = cache(self.digest_of)
 
     def digest_of(self, file):
@@ -87,7 +105,7 @@ class LongTests:
         self.shard, self.shards = parse_shard(config.option.shard)
         self.folder = config.option.results or config.cache.mkdir("long_tests")
         self.folder.mkdir(parents=True, exist_ok=True)
-        self.dependencies = Dependencies(config.rootpath)
+        self.dependencies = Dependencies(config.rootpath, results=self.folder.resolve())
         self.digests = {}
         self.reports = []
 
@@ -131,6 +149,7 @@ class LongTests:
         self.reports.clear()
         with (self.folder / f"{self.shard}-of-{self.shards}.jsonl").open("a", encoding="utf-8") as file:
             file.write(f"\n{json.dumps(result)}")
+        (self.folder / PACKAGES).write_text(self.dependencies.packages, "utf-8")
 
     def pytest_sessionfinish(self, session):
         if session.exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED and self.digests:

@@ -1,6 +1,7 @@
 """`pytest --long` runs what has not passed for the tree, and costly default tests are listed."""
 
 import os
+import shutil
 import subprocess
 import sys
 
@@ -47,6 +48,17 @@ def test_shards_add_up_and_a_change_voids_what_depends_on_it(project):
     (project / "source.py").write_text("")
     assert "0 of 2 long tests" in run(project, "--long", "--co")
     assert "--shard 3/2: must be K/N" in run(project, "--long", "--shard", "3/2")
+
+
+def test_results_in_the_tree_count_in_a_copy_with_another_version(project, tmp_path_factory):
+    (project / "pyproject.toml").write_text('[project]\nversion = "0.1"\ndependencies = []\n')
+    assert "1 of 2 long tests" in run(project, "--long", "--shard", "1/2", "--results=tests/results")
+    assert f"pytest=={pytest.__version__}" in (project / "tests/results/packages.txt").read_text().split()
+    copy = shutil.copytree(project, tmp_path_factory.mktemp("other") / "copy")
+    (copy / "pyproject.toml").write_text('[project]\nversion = "0.2"\ndependencies = []\n')
+    assert "1 of 2 long tests" in run(copy, "--long", "--co", "--results=tests/results")
+    (copy / "pyproject.toml").write_text('[project]\nversion = "0.2"\ndependencies = ["numpy"]\n')
+    assert "0 of 2 long tests" in run(copy, "--long", "--co", "--results=tests/results")
 
 
 def test_a_check_of_verify_is_not_repeated(project):
