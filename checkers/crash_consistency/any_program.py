@@ -60,10 +60,11 @@ class RecordedProgram:
     before: Image
     changes: Sequence[Change]
     acknowledged: Sequence[tuple[int, object]]
+    """Each acknowledged value, after the number of changes that were made by then."""
 
     def acknowledged_before(self, change: int) -> tuple[object, ...]:
         """What was acknowledged before a change, which is numbered from 1."""
-        return tuple(value for changes, value in self.acknowledged if changes < change)
+        return tuple(value for changes_made, value in self.acknowledged if changes_made < change)
 
     def files_after(self, changes: int) -> Image:
         """The files as the program saw them after this many changes."""
@@ -146,8 +147,8 @@ def find_crashes(program: RecordedProgram, media: Sequence[Medium] = MEDIA) -> C
 
 def find_crashes_on(program: RecordedProgram, medium: Medium) -> Crashes:
     """All crashes of a program on a certain disk. Raises TooManyOutcomes."""
-    estimates = accumulate(estimate_outcomes(disk) for _, disk in crash_points(program, medium))
-    if any(so_far > OUTCOMES_MAX for so_far in estimates):
+    running_totals = accumulate(estimate_outcomes(disk) for _, disk in crash_points(program, medium))
+    if any(total > OUTCOMES_MAX for total in running_totals):
         raise TooManyOutcomes
     crashes: dict[tuple[int, Image], Crash] = {}
     outcomes = 0

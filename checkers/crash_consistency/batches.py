@@ -16,7 +16,9 @@ from logproof.model.log.records.header import ATTRIBUTES_AT, NO_PRODUCER_ID
 from logproof.model.log.records.record import Record
 
 SEED = 1
-CRC_AT = ATTRIBUTES_AT - 4
+SEQUENCE_MAX = (1 << 31) - 1
+CRC_BYTES = 4
+CRC_AT = ATTRIBUTES_AT - CRC_BYTES
 Encode = Callable[[Batch], bytes]
 Decode = Callable[[bytes], Batch]
 
@@ -83,9 +85,9 @@ def random_producer(choices: Choices) -> Producer | None:
     if kind == "none":
         return None
     producer_id = choices.between(0, 1 << 50, "producer id") if kind == "idempotent" else NO_PRODUCER_ID
-    return Producer(
-        producer_id, choices.between(-1, 3, "producer epoch"), choices.between(0, (1 << 31) - 1, "sequence")
-    )
+    epoch = choices.between(-1, 3, "producer epoch")
+    base_sequence = choices.between(0, SEQUENCE_MAX, "sequence")
+    return Producer(producer_id, epoch, base_sequence)
 
 
 def random_records(choices: Choices, base: int, *, by_leader: bool) -> tuple[Record, ...]:
@@ -93,13 +95,13 @@ def random_records(choices: Choices, base: int, *, by_leader: bool) -> tuple[Rec
 
     If the leader sets the timestamps, they are all equal.
     """
-    first = choices.between(0, 1 << 41, "timestamp")
+    first_ms = choices.between(0, 1 << 41, "timestamp")
     records = list[Record]()
     offset = base
     for _ in range(choices.between(0, 8, "records")):
         offset += choices.between(0, 2, "offsets without records")
-        timestamp = first if by_leader else max(0, first + choices.between(-300, 300, "delay ms"))
-        records.append(Record(offset, timestamp, random_bytes(choices), random_bytes(choices)))
+        timestamp = first_ms if by_leader else max(0, first_ms + choices.between(-300, 300, "delay ms"))
+        records.append(Record(offset, timestamp, key=random_bytes(choices), value=random_bytes(choices)))
         offset += 1
     if records and choices.flag("headers"):
         name = f"header {choices.between(0, 9, 'header')}"

@@ -198,19 +198,20 @@ class _Search:
         self._successors = dict[tuple[CrashBounds, bytes], list[bytes]]()
         self._seen_points = set[tuple[bytes, Allowed, DurableState, CrashBounds | None]]()
         self._results = dict[Allowed, dict[int, ExpectedLog | str | None]]()
-        """The result for each set of allowed outcomes and each recovered log."""
+        """What `log_after_crash` has returned, by the allowed outcomes and the id of the recovered log."""
         self._starts = set[tuple[bytes, DurableState, CrashBounds]]()
 
     def run(self, bounds: CrashBounds, start: _Start) -> None:
         """Run all programs from a start, the shortest first. A program ends at a step without effect."""
+        # The frontier has each state that programs of the present length reach, and how many programs reach it.
         frontier = Counter({self._first_state(bounds, start): 1})
         if not bounds.prepared:
             self.programs += 1  # the empty program, which only opens the log
         for _ in range(bounds.length_max):
             reached = Counter[bytes]()
-            for state, ways in frontier.items():
+            for state, programs in frontier.items():
                 for after in self._next_states(bounds, state):
-                    reached[after] += ways
+                    reached[after] += programs
             frontier = reached
             self.programs += frontier.total()
 
@@ -257,23 +258,25 @@ class _Search:
         self._origins.setdefault((bounds, state), (start, program))
         return state
 
-    def _fail(self, disk: SimulatedDisk, what: str, point: _Point, afterwards: CrashBounds | None) -> None:
+    def _fail(self, disk: SimulatedDisk, within: str, point: _Point, afterwards: CrashBounds | None) -> None:
         """Let power fail at this point, with all outcomes, unless the same state has been tried."""
         moment = fingerprint(disk, ignored=STATELESS_ATTRIBUTES), point.allowed, point.state, afterwards
         if moment in self._seen_points:
             return
         self._seen_points.add(moment)
         self.points += 1
-        operation = disk.operations + 1 if what == END else disk.operations
-        checked = self._results.setdefault(point.allowed, {})
+        operation = disk.operations + 1 if within == END else disk.operations
+        results = self._results.setdefault(point.allowed, {})
         for image, lost in self._crash_images(disk, point.program):
             recovered = self.recovery.recover(image)
-            if id(recovered) not in checked:
-                checked[id(recovered)] = log_after_crash(recovered, point.allowed)
-            log_or_problem = checked[id(recovered)]
-            if log_or_problem is None or (isinstance(log_or_problem, ExpectedLog) and afterwards is None):
+            if id(recovered) not in results:
+                results[id(recovered)] = log_after_crash(recovered, point.allowed)
+            log_or_problem = results[id(recovered)]
+            if log_or_problem is None:  # the log was being deleted, so no program can continue on it
                 continue
-            runs = (*point.start.runs, CrashedRun(point.program, Crash(operation, what, lost)))
+            if isinstance(log_or_problem, ExpectedLog) and afterwards is None:
+                continue
+            runs = (*point.start.runs, CrashedRun(point.program, Crash(operation, within, lost)))
             if isinstance(log_or_problem, str):
                 raise _FindingReached(CrashViolation(runs, log_or_problem))
             if afterwards is not None:

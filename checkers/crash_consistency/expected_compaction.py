@@ -66,30 +66,34 @@ class Cleanings:
     def compact(self) -> None:
         """Compact the log. Raises Mismatch if that changes, removes or keeps a record that it must not."""
         subject = self.subject
-        writer = self.subject.writer
         before = subject.expected
-        end = cleanable_end(subject.log, writer.now)
+        end = cleanable_end(subject.log, subject.writer.now)
         old = stored_records(before.batches)
-        self.end = max(self.end, end)
-        for offset, (_, record) in old.items():
-            if offset < self.end:
-                self.first_seen_ms.setdefault((offset, record.timestamp), writer.now)
+        self.note_reach(old, end)
         self.is_thorough &= all(offset >= before.start for offset in old)
         self.compare_dirty_share(end)
-        if subject.do(writer.compact()) is None:
+        if subject.do(subject.writer.compact()) is None:  # power or the disk has failed
             return
         new = stored_records(subject.expected.batches)
-        replaced = discarded_offsets(before, old, self.end)
-        for offset, (header, record) in new.items():
-            old_header, old_record = old.get(offset, (None, None))
-            if old_header is None or (old_record, identity_of(old_header)) != (record, identity_of(header)):
-                raise Mismatch(f"compaction has changed the record at offset {offset}, or its batch")
-        for offset in sorted(old.keys() - new.keys() - replaced):
-            if offset >= before.start and not self.has_expired(offset, old, new):
-                raise Mismatch(f"compaction has removed the record at offset {offset}")
+        check_unchanged(old, new)
+        self.check_removed(before, old, new)
         surplus = discarded_offsets(before, new, end) if self.is_thorough else set()
         if surplus:
             raise Mismatch(f"compaction has kept the record at offset {min(surplus)}, which is aborted or replaced")
+
+    def note_reach(self, stored: Stored, end: int) -> None:
+        """Note that a cleaning goes up to `end` now. That starts the retention time of tombstones and markers."""
+        self.end = max(self.end, end)
+        for offset, (_, record) in stored.items():
+            if offset < self.end:
+                self.first_seen_ms.setdefault((offset, record.timestamp), self.subject.writer.now)
+
+    def check_removed(self, before: ExpectedLog, old: Stored, new: Stored) -> None:
+        """Raise Mismatch if a readable record is gone that was neither aborted, nor replaced, nor expired."""
+        discarded = discarded_offsets(before, old, self.end)
+        for offset in sorted(old.keys() - new.keys() - discarded):
+            if offset >= before.start and not self.has_expired(offset, old, new):
+                raise Mismatch(f"compaction has removed the record at offset {offset}")
 
     def compare_dirty_share(self, end: int) -> None:
         """A cleaning is due if enough of what it would read is dirty."""
@@ -100,12 +104,14 @@ class Cleanings:
         if end < cleanable.first_dirty:
             return
         headers = [stored.header for segment in log.segments for stored in segment.batches()]
-        total = sum(header.size_bytes for header in headers if header.base_offset < end)
-        clean = sum(header.size_bytes for header in headers if header.last_offset < cleanable.first_dirty)
+        total_bytes = sum(header.size_bytes for header in headers if header.base_offset < end)
+        clean_bytes = sum(header.size_bytes for header in headers if header.last_offset < cleanable.first_dirty)
         require_equal(
-            "the clean and dirty size", (cleanable.clean_bytes, cleanable.dirty_bytes), (clean, total - clean)
+            "the clean and dirty size",
+            (cleanable.clean_bytes, cleanable.dirty_bytes),
+            (clean_bytes, total_bytes - clean_bytes),
         )
-        is_due = total - clean > log.config.min_cleanable_dirty_ratio * total
+        is_due = total_bytes - clean_bytes > log.config.min_cleanable_dirty_ratio * total_bytes
         require_equal("whether a cleaning is due", cleaner.is_due(now), is_due)
 
     def has_expired(self, offset: int, old: Stored, new: Stored) -> bool:
@@ -117,15 +123,16 @@ class Cleanings:
             return False
         if not header.is_control:
             return record.value is None
-        producer_batches = [
+        # A marker may go once no record of its transaction is left.
+        earlier_batches = [
             batch
-            for base_offset, (batch, _) in new.items()
-            if base_offset < offset and batch.producer_id == header.producer_id
+            for record_offset, (batch, _) in new.items()
+            if record_offset < offset and batch.producer_id == header.producer_id
         ]
         return (
-            not producer_batches
-            or producer_batches[-1].is_control
-            or producer_batches[-1].base_offset < self.previous_marker(header)
+            not earlier_batches
+            or earlier_batches[-1].is_control
+            or earlier_batches[-1].base_offset < self.previous_marker(header)
         )
 
     def previous_marker(self, marker: BatchHeader) -> int:
@@ -135,6 +142,14 @@ class Cleanings:
             header.base_offset for header in headers if header.is_control and header.producer_id == marker.producer_id
         )
         return max((offset for offset in marker_offsets if offset < marker.base_offset), default=-1)
+
+
+def check_unchanged(old: Stored, new: Stored) -> None:
+    """Raise Mismatch unless each record that is left is as it was, in the same batch."""
+    for offset, (header, record) in new.items():
+        old_header, old_record = old.get(offset, (None, None))
+        if old_header is None or (old_record, identity_of(old_header)) != (record, identity_of(header)):
+            raise Mismatch(f"compaction has changed the record at offset {offset}, or its batch")
 
 
 def identity_of(header: BatchHeader) -> tuple[object, ...]:

@@ -44,6 +44,14 @@ class ExpectedProducer:
     """The last sequence number and offset of each of the latest batches, oldest first."""
     transaction_start: int | None = None
 
+    @property
+    def next_sequence(self) -> int:
+        """The sequence number with which its next batch begins."""
+        if not self.batches:
+            return 0
+        last_sequence, _ = self.batches[-1]
+        return last_sequence + 1
+
 
 @dataclass(frozen=True, slots=True)
 class ExpectedLog:
@@ -74,14 +82,14 @@ class ExpectedLog:
         If nothing after the log start offset is left, the log continues as an empty one.
         """
         kept = batches_below(self.batches, offset)
-        history = batches_below(self.appended_batches, offset)
-        end = min(offset, peek_header(self.batches[len(kept)]).base_offset) if kept != self.batches else offset
+        removed = self.batches[len(kept) :]
+        end = min(offset, peek_header(removed[0]).base_offset) if removed else offset
         if offset <= self.start or end < self.start:
             return empty_log(min(offset, self.start))
         cut = replace(
             self,
             batches=kept,
-            appended_batches=history,
+            appended_batches=batches_below(self.appended_batches, offset),
             end_min=min(self.end_min, end),
             flushed_end=min(self.flushed_end, end),
         )
@@ -90,8 +98,8 @@ class ExpectedLog:
     def prefix_up_to(self, end: int) -> ExpectedLog:
         """The expected part of a log whose end was found at `end`."""
         kept = batches_below(self.batches, end)
-        history = batches_below(self.appended_batches, end)
-        return replace(self, batches=kept, appended_batches=history, end_min=min(self.end_min, end))
+        appended = batches_below(self.appended_batches, end)
+        return replace(self, batches=kept, appended_batches=appended, end_min=min(self.end_min, end))
 
 
 @dataclass(frozen=True, slots=True)
@@ -116,7 +124,7 @@ def outcome_when_idle(expected: ExpectedLog) -> Allowed:
 
 def without_loss(allowed: Allowed, end: int) -> Allowed:
     """The allowed outcomes in which nothing before `end` is lost."""
-    return tuple(replace(prefix, least_end=max(prefix.least_end, end)) for prefix in allowed)
+    return tuple(replace(outcome, least_end=max(outcome.least_end, end)) for outcome in allowed)
 
 
 def empty_log(offset: int) -> ExpectedLog:
@@ -135,20 +143,19 @@ def epochs_of(batches: Iterable[bytes], start: int, log_end: int = 0) -> tuple[E
     An epoch starts somewhere between the end of the previous batch and its own first batch, because a gap may belong to
     either. It ends where the next one starts. The last one ends with the batches, or with the log if that ends later.
     """
-    starts = dict[int, tuple[int, int]]()
-    end = 0
+    ranges = dict[int, EpochRange]()
+    batches_end = 0
     for data in batches:
         header = peek_header(data)
-        starts.setdefault(header.leader_epoch, (end, header.base_offset))
-        end = header.next_offset
-    borders = [latest for _, latest in starts.values()]
-    borders.append(max(end, log_end))
-    ends = borders[1:]
-    spans = zip(starts.items(), ends, strict=True)
+        if header.leader_epoch not in ranges:
+            ranges[header.leader_epoch] = EpochRange(header.leader_epoch, batches_end, header.base_offset)
+        batches_end = header.next_offset
+    borders = [epoch_range.latest for epoch_range in ranges.values()]
+    borders.append(max(batches_end, log_end))
     return tuple(
-        EpochRange(epoch, max(earliest, start), max(latest, start))
-        for (epoch, (earliest, latest)), end in spans
-        if end > start
+        EpochRange(epoch_range.epoch, max(epoch_range.earliest, start), max(epoch_range.latest, start))
+        for epoch_range, epoch_end in zip(ranges.values(), borders[1:], strict=True)
+        if epoch_end > start
     )
 
 
@@ -167,12 +174,12 @@ def producers_of(batches: Iterable[bytes], batches_kept: int = BATCHES_KEPT) -> 
         header = peek_header(data)
         if header.producer_id < 0:
             continue
-        former = producers.get(header.producer_id)
-        if former and former.epoch == header.producer_epoch:
-            producer = former
+        before = producers.get(header.producer_id)
+        if before and before.epoch == header.producer_epoch:
+            producer = before
         else:
-            start = former.transaction_start if former else None
-            producer = ExpectedProducer(header.producer_id, header.producer_epoch, (), start)
+            start = before.transaction_start if before else None
+            producer = ExpectedProducer(header.producer_id, header.producer_epoch, transaction_start=start)
         if header.is_control:
             producers[producer.id] = replace(producer, transaction_start=None)
             continue
@@ -181,20 +188,20 @@ def producers_of(batches: Iterable[bytes], batches_kept: int = BATCHES_KEPT) -> 
         if transaction_start is None and header.is_transactional:
             transaction_start = header.base_offset
         producers[producer.id] = replace(producer, batches=last_batches, transaction_start=transaction_start)
-    return tuple(producers[id_] for id_ in sorted(producers))
+    return tuple(producers[producer_id] for producer_id in sorted(producers))
 
 
 def aborted_transactions(batches: Sequence[bytes]) -> tuple[Aborted, ...]:
     """The aborted transactions of batches, in the order of their markers."""
-    open_since = dict[int, int]()
+    first_offsets = dict[int, int]()
     aborted = list[Aborted]()
     for data in batches:
         header = peek_header(data)
         if header.is_transactional and not header.is_control:
-            open_since.setdefault(header.producer_id, header.base_offset)
+            first_offsets.setdefault(header.producer_id, header.base_offset)
         if header.is_control and header.producer_id >= 0 and header.record_count:
-            end = decode_control(records(data)[0])
-            start = open_since.pop(header.producer_id, None)
-            if start is not None and isinstance(end, EndTransaction) and end.type is ControlType.ABORT:
+            marker = decode_control(records(data)[0])
+            start = first_offsets.pop(header.producer_id, None)
+            if start is not None and isinstance(marker, EndTransaction) and marker.type is ControlType.ABORT:
                 aborted.append((header.producer_id, start, header.last_offset))
     return tuple(aborted)

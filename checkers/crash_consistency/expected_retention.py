@@ -41,5 +41,5 @@ def is_enough(segments: list[Segment], retention_bytes: int | None) -> bool:
 def is_old(segment: Segment, log: PartitionLog, now: int) -> bool:
     """Whether all records of a segment are older than the retention time."""
     newest = max((stored.header.max_timestamp for stored in segment.batches()), default=NO_TIMESTAMP)
-    kept_ms = log.config.retention_ms
-    return kept_ms is not None and newest != NO_TIMESTAMP and now - newest > kept_ms
+    retention_ms = log.config.retention_ms
+    return retention_ms is not None and newest != NO_TIMESTAMP and now - newest > retention_ms

@@ -64,7 +64,8 @@ class FailingLog:
         journal = choices.pick(tuple(Journal), "journal")
         order = choices.pick(tuple(NameOrder), "order of names")
         self.choices = choices
-        self.disk = SimulatedDisk(Medium(choices.pick((64, 512), "bytes of a sector"), journal, order), choices)
+        sector_bytes = choices.pick((64, 512), "bytes of a sector")
+        self.disk = SimulatedDisk(Medium(sector_bytes, journal, order), choices)
         self.recovery = Recovery("orders-0", replace(generate_config(choices), switches=switches), now=1_000)
         self.recoveries = 0
         self.compared: tuple[SimulatedDisk, int] | None = None
@@ -100,9 +101,9 @@ class FailingLog:
     def compare(self, allowed: Allowed = ()) -> None:
         """Compare the open log with what is allowed, or expected. An epoch may have begun that has no batch yet."""
         actual = contents(self.log)
-        written = tuple((epoch, start) for epoch, start in actual.epochs if start < actual.end)
+        epochs_with_batches = tuple((epoch, start) for epoch, start in actual.epochs if start < actual.end)
         allowed = allowed or outcome_when_idle(replace(self.expected, flushed_end=self.expected.end))
-        if problem := problem_of(replace(actual, epochs=written), allowed):
+        if problem := problem_of(replace(actual, epochs=epochs_with_batches), allowed):
             raise Mismatch(problem)
 
     def compare_files(self) -> None:
@@ -121,13 +122,13 @@ class FailingLog:
         survivor = log_after_crash(self.recovery.recover(disk.image), allowed)
         if isinstance(survivor, str):
             raise Mismatch(f"after a recovery, {survivor}")
-        known = self.writer.durable_state
+        durable = self.writer.durable_state
         now = self.writer.now
         if survivor is not None and disk is self.disk:
             # Power has not failed, so there may be more than would survive it.
-            survivor = replace(survivor, flushed_end=min(survivor.flushed_end, known.log.flushed_end))
+            survivor = replace(survivor, flushed_end=min(survivor.flushed_end, durable.log.flushed_end))
         try:
-            self.writer = Writer(disk, self.recovery, known.after_crash(survivor or ExpectedLog()))
+            self.writer = Writer(disk, self.recovery, durable.after_crash(survivor or ExpectedLog()))
         except (Crashed, DiskError):
             disk.capacity = None
             self.recover(disk.crash(self.choices), allowed if survivor is None else outcome_when_idle(survivor))

@@ -15,13 +15,13 @@ from hashlib import blake2b
 ATOMS = (int, str, bytes, float, Enum)
 
 
-def fingerprint(*things: object, ignored: Collection[str] = ()) -> bytes:
+def fingerprint(*objects: object, ignored: Collection[str] = ()) -> bytes:
     """A 128-bit hash of the state of some objects. Among a million states, a collision has a probability of 10^-27.
 
     It covers everything that can be reached, except through attributes with ignored names. Equal states may have
     different fingerprints, for example if a dict was filled in another order.
     """
-    return blake2b(repr(_Walk(ignored).of(things)).encode(), digest_size=16).digest()
+    return blake2b(repr(_Walk(ignored).of(objects)).encode(), digest_size=16).digest()
 
 
 class _Walk:
@@ -29,7 +29,8 @@ class _Walk:
 
     def __init__(self, ignored: Collection[str]) -> None:
         self._ignored = frozenset(ignored)
-        self._met: dict[int, int] = {}
+        self._numbers: dict[int, int] = {}
+        """The number of each object that was found, by its id."""
 
     def of(self, value: object) -> object:
         """A value as it is, and an object as a tuple of its type and its contents."""
@@ -37,11 +38,11 @@ class _Walk:
             return value
         if isinstance(value, bytearray):
             return bytes(value)
-        if id(value) in self._met:
-            return ("met", self._met[id(value)])
+        if id(value) in self._numbers:
+            return ("met", self._numbers[id(value)])
         if callable(value):
             return ("callable", id(value))
-        self._met[id(value)] = len(self._met)
+        self._numbers[id(value)] = len(self._numbers)
         return (type(value).__name__, *self._parts(value))
 
     def _parts(self, container: object) -> Iterable[object]:

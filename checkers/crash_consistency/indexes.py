@@ -15,6 +15,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import product
+from typing import NamedTuple
 
 from logproof.checkers.environment.disk.disk import SimulatedDisk
 from logproof.model.log.config import LogConfig
@@ -122,6 +123,14 @@ class _WrittenBatch:
     records: tuple[tuple[int, int], ...]
 
 
+class IndexContents(NamedTuple):
+    """The entries of both indexes of a segment, and its largest timestamp."""
+
+    offset_entries: list[OffsetPosition]
+    time_entries: list[TimestampOffset]
+    max_timestamp: int
+
+
 class _Segments:
     """Creates segments with the same layout, each on its own disk."""
 
@@ -158,49 +167,70 @@ class _Segments:
 def _faults(layout: Layout, batches: Sequence[tuple[BatchShape, bytes]], make: MakeSegment) -> Iterator[str]:
     """The result of each lookup and comparison: what is wrong, or an empty string."""
     segments = _Segments(layout, batches, make)
-    count = len(batches)
-    segment, disk = segments.segment(count)
+    segment, disk = segments.segment(len(batches))
+
+    # Lookups must be right while the segment is active, and after it is complete.
     yield from _lookups(segment, segments.written)
-    open_ended = indexes(segment)
+    while_active = indexes(segment)
     segment.complete()
-    complete = indexes(segment)
+    when_complete = indexes(segment)
     yield from _lookups(segment, segments.written)
+
+    # The files must give the same indexes again.
     segment.flush_all()
-    again = segments.empty(disk)
-    again.load_size(NOW)
-    again.load_indexes()
-    yield from _difference("read from files, they are", indexes(again), complete)
-    again.reopen()
-    yield from _difference("read to go on appending, they are", indexes(again), open_ended)
-    again.clear_indexes()
-    for stored in again.batches():
-        again.index_batch(stored.header, stored.position)
-    yield from _difference("rebuilt, they are", indexes(again), open_ended)
-    for kept in range(count):
+    loaded = segments.empty(disk)
+    loaded.load_size(NOW)
+    loaded.load_indexes()
+    yield from _difference("read from files, they are", indexes(loaded), when_complete)
+    loaded.reopen()
+    yield from _difference("read to go on appending, they are", indexes(loaded), while_active)
+
+    # So must the batches alone.
+    loaded.clear_indexes()
+    for stored in loaded.batches():
+        loaded.index_batch(stored.header, stored.position)
+    yield from _difference("rebuilt, they are", indexes(loaded), while_active)
+    yield from _truncations(segments)
+
+
+def _truncations(segments: _Segments) -> Iterator[str]:
+    """Cut a complete segment before each batch, and compare its indexes with those of one that ends there."""
+    count = len(segments.written)
+    for batches_left in range(count):
         cut, _ = segments.segment(count)
         cut.complete()
-        end_offset = segments.written[kept - 1].end_offset if kept else BASE_OFFSET
-        cut.truncate_to(segments.written[kept].position, end_offset)
-        shorter, _ = segments.segment(kept)
+        end_offset = segments.written[batches_left - 1].end_offset if batches_left else BASE_OFFSET
+        cut.truncate_to(segments.written[batches_left].position, end_offset)
+        shorter, _ = segments.segment(batches_left)
         expected = indexes(shorter)
-        yield from _difference(f"cut after {kept} batches, they are", indexes(cut), expected)
+        yield from _difference(f"cut after {batches_left} batches, they are", indexes(cut), expected)
 
 
-def indexes(segment: Segment) -> tuple[list[OffsetPosition], list[TimestampOffset], int]:
-    """The entries of both indexes, and the largest timestamp."""
+def indexes(segment: Segment) -> IndexContents:
+    """A copy of what the indexes of a segment have now."""
     offsets = segment.offset_index
     times = segment.time_index
-    return [offsets[i] for i in range(len(offsets))], [times[i] for i in range(len(times))], segment.max_timestamp
+    return IndexContents(
+        offset_entries=[offsets[i] for i in range(len(offsets))],
+        time_entries=[times[i] for i in range(len(times))],
+        max_timestamp=segment.max_timestamp,
+    )
 
 
-def _difference(subject: str, actual: object, expected: object) -> Iterator[str]:
-    yield "" if actual == expected else f"{subject} {actual}, not {expected}"
+def _difference(subject: str, actual: IndexContents, expected: IndexContents) -> Iterator[str]:
+    yield "" if actual == expected else f"{subject} {tuple(actual)}, not {tuple(expected)}"
 
 
 def _lookups(segment: Segment, written: Sequence[_WrittenBatch]) -> Iterator[str]:
     """Compare the lookup of every offset and timestamp with a scan."""
     end = written[-1].end_offset if written else BASE_OFFSET
-    entries, _, _ = indexes(segment)
+    yield from _lookups_by_offset(segment, written, end)
+    yield from _lookups_by_time(segment, written, end)
+
+
+def _lookups_by_offset(segment: Segment, written: Sequence[_WrittenBatch], end: int) -> Iterator[str]:
+    """Each offset up to one beyond the end must lead to its batch, by way of the nearest index entry before it."""
+    entries = indexes(segment).offset_entries
     for offset in range(BASE_OFFSET, end + 2):
         first_batch = next(segment.batches_from(offset), None)
         scanned = next((batch.position for batch in written if batch.end_offset > offset), None)
@@ -209,9 +239,13 @@ def _lookups(segment: Segment, written: Sequence[_WrittenBatch]) -> Iterator[str
         nearest = max((entry.position for entry in entries if entry.offset <= offset), default=0)
         start = segment.offset_index.lookup(offset).position
         yield "" if start == nearest else f"offset {offset} is looked for from {start} on, not {nearest}"
+
+
+def _lookups_by_time(segment: Segment, written: Sequence[_WrittenBatch], end: int) -> Iterator[str]:
+    """From each start, each timestamp up to one beyond the largest must lead to the first record that is no older."""
     records = [record for batch in written for record in batch.records]
     for start, timestamp in product(range(BASE_OFFSET, end + 1), range(TIMESTAMP_MAX + 2)):
-        by_time = segment.offset_for_time(timestamp, start)
-        first = next(((time, offset) for time, offset in records if time >= timestamp and offset >= start), None)
-        seen = None if by_time is None else (by_time.timestamp, by_time.offset)
-        yield "" if seen == first else f"time {timestamp} from offset {start} on is found at {seen}, not {first}"
+        result = segment.offset_for_time(timestamp, start)
+        found = None if result is None else (result.timestamp, result.offset)
+        scanned = next(((time, offset) for time, offset in records if time >= timestamp and offset >= start), None)
+        yield "" if found == scanned else f"time {timestamp} from offset {start} on is found at {found}, not {scanned}"

@@ -32,6 +32,8 @@ from logproof.model.log.partition_log import LogStopped
 from logproof.model.log.records.batch import peek_header
 
 OUTCOMES_MAX = 100_000
+SEEDS_PER_ERROR = 2
+"""Each error is tried with this many seeds, which decide how much a failing write has written."""
 UNREADABLE_AFTER_FAILURE = (Operation.RESTART, Operation.REOPEN, Operation.TRUNCATE_FULLY)
 """Operations that open or empty the log. If they fail, there is no log to read from."""
 ATOMIC_SECTORS = Medium(sector_bytes=512, tears_max=0)
@@ -92,7 +94,7 @@ class _FailedOperation:
     """The operation that failed, and the outcomes that are allowed as long as power does not fail."""
 
     operation: Operation
-    kept: Allowed
+    allowed: Allowed
 
 
 class _Search:
@@ -115,7 +117,7 @@ class _Search:
         if not run(writer, program[-1]):
             return False
         for failing_operation in range(first, disk.operations + 1):
-            for seed in range(2):
+            for seed in range(SEEDS_PER_ERROR):
                 self._fail(program, failing_operation, seed)
         return True
 
@@ -147,27 +149,37 @@ class _Search:
 
     def _problems(self, disk: SimulatedDisk, writer: Writer, failed: _FailedOperation) -> Iterator[tuple[str, str]]:
         """Everything that is wrong after an error, with the situation in which it shows."""
-        kept = failed.kept
         disk.watch = None
         disk.error_at = None
         yield from self._problems_after_crash("after a crash", disk, writer.allowed)
         if failed.operation not in UNREADABLE_AFTER_FAILURE:
-            is_cut = failed.operation is Operation.TRUNCATE
-            read = tuple(replace(prefix, is_being_deleted=prefix.is_being_deleted or is_cut) for prefix in kept)
-            yield from problems_in_situation("in memory", contents_in_memory(writer, is_cut=is_cut), read)
-            with suppress(LogStopped, DiskError):
-                writer.log.flush()
-                yield from self._problems_after_crash("after more was flushed and a crash", disk, kept)
-        if self._bounds.system_restarts:
-            return  # the log is then opened from the disk that a crash leaves
-        full = SimulatedDisk.from_image(disk.image)
-        full.capacity = disk.capacity
+            yield from self._problems_of_open_log(disk, writer, failed)
+        if not self._bounds.system_restarts:  # or else the log is opened from the disk that a crash leaves, as above
+            yield from self._problems_after_opening(disk, failed.allowed)
+
+    def _problems_of_open_log(
+        self, disk: SimulatedDisk, writer: Writer, failed: _FailedOperation
+    ) -> Iterator[tuple[str, str]]:
+        """Read the log that has had the error. If it still accepts a flush, that must be durable."""
+        is_cut = failed.operation is Operation.TRUNCATE
+        allowed_in_memory = tuple(
+            replace(outcome, is_being_deleted=outcome.is_being_deleted or is_cut) for outcome in failed.allowed
+        )
+        yield from problems_in_situation("in memory", contents_in_memory(writer, is_cut=is_cut), allowed_in_memory)
+        with suppress(LogStopped, DiskError):
+            writer.log.flush()
+            yield from self._problems_after_crash("after more was flushed and a crash", disk, failed.allowed)
+
+    def _problems_after_opening(self, disk: SimulatedDisk, allowed: Allowed) -> Iterator[tuple[str, str]]:
+        """Open the log again: on a copy of the disk that may still be full, and then after space was freed."""
+        still_full = SimulatedDisk.from_image(disk.image)
+        still_full.capacity = disk.capacity
         disk.capacity = None
         with suppress(DiskError):
-            self._recovery.open(full)
-        yield from problems_in_situation("opened again", self._recovery.recover(full.image), kept)
+            self._recovery.open(still_full)
+        yield from problems_in_situation("opened again", self._recovery.recover(still_full.image), allowed)
         self._recovery.open(disk).flush()
-        yield from self._problems_after_crash("opened again, flushed, and after a crash", disk, kept)
+        yield from self._problems_after_crash("opened again, flushed, and after a crash", disk, allowed)
 
     def _problems_after_crash(self, when: str, disk: SimulatedDisk, allowed: Allowed) -> Iterator[tuple[str, str]]:
         paths = EveryPath(lambda choices: disk.crash(choices).image, OUTCOMES_MAX)

@@ -5,12 +5,15 @@ Source: TXN-1, TXN-2 and LOG-8 of `specs.guarantees`; KIP-98, KIP-360, KIP-890.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from copy import copy
 from dataclasses import replace
 from functools import partial
 from typing import Final
 
+from logproof.checkers.crash_consistency.expected_log import ExpectedProducer
 from logproof.checkers.crash_consistency.failing_log import FailingLog, require_equal, require_refusal
+from logproof.checkers.crash_consistency.workload import Writer
 from logproof.model.log.partition_log import Appended, LogStopped
 from logproof.model.log.producers import state
 from logproof.model.log.records.batch import (
@@ -35,7 +38,13 @@ TRANSACTIONAL = 3, 4, 5
 KEYS: Final = b"key0", b"", b"\0\0\0\0", b"\0\0\0\1"
 """An empty key is a key, too. The last two are also the keys of the markers, which must not supersede them."""
 SEQUENCES: Final = 1 << 31
+"""How many sequence numbers there are. After the last one comes 0."""
 COORDINATOR_EPOCH: Final = 1
+
+
+def known_producers(writer: Writer) -> Iterator[ExpectedProducer]:
+    """The expected state of each producer that a log must know."""
+    return filter(None, map(writer.producer, (*IDEMPOTENT, *TRANSACTIONAL)))
 
 
 class LogClients:
@@ -49,27 +58,31 @@ class LogClients:
         """The highest offset at which the log was truncated, and has read its producers from a snapshot."""
 
     def next_batch(self, producer_id: int | None) -> Batch:
-        """Records that are not in the order of their times. An unknown producer may begin at any sequence number."""
+        """The next batch of a producer, or one without a producer. Its records are not in the order of their times."""
         choices = self.choices
         writer = self.subject.writer
         writer.now += 10
         first_ms = writer.now - choices.choose(60, "delay in ms")
-        producer = None
         records = [
-            Record(number, first_ms + 3 * (number % 2), choices.pick(KEYS, "key"), b"value%d" % writer.now)
-            for number in range(choices.between(1, 3, "records"))
+            Record(offset, first_ms + 3 * (offset % 2), choices.pick(KEYS, "key"), b"value%d" % writer.now)
+            for offset in range(choices.between(1, 3, "records"))
         ]
         if choices.happens("a tombstone", once_in=4):
-            records[-1] = Record(len(records) - 1, records[-1].timestamp, records[-1].key, None)
-        seen = None if producer_id is None else writer.producer(producer_id)
-        if producer_id is not None and seen is not None:
-            producer = Producer(producer_id, seen.epoch, writer.next_sequence(producer_id) % SEQUENCES)
-            if seen.transaction_start is None and choices.happens("a new producer epoch", once_in=8):
-                producer = Producer(producer_id, seen.epoch + 1, base_sequence=0)
-        elif producer_id is not None:
-            producer = Producer(producer_id, 0, choices.pick((0, SEQUENCES - 3), "first sequence number"))
+            records[-1] = Record(len(records) - 1, records[-1].timestamp, records[-1].key, value=None)
+        producer = None if producer_id is None else self.next_producer_fields(producer_id)
         codec = Compression.ZSTD if choices.happens("compression", once_in=5) else Compression.NONE
         return Batch(0, records, producer=producer, compression=codec, is_transactional=producer_id in TRANSACTIONAL)
+
+    def next_producer_fields(self, producer_id: int) -> Producer:
+        """The epoch and sequence number of a producer's next batch. An unknown one may begin at any sequence number."""
+        writer = self.subject.writer
+        current = writer.producer(producer_id)
+        if current is None:
+            first_sequence = self.choices.pick((0, SEQUENCES - 3), "first sequence number")
+            return Producer(producer_id, epoch=0, base_sequence=first_sequence)
+        if current.transaction_start is None and self.choices.happens("a new producer epoch", once_in=8):
+            return Producer(producer_id, current.epoch + 1, base_sequence=0)
+        return Producer(producer_id, current.epoch, writer.next_sequence(producer_id) % SEQUENCES)
 
     def marker(self, producer_id: int, epoch: int, coordinator_epoch: int = COORDINATOR_EPOCH) -> Batch:
         """A marker of either kind."""
@@ -116,16 +129,16 @@ class LogClients:
 
     def produce(self) -> None:
         """Some batches of any producer."""
-        producer = self.choices.pick((None, *IDEMPOTENT, *TRANSACTIONAL), "producer")
+        producer_id = self.choices.pick((None, *IDEMPOTENT, *TRANSACTIONAL), "producer")
         for _ in range(self.choices.pick((1, 1, 2, 4), "batches")):
-            self.append(self.next_batch(producer))
+            self.append(self.next_batch(producer_id))
 
     def end_transaction(self) -> None:
         """Append a marker. Only the first transactional producer's has the next epoch, as in version 2."""
-        producer = self.choices.pick(TRANSACTIONAL, "producer")
-        if (seen := self.subject.writer.producer(producer)) is not None:
-            epoch = seen.epoch + 1 if producer == TRANSACTIONAL[0] else seen.epoch
-            self.append(self.marker(producer, epoch))
+        producer_id = self.choices.pick(TRANSACTIONAL, "producer")
+        if (producer := self.subject.writer.producer(producer_id)) is not None:
+            epoch = producer.epoch + 1 if producer_id == TRANSACTIONAL[0] else producer.epoch
+            self.append(self.marker(producer_id, epoch))
 
     def fetch(self) -> None:
         """A follower gets a batch, after a gap or not, and maybe the beginning of the next one."""
@@ -137,9 +150,11 @@ class LogClients:
             data = set_append_time(data, writer.now)
         gap = self.choices.choose(4, "gap") if writer.may_leave_gap else 0
         fetched = set_offset_and_epoch(data, writer.expected.end + gap, writer.epoch)
-        rest = data[: self.choices.pick((0, 5, 30, len(data) - 1), "bytes of the next batch")]
-        require_equal("the result of appending no whole batch", writer.log.append_as_follower(rest, writer.now), None)
-        act = partial(writer.log.append_as_follower, fetched + rest, writer.now)
+        partial_batch = data[: self.choices.pick((0, 5, 30, len(data) - 1), "bytes of the next batch")]
+        require_equal(
+            "the result of appending no whole batch", writer.log.append_as_follower(partial_batch, writer.now), None
+        )
+        act = partial(writer.log.append_as_follower, fetched + partial_batch, writer.now)
         result = self.subject.do(replace(writer.append_as_follower(data, gap), act=act))
         if result is not None:
             header = peek_header(fetched)
@@ -150,13 +165,13 @@ class LogClients:
     def repeat(self) -> None:
         """Send again each batch that the log must remember: the last five, or only the last one from a snapshot."""
         writer = self.subject.writer
-        since = max(writer.opened_at, self.truncated_at)
-        for seen in filter(None, map(writer.producer, (*IDEMPOTENT, *TRANSACTIONAL))):
-            offsets = [offset for _, offset in seen.batches]
-            due = {offset for offset in offsets if offset >= since or offset == offsets[-1]}
+        snapshot_offset = max(writer.opened_at, self.truncated_at)
+        for producer in known_producers(writer):
+            last_offsets = [offset for _, offset in producer.batches]
+            remembered = {offset for offset in last_offsets if offset >= snapshot_offset or offset == last_offsets[-1]}
             for data in writer.expected.appended_batches:
                 header = peek_header(data)
-                if header.last_offset in due:
+                if header.last_offset in remembered:
                     result = writer.log.append_as_leader(data, writer.epoch, writer.now)
                     expected = Appended(header.base_offset, header.last_offset, is_duplicate=True)
                     require_equal("the result of a retry", result, expected)
@@ -164,30 +179,35 @@ class LogClients:
     def send_out_of_turn(self) -> None:
         """Batches and markers of known producers that skip records, are fenced, or leave their transactions."""
         writer = self.subject.writer
-        for seen in filter(None, map(writer.producer, (*IDEMPOTENT, *TRANSACTIONAL))):
-            batch = self.next_batch(seen.id)
-            sequence = writer.next_sequence(seen.id) % SEQUENCES
+        for producer in known_producers(writer):
+            batch = self.next_batch(producer.id)
+            sequence = writer.next_sequence(producer.id) % SEQUENCES
 
-            def batch_with(epoch: int, sequence: int, batch: Batch = batch, producer: int = seen.id) -> bytes:
-                return encode(replace(batch, producer=Producer(producer, epoch, sequence % SEQUENCES)))
+            def batch_with(epoch: int, sequence: int, batch: Batch = batch, producer_id: int = producer.id) -> bytes:
+                return encode(replace(batch, producer=Producer(producer_id, epoch, sequence % SEQUENCES)))
 
-            self.refuse("a batch after a gap", state.OutOfOrderSequence, batch_with(seen.epoch, sequence + 1))
-            self.refuse("a new epoch that does not begin at 0", state.OutOfOrderSequence, batch_with(seen.epoch + 1, 1))
-            if seen.epoch:
-                for data in (batch_with(seen.epoch - 1, sequence), encode(self.marker(seen.id, seen.epoch - 1))):
+            self.refuse("a batch after a gap", state.OutOfOrderSequence, batch_with(producer.epoch, sequence + 1))
+            self.refuse(
+                "a new epoch that does not begin at 0", state.OutOfOrderSequence, batch_with(producer.epoch + 1, 1)
+            )
+            if producer.epoch:
+                for data in (
+                    batch_with(producer.epoch - 1, sequence),
+                    encode(self.marker(producer.id, producer.epoch - 1)),
+                ):
                     self.refuse("a batch of a fenced producer", state.InvalidProducerEpoch, data)
-            if seen.transaction_start is not None:
-                plain = batch_with(seen.epoch, sequence, replace(batch, is_transactional=False))
+            if producer.transaction_start is not None:
+                plain = batch_with(producer.epoch, sequence, replace(batch, is_transactional=False))
                 self.refuse("a batch outside of the open transaction", state.InvalidTransactionState, plain)
-                late = encode(self.marker(seen.id, seen.epoch))
-                self.refuse("a late marker of version 2", state.InvalidProducerEpoch, late, version=2)
+                late_marker = encode(self.marker(producer.id, producer.epoch))
+                self.refuse("a late marker of version 2", state.InvalidProducerEpoch, late_marker, version=2)
             headers = map(peek_header, writer.expected.appended_batches)
             if any(
-                header.is_control and header.producer_id == seen.id and header.base_offset >= writer.opened_at
+                header.is_control and header.producer_id == producer.id and header.base_offset >= writer.opened_at
                 for header in headers
             ):
-                former = encode(self.marker(seen.id, seen.epoch + 1, COORDINATOR_EPOCH - 1))
-                self.refuse("a marker of a former coordinator", state.CoordinatorFenced, former)
+                stale_marker = encode(self.marker(producer.id, producer.epoch + 1, COORDINATOR_EPOCH - 1))
+                self.refuse("a marker of a former coordinator", state.CoordinatorFenced, stale_marker)
 
     def send_invalid(self) -> None:
         """Batches that no producer may send."""
@@ -224,12 +244,12 @@ class LogClients:
         writer = self.subject.writer
         log = writer.log
         end = writer.expected.end
-        latest = writer.log.epochs.latest
-        if latest:
-            act = partial(log.append_as_leader, data, latest - 1, writer.now)
+        latest_epoch = writer.log.epochs.latest
+        if latest_epoch:
+            act = partial(log.append_as_leader, data, latest_epoch - 1, writer.now)
             require_refusal("a batch of a former leader", StaleLeaderEpoch, act)
-            require_refusal("an earlier leader epoch", StaleLeaderEpoch, partial(log.start_epoch, latest - 1))
-        fetched = [set_offset_and_epoch(data, end, writer.epoch) * 2]
+            require_refusal("an earlier leader epoch", StaleLeaderEpoch, partial(log.start_epoch, latest_epoch - 1))
+        fetched = [set_offset_and_epoch(data, end, writer.epoch) * 2]  # the same offsets twice
         if writer.may_leave_gap:
             fetched.append(set_offset_and_epoch(data, end - 1, writer.epoch))
             if writer.epoch > 0:
@@ -244,14 +264,15 @@ class LogClients:
         log = copy(writer.log)
         headers = [peek_header(data) for data in writer.expected.appended_batches]
         log.producers = copy(log.producers)
-        last = {header.producer_id: header for header in headers if header.producer_id >= 0}
-        if last and all(header.base_offset >= writer.opened_at for header in last.values()):
+        last_headers = {header.producer_id: header for header in headers if header.producer_id >= 0}
+        if last_headers and all(header.base_offset >= writer.opened_at for header in last_headers.values()):
             idle_ms = log.config.producer_id_expiration_ms
-            now = self.choices.pick([header.max_timestamp for header in last.values()], "time") + idle_ms
+            now = self.choices.pick([header.max_timestamp for header in last_headers.values()], "time") + idle_ms
             now -= self.choices.choose(2, "ms too early")
             log.expire_producers(now)
-            is_open = {number: header.is_transactional and not header.is_control for number, header in last.items()}
-            unexpired = {
-                number for number, header in last.items() if is_open[number] or now - header.max_timestamp < idle_ms
-            }
+            unexpired = set[int]()
+            for producer_id, header in last_headers.items():
+                has_open_transaction = header.is_transactional and not header.is_control
+                if has_open_transaction or now - header.max_timestamp < idle_ms:
+                    unexpired.add(producer_id)
             require_equal("the set of producers that have not expired", set(log.producers.entries), unexpired)

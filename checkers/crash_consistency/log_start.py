@@ -76,7 +76,8 @@ class _LogWithClock:
         self.now += self.choices.between(0, 20, "ms")
         offset = self.choices.between(0, log.log_end_offset, "offset")
         if name == "append":
-            log.append_as_leader(encode(Batch(0, [Record(0, self.now, b"k", b"v" * 20)])), 0, self.now)
+            batch = Batch(0, [Record(0, self.now, b"k", b"v" * 20)])
+            log.append_as_leader(encode(batch), leader_epoch=0, now=self.now)
         elif name == "advance high watermark":
             log.advance_high_watermark(offset)
         elif name == "delete records":

@@ -69,10 +69,10 @@ def misdirected_writes(
 def _try_program(program: Program, medium: Medium, config: LogConfig, result: MisdirectedWrites) -> bool:
     """Misdirect each write of the last step. Returns False if the step has no effect."""
     disk, writer = _before(program, medium)
-    first = disk.operations + 1
+    first_operation = disk.operations + 1
     if not run(writer, program[-1]):
         return False
-    for misdirected_operation in range(first, disk.operations + 1):
+    for misdirected_operation in range(first_operation, disk.operations + 1):
         paths = EveryPath(partial(_outcome, program, medium, config, misdirected_operation), PLACES_MAX)
         for path in paths:
             if path.result == NOTICED:

@@ -76,7 +76,9 @@ def _append(writer: Writer, producer: int = IDEMPOTENT) -> PendingOperation:
         Record(number, NOW + sequence + number, b"key%d" % producer, b"%d" % (sequence + number)) for number in range(2)
     ]
     is_transactional = producer == TRANSACTIONAL
-    batch = Batch(0, records, producer=Producer(producer, 0, sequence), is_transactional=is_transactional)
+    batch = Batch(
+        0, records, producer=Producer(producer, epoch=0, base_sequence=sequence), is_transactional=is_transactional
+    )
     return writer.append_as_leader(encode(batch))
 
 
@@ -100,8 +102,8 @@ def _fetch(writer: Writer) -> PendingOperation | None:
 
 def _abort(writer: Writer) -> PendingOperation | None:
     """Append the marker that aborts the open transaction."""
-    seen = writer.producer(TRANSACTIONAL)
-    if seen is None or seen.transaction_start is None:
+    current = writer.producer(TRANSACTIONAL)
+    if current is None or current.transaction_start is None:
         return None
     key, value = encode_control(EndTransaction(ControlType.ABORT, coordinator_epoch=0))
     producer = Producer(TRANSACTIONAL, epoch=0, base_sequence=NO_SEQUENCE)
@@ -112,11 +114,11 @@ def _abort(writer: Writer) -> PendingOperation | None:
 def _truncate(writer: Writer) -> PendingOperation | None:
     """Remove the last half of the batches."""
     expected = writer.expected
-    least = max(expected.start, writer.compacted_to)
-    present = [data for data in expected.batches if peek_header(data).next_offset > least]
-    if not present:
+    lowest_end = max(expected.start, writer.compacted_to)
+    removable = [data for data in expected.batches if peek_header(data).next_offset > lowest_end]
+    if not removable:
         return None
-    middle = peek_header(present[len(present) // 2])
+    middle = peek_header(removable[len(removable) // 2])
     return writer.truncate_to(max(middle.base_offset, expected.start))
 
 
@@ -132,8 +134,8 @@ def _retain(writer: Writer) -> PendingOperation | None:
     """Replicate everything, and apply retention."""
     writer.advance_high_watermark(writer.expected.end)
     start = start_after_retention(writer.log, NOW)
-    is_kept = all(segment.base_offset > start for segment in writer.log.segments[1:])
-    return None if is_kept and start == writer.expected.start else writer.apply_retention()
+    keeps_all_segments = all(segment.base_offset > start for segment in writer.log.segments[1:])
+    return None if keeps_all_segments and start == writer.expected.start else writer.apply_retention()
 
 
 def _compact(writer: Writer) -> PendingOperation | None:

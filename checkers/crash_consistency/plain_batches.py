@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import struct
 from collections.abc import Callable, Iterator
-from typing import Final
+from typing import Final, NamedTuple
 
 import google_crc32c
 
@@ -22,6 +22,7 @@ from logproof.model.log.records.record import Record
 
 HEADER: Final = struct.Struct(">qiibIhiqqqhii")
 # The positions and bits are not imported from the model, so that the two readers can't share a mistake.
+MAGIC: Final = 2
 LENGTH_AT: Final = 8
 LENGTH_END: Final = 12
 CRC_AT: Final = 17
@@ -34,7 +35,7 @@ CONTROL_BIT: Final = 1 << 5
 DELETE_HORIZON_BIT: Final = 1 << 6
 LONGS: Final = range(-(1 << 63), 1 << 63)
 LONG_MAX: Final = LONGS[-1]
-NO_PRODUCER_FIELDS: Final = [-1, -1, -1]
+NO_PRODUCER_FIELDS: Final = -1, -1, -1
 """The producer id, the epoch and the base sequence of a batch without a producer."""
 EDGE_BATCHES: Final = (
     Batch(0, [Record(0, 0, None, None)], last_offset=0, max_timestamp=0),
@@ -57,6 +58,45 @@ EDGE_BATCHES: Final = (
 
 class Malformed(Exception):
     """Bytes are no batch."""
+
+
+class PlainHeader(NamedTuple):
+    """The fields of `HEADER`, in the order of the documentation."""
+
+    base_offset: int
+    length: int
+    leader_epoch: int
+    magic: int
+    crc: int
+    attributes: int
+    last_offset_delta: int
+    base_timestamp: int
+    max_timestamp: int
+    producer_id: int
+    producer_epoch: int
+    base_sequence: int
+    record_count: int
+
+    @property
+    def last_offset(self) -> int:
+        return self.base_offset + self.last_offset_delta
+
+    @property
+    def producer_fields(self) -> tuple[int, ...]:
+        return self.producer_id, self.producer_epoch, self.base_sequence
+
+    @property
+    def is_append_time(self) -> bool:
+        return bool(self.attributes & APPEND_TIME_BIT)
+
+    @property
+    def is_in_range(self) -> bool:
+        """Whether all numbers are possible ones. For an epoch and the fields of a producer, -1 stands for none."""
+        return (
+            min(self.base_offset, self.last_offset_delta, self.record_count) >= 0
+            and min(self.leader_epoch, *self.producer_fields) >= -1
+            and self.last_offset in LONGS
+        )
 
 
 class Reader:
@@ -105,49 +145,52 @@ class Reader:
         offset = base_offset + record_reader.varint()
         key = record_reader.field()
         value = record_reader.field()
-        count = record_reader.varint()
+        header_count = record_reader.varint()
         headers = list[tuple[str, bytes | None]]()
-        for _ in range(count):
+        for _ in range(header_count):
             name = record_reader.take(record_reader.varint()).decode(errors="surrogateescape")
             headers.append((name, record_reader.field()))
-        if count < 0 or record_reader.data or timestamp not in LONGS:
+        if header_count < 0 or record_reader.data or timestamp not in LONGS:
             raise Malformed
         return Record(offset, timestamp, key, value, tuple(headers))
 
 
 def read_plainly(data: bytes) -> Batch:
-    """An uncompressed batch with the right CRC. Raises Malformed."""
+    """Decode an uncompressed batch, whose CRC is taken to be right. Raises Malformed."""
     reader = Reader(data)
-    header = reader.take(HEADER.size)
-    base, length, epoch, magic, _, flags, delta, first_ms, last_ms, *producer_fields, count = HEADER.unpack(header)
-    is_in_range = min(base, delta, count) >= 0 and min(epoch, *producer_fields) >= -1 and base + delta in LONGS
-    if magic != 2 or not is_in_range or flags & CODEC_MASK:
+    header = PlainHeader._make(HEADER.unpack(reader.take(HEADER.size)))
+    if header.magic != MAGIC or not header.is_in_range or header.attributes & CODEC_MASK:
         raise Malformed
-    reader = Reader(reader.take(LENGTH_END + length - HEADER.size))
+    records = read_records(reader.take(LENGTH_END + header.length - HEADER.size), header)
+    return Batch(
+        header.base_offset,
+        records,
+        leader_epoch=header.leader_epoch,
+        producer=None if header.producer_fields == NO_PRODUCER_FIELDS else Producer(*header.producer_fields),
+        compression=Compression.NONE,
+        timestamp_type=TimestampType(header.is_append_time),
+        is_transactional=bool(header.attributes & TRANSACTIONAL_BIT),
+        is_control=bool(header.attributes & CONTROL_BIT),
+        delete_horizon_ms=header.base_timestamp if header.attributes & DELETE_HORIZON_BIT else None,
+        last_offset=header.last_offset,
+        max_timestamp=header.max_timestamp,
+    )
+
+
+def read_records(data: bytes, header: PlainHeader) -> tuple[Record, ...]:
+    """Decode the bytes after a header. Raises Malformed unless offsets rise within the batch, and no byte is left."""
+    reader = Reader(data)
     records = list[Record]()
-    is_append_time = bool(flags & APPEND_TIME_BIT)
-    for _ in range(count):
-        record = reader.record(base, first_ms)
-        previous_offset = records[-1].offset if records else base - 1
-        if not previous_offset < record.offset <= base + delta:
+    for _ in range(header.record_count):
+        record = reader.record(header.base_offset, header.base_timestamp)
+        previous_offset = records[-1].offset if records else header.base_offset - 1
+        if not previous_offset < record.offset <= header.last_offset:
             raise Malformed
-        timestamp = last_ms if is_append_time else record.timestamp
+        timestamp = header.max_timestamp if header.is_append_time else record.timestamp
         records.append(Record(record.offset, timestamp, record.key, record.value, record.headers))
     if reader.data:
         raise Malformed
-    return Batch(
-        base,
-        tuple(records),
-        leader_epoch=epoch,
-        producer=None if producer_fields == NO_PRODUCER_FIELDS else Producer(*producer_fields),
-        compression=Compression.NONE,
-        timestamp_type=TimestampType(is_append_time),
-        is_transactional=bool(flags & TRANSACTIONAL_BIT),
-        is_control=bool(flags & CONTROL_BIT),
-        delete_horizon_ms=first_ms if flags & DELETE_HORIZON_BIT else None,
-        last_offset=base + delta,
-        max_timestamp=last_ms,
-    )
+    return tuple(records)
 
 
 def variants_of(data: bytes) -> Iterator[bytes]:
@@ -156,11 +199,10 @@ def variants_of(data: bytes) -> Iterator[bytes]:
     for position, byte in enumerate(data):
         replacements = {byte ^ 1, byte ^ 128, (byte + 2) % 256, (byte - 2) % 256, 0, 1, 127, 255} - {byte}
         changed += (data[:position] + bytes([other]) + data[position + 1 :] for other in sorted(replacements))
-        for resized in (
-            data[:position],
-            data[:position] + data[position + 1 :],
-            data[: position + 1] + data[position:],
-        ):
+        cut = data[:position]
+        without_byte = data[:position] + data[position + 1 :]
+        with_byte_doubled = data[: position + 1] + data[position:]
+        for resized in (cut, without_byte, with_byte_doubled):
             changed += resized, with_right_length(resized)
     yield from map(with_right_crc, changed)
 

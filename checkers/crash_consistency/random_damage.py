@@ -76,18 +76,18 @@ def try_damage(seeds: range, damages: int) -> DamageResult:
     opened = 0
     for seed in seeds:
         choices = choices_from_seed(seed)
-        written = random_log(choices)
+        original = random_log(choices)
         for _ in range(damages):
-            damage = random_damage(choices, written.image)
+            damage = random_damage(choices, original.image)
             disk = SimulatedDisk.from_image(damage.image)
             try:
-                log = PartitionLog.open(disk, DIRECTORY, CONFIG, NOW, was_clean=written.was_clean)
+                log = PartitionLog.open(disk, DIRECTORY, CONFIG, NOW, was_clean=original.was_clean)
             except ValueError as error:
                 refused += 1
                 finding = refusal_problem(disk, damage, str(error))
             else:
                 opened += 1
-                finding = opening_problem(log, disk, damage, written)
+                finding = opening_problem(log, disk, damage, original)
             if finding:
                 return DamageResult(refused, opened, f"seed {seed}, {damage}: {finding}")
     return DamageResult(refused, opened)
@@ -114,10 +114,10 @@ def random_log(choices: Choices) -> OriginalLog:
         disk = disk.crash(choices)
     recovered = recovery.recover(disk.image)
     assert isinstance(recovered, RecoveredLog), recovered
-    least_end = recovered.end if ending == "closed" else min(prefix.least_end for prefix in writer.allowed)
-    headers = [(peek_header(data), data) for data in recovered.batches]
-    kept = tuple(data for header, data in headers if recovered.start < header.next_offset <= least_end)
-    return OriginalLog(disk.image, ending == "closed", recovered.start, kept)
+    least_end = recovered.end if ending == "closed" else min(outcome.least_end for outcome in writer.allowed)
+    with_headers = [(peek_header(data), data) for data in recovered.batches]
+    flushed = tuple(data for header, data in with_headers if recovered.start < header.next_offset <= least_end)
+    return OriginalLog(disk.image, ending == "closed", recovered.start, flushed)
 
 
 def random_damage(choices: Choices, image: Image) -> Damage:
@@ -126,9 +126,10 @@ def random_damage(choices: Choices, image: Image) -> Damage:
     position = choices.between(0, max(len(content) - 1, 0), "byte")
     description, change = choices.pick(DAMAGES, "damage")
     changed = change(choices, content, position)
-    files = tuple((name, changed if name == path else data) for name, data in image)
-    if changed is None:
+    if changed is None:  # the file is gone
         files = tuple((name, data) for name, data in image if name != path)
+    else:
+        files = tuple((name, changed if name == path else data) for name, data in image)
     return Damage(path, f"{description} at byte {position} of {len(content)}", files)
 
 
@@ -179,23 +180,23 @@ def refusal_problem(disk: SimulatedDisk, damage: Damage, message: str) -> str:
     return "" if any(path in message for path in paths) else f"no file is named: {message}"
 
 
-def opening_problem(log: PartitionLog, disk: SimulatedDisk, damage: Damage, written: OriginalLog) -> str:
+def opening_problem(log: PartitionLog, disk: SimulatedDisk, damage: Damage, original: OriginalLog) -> str:
     """What is wrong if the damaged log was opened."""
-    if damage.path == LOG_START and log.log_start_offset != written.start:
+    if damage.path == LOG_START and log.log_start_offset != original.start:
         on_disk = b"".join(data for path, data in disk.image if data is not None and path.endswith(LOG))
-        return "" if all(data in on_disk for data in written.batches) else "it starts elsewhere, and batches are gone"
+        return "" if all(data in on_disk for data in original.batches) else "it starts elsewhere, and batches are gone"
     try:
         readable = [bytes(stored.data) for segment in log.segments for stored in segment.batches()]
     except CorruptBatch:
         return ""
     intact = {crc_protected_part(data) for data in readable if has_valid_crc(data)}
-    damaged = len(readable) - len(intact)
-    lost = [data for data in written.batches if crc_protected_part(data) not in intact]
-    if len(lost) > damaged:
+    damaged_count = len(readable) - len(intact)
+    lost = [data for data in original.batches if crc_protected_part(data) not in intact]
+    if len(lost) > damaged_count:
         return f"the batches at {[peek_header(data).base_offset for data in lost]} are lost"
     if damage.path.endswith(LOG) and not was_scanned(log, damage.path):
         return ""
-    moved = [data for data in written.batches if data not in readable]
+    moved = [data for data in original.batches if data not in readable]
     return f"the batches at {[peek_header(data).base_offset for data in moved]} are others now" if moved else ""
 
 

@@ -54,9 +54,18 @@ class Program:
             "producers": (clients.repeat, clients.send_out_of_turn, clients.send_invalid, clients.expire),
         }
         optional = (
-            clients.fetch, self.elect, self.flush, self.roll, self.truncate, self.truncate_fully, self.delete_records,
-            self.apply_retention, self.compact, subject.kill, subject.restart,
-        )  # fmt: skip
+            clients.fetch,
+            self.elect,
+            self.flush,
+            self.roll,
+            self.truncate,
+            self.truncate_fully,
+            self.delete_records,
+            self.apply_retention,
+            self.compact,
+            subject.kill,
+            subject.restart,
+        )
         chosen = [
             operation for operation in optional if not self.choices.happens("an operation is left out", once_in=3)
         ]

@@ -86,7 +86,7 @@ class Recovery:
         self.directory = directory
         self.config = config
         self.now = now
-        self._found: dict[bytes, RecoveredLog | UnusableLog] = {}
+        self._by_digest: dict[bytes, RecoveredLog | UnusableLog] = {}
         self._stability_problems: dict[tuple[bytes, RecoveredLog], UnusableLog | None] = {}
         """The result of the checks, by the disk after the recovery and the contents of the log."""
         self._distinct: dict[RecoveredLog, RecoveredLog] = {}
@@ -95,14 +95,14 @@ class Recovery:
     @property
     def images(self) -> int:
         """How many different disks there were."""
-        return len(self._found)
+        return len(self._by_digest)
 
     def recover(self, image: Image) -> RecoveredLog | UnusableLog:
         """The recovered log of a disk."""
         key = digest(image)
-        if key not in self._found:
-            self._found[key] = self._recover(image)
-        return self._found[key]
+        if key not in self._by_digest:
+            self._by_digest[key] = self._recover(image)
+        return self._by_digest[key]
 
     def open(self, disk: SimulatedDisk) -> PartitionLog:
         """Open the log on a disk after a crash."""
@@ -148,8 +148,8 @@ def comparable_part(recovered: RecoveredLog) -> RecoveredLog:
 
     Of each producer, a snapshot has only the last batch. Of aborted transactions, compaction may have removed a part.
     """
-    known = tuple(replace(producer, batches=producer.batches[-1:]) for producer in recovered.producers)
-    return replace(recovered, producers=known, aborted=readable_aborted_transactions(recovered.aborted, recovered))
+    producers = tuple(replace(producer, batches=producer.batches[-1:]) for producer in recovered.producers)
+    return replace(recovered, producers=producers, aborted=readable_aborted_transactions(recovered.aborted, recovered))
 
 
 def readable_aborted_transactions(aborted: Iterable[Aborted], recovered: RecoveredLog) -> tuple[Aborted, ...]:
@@ -182,11 +182,15 @@ def is_rebuildable(path: str) -> bool:
 
 def changed_paths(before: Image, after: Image) -> str:
     """The paths of the files that differ between two disks."""
-    one = dict(before)
-    other = dict(after)
+    old_files = dict(before)
+    new_files = dict(after)
     missing = b"?"  # not None, which stands for a directory
-    differ = [path for path in sorted({*one, *other}) if one.get(path, missing) != other.get(path, missing)]
-    return ", ".join(differ)
+    changed = [
+        path
+        for path in sorted({*old_files, *new_files})
+        if old_files.get(path, missing) != new_files.get(path, missing)
+    ]
+    return ", ".join(changed)
 
 
 def digest(image: Image) -> bytes:

@@ -21,9 +21,11 @@ def truncate_copy(subject: FailingLog, offset: int) -> None:
     now = subject.writer.now
     log = subject.recovery.open(disk)
     log.truncate_to(offset, now)
-    noted = {name: list(OffsetCheckpoint(disk, "", name).read().values()) for name in (CLEANER, RECOVERY_POINT)}
-    noted["a snapshot of the producers"] = list(snapshot_offsets(disk, log.directory))
-    for name, offsets in noted.items():
+    offsets_by_file = {
+        name: list(OffsetCheckpoint(disk, "", name).read().values()) for name in (CLEANER, RECOVERY_POINT)
+    }
+    offsets_by_file["a snapshot of the producers"] = list(snapshot_offsets(disk, log.directory))
+    for name, offsets in offsets_by_file.items():
         if max(offsets, default=0) > log.log_end_offset:
             raise Mismatch(f"{name} has offset {max(offsets)}, and the log ends at {log.log_end_offset}")
     before = contents(log)

@@ -59,24 +59,24 @@ class PendingOperation:
     allowed_meanwhile: Allowed
     """The possible outcomes of a crash during the operation."""
     after: Callable[[], ExpectedLog]
-    keeps: int
+    safe_end: int
     """Only a power failure can lose the batches below this offset. A disk error can't."""
 
 
 class Writer:
     """An open log, and what it is expected to contain."""
 
-    def __init__(self, disk: SimulatedDisk, recovery: Recovery, known: DurableState | None = None) -> None:
+    def __init__(self, disk: SimulatedDisk, recovery: Recovery, state: DurableState | None = None) -> None:
         """Open a log. Raises the same errors as PartitionLog.open."""
-        known = known or DurableState()
-        self.expected = known.log
-        self.epoch = known.epoch
-        self.compacted_to = known.compacted_to
+        state = state or DurableState()
+        self.expected = state.log
+        self.epoch = state.epoch
+        self.compacted_to = state.compacted_to
         self.now = recovery.now
         """The current time in ms. It may be changed."""
-        self.allowed: Allowed = outcome_when_idle(known.log)
+        self.allowed: Allowed = outcome_when_idle(state.log)
         """The possible outcomes of a crash at this moment."""
-        self._keeps = known.log.end
+        self._safe_end = state.log.end
         self.high_watermark = 0
         """The high watermark that the log must have. It is forgotten when the log is closed."""
         self.opened_at = 0
@@ -93,16 +93,16 @@ class Writer:
     @property
     def allowed_after_error(self) -> Allowed:
         """The possible outcomes of a disk error at this moment, if the power does not fail."""
-        return without_loss(self.allowed, self._keeps)
+        return without_loss(self.allowed, self._safe_end)
 
     def do(self, step: PendingOperation) -> object:
         """Run an operation. Returns what the log returns, and raises what it raises."""
         self.allowed = step.allowed_meanwhile
-        self._keeps = step.keeps
+        self._safe_end = step.safe_end
         result = step.act()
         self.expected = step.after()
         self.allowed = outcome_when_idle(self.expected)
-        self._keeps = self.expected.end
+        self._safe_end = self.expected.end
         self.high_watermark = min(max(self.high_watermark, self.expected.start), self.expected.end)
         assert self.log.log_end_offset == self.expected.end, (self.log.log_end_offset, self.expected.end)
         return result
@@ -117,15 +117,14 @@ class Writer:
 
     def producer(self, producer_id: int) -> ExpectedProducer | None:
         """The expected state of a producer, or None if the log must not know it."""
-        return next((seen for seen in producers_of(self.expected.appended_batches) if seen.id == producer_id), None)
+        return next(
+            (producer for producer in producers_of(self.expected.appended_batches) if producer.id == producer_id), None
+        )
 
     def next_sequence(self, producer_id: int) -> int:
         """The sequence number with which a producer's next batch begins."""
-        seen = self.producer(producer_id)
-        if seen is None or not seen.batches:
-            return 0
-        last_sequence, _ = seen.batches[-1]
-        return last_sequence + 1
+        producer = self.producer(producer_id)
+        return 0 if producer is None else producer.next_sequence
 
     def append_as_leader(self, data: bytes) -> PendingOperation:
         """Append a batch, which is encoded with base offset 0."""
@@ -151,7 +150,7 @@ class Writer:
     def _append_batch(self, act: Callable[[], object], data: bytes) -> PendingOperation:
         after = self.expected.append(data)
         return PendingOperation(
-            act, outcome_when_idle(after), lambda: self._flush_closed_segments(after), self.expected.end
+            act, outcome_when_idle(after), lambda: self._flush_closed_segments(after), safe_end=self.expected.end
         )
 
     def _flush_closed_segments(self, expected: ExpectedLog) -> ExpectedLog:
@@ -200,12 +199,12 @@ class Writer:
     def _flush_by(self, act: Callable[[], object]) -> PendingOperation:
         before = self.expected
         return PendingOperation(
-            act, outcome_when_idle(before), lambda: replace(before, flushed_end=before.end), before.end
+            act, outcome_when_idle(before), lambda: replace(before, flushed_end=before.end), safe_end=before.end
         )
 
     def _change_nothing(self, act: Callable[[], object]) -> PendingOperation:
         before = self.expected
-        return PendingOperation(act, outcome_when_idle(before), lambda: before, before.end)
+        return PendingOperation(act, outcome_when_idle(before), lambda: before, safe_end=before.end)
 
     # -------------------------------------------------------------------------------------------------- cutting the end
 
@@ -227,17 +226,16 @@ class Writer:
         if after.batches:
             # If the log is to end in a gap, a crash may come before the empty segment that marks this end.
             least_end = min(before.flushed_end, peek_header(after.batches[-1]).next_offset)
-            return PendingOperation(
-                act, (AllowedOutcome(before, least_end, before.start, before.start),), lambda: after, after.end
-            )
+            meanwhile = (AllowedOutcome(before, least_end, start_min=before.start, start_max=before.start),)
+            return PendingOperation(act, meanwhile, lambda: after, safe_end=after.end)
         low = min(before.start, after.start)
         high = max(before.start, after.start)
         # After everything is removed, the start of the log comes from an older checkpoint, if there is one.
         partly_deleted = (
-            AllowedOutcome(before, low, low, high, is_being_deleted=True),
+            AllowedOutcome(before, least_end=low, start_min=low, start_max=high, is_being_deleted=True),
             AllowedOutcome(EMPTY_LOG, least_end=0, start_min=0, start_max=high, is_being_deleted=True),
         )
-        return PendingOperation(act, (*partly_deleted, *outcome_when_idle(after)), lambda: after, keeps=0)
+        return PendingOperation(act, (*partly_deleted, *outcome_when_idle(after)), lambda: after, safe_end=0)
 
     # ------------------------------------------------------------------------------------------------ cutting the start
 
@@ -250,8 +248,10 @@ class Writer:
         if offset <= before.start:
             return self._change_nothing(lambda: self.log.delete_records_before(offset))
         after = replace(before, start=offset, flushed_end=before.end)
-        meanwhile = (AllowedOutcome(before, before.flushed_end, before.start, offset),)
-        return PendingOperation(lambda: self.log.delete_records_before(offset), meanwhile, lambda: after, before.end)
+        meanwhile = (AllowedOutcome(before, before.flushed_end, start_min=before.start, start_max=offset),)
+        return PendingOperation(
+            lambda: self.log.delete_records_before(offset), meanwhile, lambda: after, safe_end=before.end
+        )
 
     def apply_retention(self) -> PendingOperation:
         """Delete the first segments, as the retention settings demand."""
@@ -260,36 +260,46 @@ class Writer:
         # Retention moves the start only to the beginning of a segment, and all earlier segments were flushed.
         flushed = max(before.flushed_end, start) if start > before.start else before.flushed_end
         after = replace(before, start=start, flushed_end=flushed)
-        meanwhile = (AllowedOutcome(before, before.flushed_end, before.start, start),)
-        return PendingOperation(lambda: self.log.apply_retention(self.now), meanwhile, lambda: after, before.end)
+        meanwhile = (AllowedOutcome(before, before.flushed_end, start_min=before.start, start_max=start),)
+        return PendingOperation(
+            lambda: self.log.apply_retention(self.now), meanwhile, lambda: after, safe_end=before.end
+        )
 
     # ------------------------------------------------------------------------------------------------------- compaction
 
     def compact(self) -> PendingOperation:
         """Compact the log up to the high watermark, group by group. A crash leaves some of the groups compacted."""
-        before = self.expected
         self.compacted_to = max(self.compacted_to, self.high_watermark)
-        kept, ends = self._batches_after_compaction()
-        steps = [before]
-        for start, end in pairwise((self.log.segments[0].base_offset, *ends)):
-            cleaned = batches_below(kept, end)
-            rest = before.batches[len(batches_below(before.batches, end)) :]
-            cleaned_end = peek_header(cleaned[-1]).next_offset if cleaned else start
-            alternatives = self._possible_leftovers(range(max(cleaned_end, start + 1), end))
-            steps += (replace(before, batches=(*cleaned, *leftovers, *rest)) for leftovers in alternatives)
-        meanwhile = tuple(prefix for log in dict.fromkeys(steps) for prefix in outcome_when_idle(log))
+        stages = self._stages_of_compaction()
         return PendingOperation(
-            lambda: LogCleaner(self._disk, self.log).clean(self.now), meanwhile, lambda: steps[-1], before.end
+            act=lambda: LogCleaner(self._disk, self.log).clean(self.now),
+            allowed_meanwhile=tuple(outcome for log in dict.fromkeys(stages) for outcome in outcome_when_idle(log)),
+            after=lambda: stages[-1],
+            safe_end=self.expected.end,
         )
 
-    def _possible_leftovers(self, beyond: range) -> Iterator[tuple[bytes, ...]]:
+    def _stages_of_compaction(self) -> list[ExpectedLog]:
+        """The logs that a crash in a compaction may leave: first the present one, and last the compacted one."""
+        before = self.expected
+        compacted, group_ends = self._batches_after_compaction()
+        stages = [before]
+        # Each group of segments becomes one segment. At a stage, the groups up to one of them are cleaned.
+        for start, end in pairwise((self.log.segments[0].base_offset, *group_ends)):
+            cleaned = batches_below(compacted, end)
+            untouched = before.batches[len(batches_below(before.batches, end)) :]
+            cleaned_end = peek_header(cleaned[-1]).next_offset if cleaned else start
+            alternatives = self._possible_leftovers(range(max(cleaned_end, start + 1), end))
+            stages += (replace(before, batches=(*cleaned, *leftovers, *untouched)) for leftovers in alternatives)
+        return stages
+
+    def _possible_leftovers(self, base_offsets: range) -> Iterator[tuple[bytes, ...]]:
         """The batches of any of the segments that begin in a range. The last result has none.
 
         A recovery can't know that a cleaned segment replaces those beyond its last batch. The next cleaning takes them.
         """
         alternatives = []
         for start, end in pairwise(segment.base_offset for segment in self.log.segments):
-            if start in beyond:
+            if start in base_offsets:
                 batches = batches_below(self.expected.batches, end)
                 in_segment = batches[len(batches_below(batches, start)) :]
                 alternatives.append((in_segment, ()))  # the segment is left over, or gone
