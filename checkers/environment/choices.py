@@ -48,7 +48,7 @@ class Choices:
     def __init__(self, source: Source) -> None:
         self._source = source
         self._taken: list[tuple[str, int, int]] = []
-        """The fields of each choice. Tuples are made in a tenth of the time that a `Choice` takes."""
+        """The fields of each `Choice`. Tuples are made in a tenth of the time that a `Choice` takes."""
 
     @property
     def record(self) -> Record:

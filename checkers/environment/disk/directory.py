@@ -33,6 +33,11 @@ class Directory:
     seen: dict[str, Node] = field(default_factory=dict)
     flushed: dict[str, Node] = field(default_factory=dict)
 
+    def add_flushed(self, name: str, node: Node) -> None:
+        """Add a name that is durable already."""
+        self.seen[name] = node
+        self.flushed[name] = node
+
 
 Node = CachedFile | Directory
 
@@ -101,19 +106,19 @@ class NameTree:
 
     def flush(self, directory: Directory) -> None:
         """Make the changes in a directory durable, together with the earlier changes that they depend on."""
-        wanted: list[NameChange] = []
+        newest_first: list[NameChange] = []
         for change in reversed(self._unflushed):
-            if change.touches(directory) or (wanted and self._must_precede(change, wanted)):
-                wanted.append(change)
-        self._make_durable(wanted)
+            if change.touches(directory) or (newest_first and self._must_precede(change, newest_first)):
+                newest_first.append(change)
+        self._make_durable(newest_first)
         self.commit_inode(directory)
 
-    def _make_durable(self, wanted: Sequence[NameChange]) -> None:
-        """Make some changes durable. `wanted` lists them from the newest to the oldest."""
-        for change in reversed(wanted):
+    def _make_durable(self, newest_first: Sequence[NameChange]) -> None:
+        """Make some changes durable."""
+        for change in reversed(newest_first):
             for entry in change.entries:
                 _apply_entry(entry.directory.flushed, entry)
-        self._unflushed = [change for change in self._unflushed if change not in wanted]
+        self._unflushed = [change for change in self._unflushed if change not in newest_first]
 
     def _must_precede(self, change: NameChange, later: Sequence[NameChange]) -> bool:
         """Whether a change must be durable before some later ones can be."""
@@ -121,28 +126,32 @@ class NameTree:
 
     def after_crash(self, choices: Choices) -> NameTree:
         """The tree after a crash. First it is chosen which names survive, and then what survives of each file."""
-        flushed: dict[Directory, dict[str, Node]] = {}
+        changed_names = self._names_after_crash(choices)
+        after = NameTree(self._medium)
+        mixed_files_left = self._medium.mixed_files_max
+        to_copy = [(self.root, after.root, "")]  # each directory, its copy in the new tree, and its path
+        while to_copy:
+            original, copy, prefix = to_copy.pop()
+            for name, node in sorted(changed_names.get(original, original.flushed).items()):
+                if isinstance(node, Directory):
+                    subdirectory = Directory()
+                    copy.add_flushed(name, subdirectory)
+                    to_copy.append((node, subdirectory, f"{prefix}{name}/"))
+                    continue
+                may_mix = None if mixed_files_left is None else mixed_files_left > 0
+                fate = choices.pick(node.fates(may_mix=may_mix), f"fate of {prefix}{name}")
+                copy.add_flushed(name, node.survivor(choices, prefix + name, fate))
+                if mixed_files_left is not None and fate is Fate.MIXED:
+                    mixed_files_left -= 1
+        return after
+
+    def _names_after_crash(self, choices: Choices) -> dict[Directory, dict[str, Node]]:
+        """Choose the changes that survive a crash, and return all names of each directory that they affect."""
+        names: dict[Directory, dict[str, Node]] = {}
         for change in self._survivors(choices):
             for entry in change.entries:
-                _apply_entry(flushed.setdefault(entry.directory, dict(entry.directory.flushed)), entry)
-        after = NameTree(self._medium)
-        mixed_left = self._medium.mixed_files_max
-        pending = [(self.root, after.root, "")]
-        while pending:
-            before, directory, prefix = pending.pop()
-            for name, node in sorted(flushed.get(before, before.flushed).items()):
-                survivor: Node = Directory()
-                if isinstance(node, CachedFile):
-                    fates = node.fates(may_mix=None if mixed_left is None else mixed_left > 0)
-                    fate = choices.pick(fates, f"fate of {prefix}{name}")
-                    survivor = node.survivor(choices, prefix + name, fate)
-                    if mixed_left is not None and fate is Fate.MIXED:
-                        mixed_left -= 1
-                else:
-                    assert isinstance(survivor, Directory)
-                    pending.append((node, survivor, f"{prefix}{name}/"))
-                directory.seen[name] = directory.flushed[name] = survivor
-        return after
+                _apply_entry(names.setdefault(entry.directory, dict(entry.directory.flushed)), entry)
+        return names
 
     def _survivors(self, choices: Choices) -> list[NameChange]:
         """Choose the unflushed changes that survive a crash."""
@@ -180,7 +189,9 @@ def check_rename(path: str, to: str, node: Node, replaced: Node | None) -> None:
         return
     if to.startswith(f"{path}/"):
         raise OSError(errno.EINVAL, "a directory can't be moved into itself", path, None, to)
-    if path.startswith(f"{to}/") or (isinstance(node, Directory) and isinstance(replaced, Directory) and replaced.seen):
+    replaces_own_parent = path.startswith(f"{to}/")
+    replaces_full_directory = isinstance(node, Directory) and isinstance(replaced, Directory) and replaced.seen
+    if replaces_own_parent or replaces_full_directory:
         raise OSError(errno.ENOTEMPTY, "the directory is not empty", to)
     if isinstance(node, Directory) and isinstance(replaced, CachedFile):
         raise not_a_directory_error(to)

@@ -80,8 +80,7 @@ class SimulatedDisk:
         for path, content in image:
             parents, name = split_entry(path)
             node = Directory() if content is None else CachedFile(disk.medium, content)
-            directory = disk._directory(parents, path)
-            directory.seen[name] = directory.flushed[name] = node
+            disk._directory(parents, path).add_flushed(name, node)
             disk._used += len(content or b"")
         return disk
 
@@ -325,10 +324,11 @@ class SimulatedDisk:
             self._crashed = True
             raise Crashed(f"in operation {self.operations}, {described}")
 
-    def _change(self, kind: str, operation: str, *entries: Entry, removed: object = None) -> None:
-        self._begin_atomic(kind, operation)
+    def _change(self, kind: str, paths: str, *entries: Entry, removed: object = None) -> None:
+        """Change names as one operation. `paths` is for its description; `removed` is what loses its name."""
+        self._begin_atomic(kind, paths)
         if isinstance(removed, CachedFile):
             self._used -= len(removed.content)
-        self._names.change(NameChange(f"{kind} of {operation}", entries))
+        self._names.change(NameChange(f"{kind} of {paths}", entries))
         self._files_by_path.clear()
-        self._end("{} of {}", kind, operation)
+        self._end("{} of {}", kind, paths)

@@ -18,19 +18,24 @@ from logproof.checkers.environment.disk.page_cache import CachedFile
 
 def misdirect_write(root: Directory, file: CachedFile, position: int, data: bytes, choices: Choices) -> None:
     """Write to a place that is chosen among all sectors of all files. The first choice is a place outside of files."""
-    size = file.medium.sector_bytes
+    sector_bytes = file.medium.sector_bytes
     end = position + len(data)
-    begin = file.medium.start(position)
-    whole_end = file.medium.start(end + size - 1)
-    sectors = bytes(file.content[begin:position] + data + file.content[end:whole_end]).ljust(whole_end - begin, b"\0")
+    sectors_start = file.medium.start(position)
+    sectors_end = file.medium.start(end + sector_bytes - 1)
+    # The whole sectors that should have been written: the data, with what the file has around it.
+    surrounded = file.content[sectors_start:position] + data + file.content[end:sectors_end]
+    sectors = bytes(surrounded).ljust(sectors_end - sectors_start, b"\0")
+
     places = [
         (other, start)
         for _, other in walk_tree(root)
         if isinstance(other, CachedFile)
-        for start in range(0, len(other.content), size)
-        if other is not file or start != begin
+        for start in range(0, len(other.content), sector_bytes)
+        if other is not file or start != sectors_start
     ]
     place = choices.choose(len(places) + 1, "place of a misdirected write")
+
+    # The right place keeps its bytes, and only grows. Another place gets the sectors.
     file.write(position, bytes(file.content[position:end]).ljust(len(data), b"\0"))
     if place:
         other, start = places[place - 1]

@@ -61,20 +61,21 @@ class CachedFile:
         """All lengths since the last flush, with the number of the change that first led to each."""
         self._changes = 0
         self._failing: set[int] = set()
+        """The positions of the sectors that can't be read."""
 
     def write(self, position: int, data: bytes) -> None:
         """Write bytes at a position, which must not be after the end."""
-        before = len(self.content)
+        old_length = len(self.content)
         end = position + len(data)
-        size = self.medium.sector_bytes
-        assert 0 <= position <= before
+        sector_bytes = self.medium.sector_bytes
+        assert 0 <= position <= old_length
         self.content[position:end] = data
         self._keep_versions(position, end)
         # The file grows sector by sector, so a crash may leave it ending at any border on the way.
-        for length in (*range(self.medium.start(before) + size, end, size), len(self.content)):
+        for length in (*range(self.medium.start(old_length) + sector_bytes, end, sector_bytes), len(self.content)):
             self.lengths.setdefault(length, self._changes)
         if self._failing:
-            self._failing = {start for start in self._failing if not position <= start <= start + size <= end}
+            self._failing = {start for start in self._failing if not position <= start <= start + sector_bytes <= end}
 
     def truncate(self, length: int) -> None:
         """Shorten the file. The rest of its last sector becomes zeros."""
@@ -86,9 +87,9 @@ class CachedFile:
     def _keep_versions(self, position: int, end: int) -> None:
         """Store new versions of the sectors between two positions."""
         self._changes += 1
-        size = self.medium.sector_bytes
-        for start in range(self.medium.start(position), end, size):
-            version = Version(self._changes, bytes(self.content[start : start + size]))
+        sector_bytes = self.medium.sector_bytes
+        for start in range(self.medium.start(position), end, sector_bytes):
+            version = Version(self._changes, bytes(self.content[start : start + sector_bytes]))
             self.versions.setdefault(start, []).append(version)
 
     def flush(self) -> None:
@@ -102,12 +103,12 @@ class CachedFile:
         self._write_unflushed(content)
         return bytes(content)
 
-    def _write_unflushed(self, medium: bytearray) -> None:
+    def _write_unflushed(self, stored: bytearray) -> None:
         """Write the unflushed sectors and the length to the content of a medium."""
-        size = self.medium.sector_bytes
-        _set_length(medium, len(self.content))
+        sector_bytes = self.medium.sector_bytes
+        _set_length(stored, len(self.content))
         for start in self.versions:
-            medium[start : start + size] = self.content[start : start + size]
+            stored[start : start + sector_bytes] = self.content[start : start + sector_bytes]
 
     def drop(self) -> None:
         """Drop the unflushed data: it never reaches the medium, although programs see it. The length does reach it."""
@@ -156,8 +157,13 @@ class CachedFile:
 
     def survivor(self, choices: Choices, name: str, fate: Fate) -> CachedFile:
         """The file after a crash."""
-        content = self.content_once_flushed() if fate is Fate.KEPT else bytes(self.durable)
-        survivor = CachedFile(self.medium, _Crash(self, choices, name).content() if fate is Fate.MIXED else content)
+        if fate is Fate.KEPT:
+            content = self.content_once_flushed()
+        elif fate is Fate.LOST:
+            content = bytes(self.durable)
+        else:
+            content = _Crash(self, choices, name).content()
+        survivor = CachedFile(self.medium, content)
         survivor._failing = {start for start in self._failing if start < len(survivor.content)}
         return survivor
 
@@ -231,6 +237,7 @@ class _Crash:
         taken = self._choices.choose(count + 1 if may_tear else count, f"version of {where}")
         if taken < count:
             return self._bytes(versions[taken], start)
+        # The sector is torn: it begins with a newer version, and ends with an older one.
         newer = self._choices.choose(count - 1, f"torn begin of {where}")
         older = self._choices.choose(count - 1 - newer, f"torn end of {where}") + newer + 1
         begin = self._bytes(versions[newer], start)

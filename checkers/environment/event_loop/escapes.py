@@ -81,9 +81,9 @@ def open_sockets() -> set[int]:
     return sockets
 
 
-def refuse_new_sockets(world: World, known: set[int]) -> None:
+def refuse_new_sockets(world: World, sockets_before: set[int]) -> None:
     """End the run if a socket was opened. Libraries in C do that without an audit event."""
-    if open_sockets() - known:
+    if open_sockets() - sockets_before:
         world.give_up("it leaves the simulation, since it has opened a real socket, maybe in a library in C")
 
 
@@ -113,10 +113,10 @@ def limit_stalls(world: World) -> Iterator[None]:
             line = calling_line(frame) or "a line of a library"
             world.give_up(f"it has not yielded to the event loop for {STALL_SECONDS} s, at {line}")
 
-    former_handler = signal.signal(signal.SIGALRM, check)
-    former_timer = signal.setitimer(signal.ITIMER_REAL, 1, 1)  # once a second
+    previous_handler = signal.signal(signal.SIGALRM, check)
+    previous_timer = signal.setitimer(signal.ITIMER_REAL, 1, 1)  # once a second
     try:
         yield
     finally:
-        signal.setitimer(signal.ITIMER_REAL, *former_timer)
-        signal.signal(signal.SIGALRM, former_handler)
+        signal.setitimer(signal.ITIMER_REAL, *previous_timer)
+        signal.signal(signal.SIGALRM, previous_handler)

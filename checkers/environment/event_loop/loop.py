@@ -98,7 +98,7 @@ class VirtualLoop(asyncio.BaseEventLoop):
         self._is_punctual = is_punctual
         self._timers: list[tuple[float, int, asyncio.TimerHandle]] = []
         """A heap of (deadline, serial number, timer)."""
-        self._numbers = count()
+        self._serial_numbers = count()
         self._busy_turns = 0
         self._pools: dict[object, Pool] = {}
 
@@ -114,7 +114,7 @@ class VirtualLoop(asyncio.BaseEventLoop):
 
     def call_at(self, when: float, callback: Any, *args: Any, context: Any = None) -> asyncio.TimerHandle:  # type: ignore[override]
         timer = asyncio.TimerHandle(when, callback, args, self, context)
-        heappush(self._timers, (when, next(self._numbers), timer))
+        heappush(self._timers, (when, next(self._serial_numbers), timer))
         return timer
 
     @property
@@ -156,15 +156,16 @@ class VirtualLoop(asyncio.BaseEventLoop):
                 self.run_handle(handle)
 
     def _release_first_timers(self) -> None:
+        """Make all timers with the earliest deadline ready, in an order that is chosen."""
         when = self._timers[0][DEADLINE]
-        due = []
+        timers = []
         while self._timers and self._timers[0][DEADLINE] == when:
             _, _, timer = heappop(self._timers)
             if not timer.cancelled():
-                due.append(timer)
-        while len(due) > 1 and not self._is_punctual:
-            self._ready.append(due.pop(self.world.choose(len(due), "order of equal timers")))
-        self._ready.extend(due)
+                timers.append(timer)
+        while len(timers) > 1 and not self._is_punctual:
+            self._ready.append(timers.pop(self.world.choose(len(timers), "order of equal timers")))
+        self._ready.extend(timers)
 
     def _write_to_self(self) -> None:
         """No simulated thread runs while this loop waits, so none has to wake it."""
@@ -271,6 +272,20 @@ class VirtualLoop(asyncio.BaseEventLoop):
         escape(self.world, "uses a real socket, a pipe or a process")
 
     _use_socket: Any = _leave
-    add_reader = add_writer = sock_connect = sock_accept = sock_recv = sock_recv_into = sock_sendall = _use_socket
-    sock_sendto = sock_recvfrom = create_datagram_endpoint = create_unix_connection = create_unix_server = _use_socket
-    connect_read_pipe = connect_write_pipe = subprocess_exec = subprocess_shell = start_tls = _use_socket
+    add_reader = _use_socket
+    add_writer = _use_socket
+    sock_connect = _use_socket
+    sock_accept = _use_socket
+    sock_recv = _use_socket
+    sock_recv_into = _use_socket
+    sock_sendall = _use_socket
+    sock_sendto = _use_socket
+    sock_recvfrom = _use_socket
+    create_datagram_endpoint = _use_socket
+    create_unix_connection = _use_socket
+    create_unix_server = _use_socket
+    connect_read_pipe = _use_socket
+    connect_write_pipe = _use_socket
+    subprocess_exec = _use_socket
+    subprocess_shell = _use_socket
+    start_tls = _use_socket

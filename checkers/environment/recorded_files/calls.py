@@ -30,6 +30,7 @@ O_TMPFILE = getattr(os, "O_TMPFILE", 0)
 DURABLE = getattr(os, "O_DSYNC", 0)
 """The flag of files whose writes are durable when they return."""
 DURABLE_WITH_INODE = getattr(os, "O_SYNC", 0)
+COPY_BYTES_MAX = 1 << 24
 DETOUR = "The program caught the error, and so took a path that it does not take on a real disk"
 ORIGINALS: dict[str, Callable[..., Any]] = {
     name: getattr(os, name)
@@ -44,7 +45,10 @@ ORIGINALS: dict[str, Callable[..., Any]] = {
 
 
 class RecordedCalls:
-    """The replacements for one folder. They have the names and parameters of the functions of `os`."""
+    """The replacements for one folder. They have the names and parameters of the functions of `os`.
+
+    In them, `place` is the path of a file on the simulated disk, or None if the file is not in the folder.
+    """
 
     def __init__(self, folder: RecordedFolder) -> None:
         self.folder = folder
@@ -116,7 +120,8 @@ class RecordedCalls:
     def _check_before_write(self, fd: int, offset: int | None, length: int) -> None:
         place = self.folder.path_of(fd)
         if place is not None:
-            self.folder.check(place, os.lseek(fd, 0, os.SEEK_CUR) if offset is None else max(offset, 0), length)
+            position = os.lseek(fd, 0, os.SEEK_CUR) if offset is None else max(offset, 0)
+            self.folder.check(place, position, length)
 
     def record_write(self, fd: int, data: bytes, offset: int | None = None) -> None:
         """Record what was written, by default just before the position of the file."""
@@ -160,8 +165,8 @@ class RecordedCalls:
 
     def _flush(self, fd: Any, *, only_data: bool) -> None:
         with self.lock:
-            number = fd if isinstance(fd, int) else fd.fileno()
-            place = self.folder.path_of(number)
+            descriptor = fd if isinstance(fd, int) else fd.fileno()
+            place = self.folder.path_of(descriptor)
             if place is None:
                 ORIGINALS["fsync"](fd)
             else:
@@ -261,7 +266,7 @@ class RecordedCalls:
 
 def read_to_copy(fd: int, count: int, offset: int | None) -> bytes:
     """What one call that copies takes from a file. Like the kernel, it may take less than it is asked for."""
-    count = min(count, 1 << 24)
+    count = min(count, COPY_BYTES_MAX)
     return os.read(fd, count) if offset is None else os.pread(fd, count, offset)
 
 

@@ -134,10 +134,10 @@ class RecordedFolder:
                 return None
             name = self.root / parent / name
         # A symbolic link in the last part of the name is not followed.
-        whole = name.parent.resolve() / name.name if name.name not in {"", ".."} else name.resolve()
-        if not whole.is_relative_to(self.root):
+        resolved = name.parent.resolve() / name.name if name.name not in {"", ".."} else name.resolve()
+        if not resolved.is_relative_to(self.root):
             return None
-        path = whole.relative_to(self.root).as_posix()
+        path = resolved.relative_to(self.root).as_posix()
         return "" if path == "." else path
 
     def identity(self, path: str) -> Identity | None:
@@ -189,9 +189,9 @@ class RecordedFolder:
         if path == to:
             return
         self._forget(replaced)
-        for identity, known in self._paths.items():
-            if known == path or known.startswith(f"{path}/"):
-                self._paths[identity] = to + known[len(path) :]
+        for identity, old_path in self._paths.items():
+            if old_path == path or old_path.startswith(f"{path}/"):
+                self._paths[identity] = to + old_path[len(path) :]
         self._record("rename", path, to)
 
     def removed(self, path: str, identity: Identity) -> None:

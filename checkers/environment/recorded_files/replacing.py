@@ -11,7 +11,7 @@ import tempfile
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from types import FunctionType
-from typing import Any
+from typing import Any, NamedTuple
 
 METHODS_OF_TEMPORARY_FILES = [
     method
@@ -23,6 +23,14 @@ METHODS_OF_TEMPORARY_FILES = [
 """`tempfile` keeps `os.unlink` as a default value, and Python's files need it."""
 
 
+class Variable(NamedTuple):
+    """A variable of a module, with the value that it had when it was found."""
+
+    namespace: dict[str, Any]
+    name: str
+    value: object
+
+
 @contextmanager
 def replaced(table: Mapping[int, object]) -> Iterator[None]:
     """Within this context, all modules have other functions in place of those in a table, which has their ids."""
@@ -30,27 +38,29 @@ def replaced(table: Mapping[int, object]) -> Iterator[None]:
     variables = find_variables(modules.values(), table)
     defaults = [(function, function.__defaults__ or ()) for function in METHODS_OF_TEMPORARY_FILES]
     try:
-        for owner, name, value in variables:
-            owner[name] = table[id(value)]
+        for namespace, name, value in variables:
+            namespace[name] = table[id(value)]
         for function, values in defaults:
             function.__defaults__ = tuple(table.get(id(value), value) for value in values)
         yield
     finally:
-        for owner, name, value in variables:
-            owner[name] = value
+        for namespace, name, value in variables:
+            namespace[name] = value
         for function, values in defaults:
             function.__defaults__ = values
-        originals = {id(table[id(value)]): value for _, _, value in variables}
+        # A module that was imported meanwhile may have taken replacements from the others.
+        originals = {id(table[id(variable.value)]): variable.value for variable in variables}
         imported_meanwhile = [module for name, module in list(sys.modules.items()) if modules.get(name) is not module]
-        for owner, name, value in find_variables(imported_meanwhile, originals):
-            owner[name] = originals[id(value)]
+        for namespace, name, value in find_variables(imported_meanwhile, originals):
+            namespace[name] = originals[id(value)]
 
 
-def find_variables(modules: Iterable[object], table: Mapping[int, object]) -> list[tuple[dict[str, Any], str, object]]:
-    """The variables of some modules whose values have their ids in a table: the namespace, the name and the value."""
+def find_variables(modules: Iterable[object], table: Mapping[int, object]) -> list[Variable]:
+    """The variables of some modules whose values have their ids in a table."""
+    namespaces = [getattr(module, "__dict__", {}) for module in modules]
     return [
-        (variables, name, value)
-        for variables in [getattr(module, "__dict__", {}) for module in modules]
-        for name, value in list(variables.items())
+        Variable(namespace, name, value)
+        for namespace in namespaces
+        for name, value in list(namespace.items())
         if id(value) in table
     ]
