@@ -78,19 +78,8 @@ def try_bug(bug: AssignorBug) -> CheckOutcome:
 
 def try_assignor(name: str) -> CheckOutcome:
     """Give an assignor every small group."""
-    entry = CATALOGUE[name]
-    main_families = {
-        f"any owners of {OWNED}": every_group(OWNED),
-        f"any static members of {STATIC}": groups_with_static_members(STATIC),
-    }
-    ownership_results = [search_families(name, OWNERSHIP, {f"any racks of {IN_RACKS}": groups_with_racks(IN_RACKS)})]
-    if entry.is_sticky and entry.protocol is not Protocol.CONSUMER:  # only consumers make claims
-        equal = entry.protocol is Protocol.COOPERATIVE
-        claims = "any claims with equal subscriptions" if equal else "any claims"
-        main_families[f"{claims} of {CLAIMED}"] = groups_with_claims(CLAIMED, equal=equal)
-        disputed = {f"any claims of {DISPUTED}": groups_with_claims(DISPUTED, equal=True)}
-        ownership_results.append(search_families(name, (*OWNERSHIP, "ASSIGN-5 then"), disputed))
-    main_result = search_families(name, PROMISES[name], main_families)
+    ownership_results = search_ownership(name)
+    main_result = search_families(name, PROMISES[name], main_families(name))
     results = [main_result, *ownership_results]
     rules = [rule for result in results for rule in result.rules.values()]
     broken = next((rule.smallest for rule in rules if rule.smallest), None)
@@ -104,6 +93,34 @@ def try_assignor(name: str) -> CheckOutcome:
     )
 
 
+def reads_claims(name: str) -> bool:
+    """Whether an assignor goes by what members claim to own. With KIP-848, the coordinator knows that itself."""
+    entry = CATALOGUE[name]
+    return entry.is_sticky and entry.protocol is not Protocol.CONSUMER
+
+
+def main_families(name: str) -> dict[str, Iterable[Group]]:
+    """The groups for which an assignor must keep all of its promises, by their descriptions."""
+    families: dict[str, Iterable[Group]] = {
+        f"any owners of {OWNED}": every_group(OWNED),
+        f"any static members of {STATIC}": groups_with_static_members(STATIC),
+    }
+    if reads_claims(name):
+        needs_equal_subscriptions = CATALOGUE[name].protocol is Protocol.COOPERATIVE
+        claims = "any claims with equal subscriptions" if needs_equal_subscriptions else "any claims"
+        families[f"{claims} of {CLAIMED}"] = groups_with_claims(CLAIMED, equal=needs_equal_subscriptions)
+    return families
+
+
+def search_ownership(name: str) -> list[AssignorResult]:
+    """Try the groups that are held only to the promises of ownership: those with racks, or with disputed claims."""
+    results = [search_families(name, OWNERSHIP, {f"any racks of {IN_RACKS}": groups_with_racks(IN_RACKS)})]
+    if reads_claims(name):
+        disputed = {f"any claims of {DISPUTED}": groups_with_claims(DISPUTED, equal=True)}
+        results.append(search_families(name, (*OWNERSHIP, "ASSIGN-5 then"), disputed))
+    return results
+
+
 def search_families(
     name: str, labels: Collection[str], families: Mapping[str, Iterable[Group]], bug: AssignorBug | None = None
 ) -> AssignorResult:
@@ -113,7 +130,7 @@ def search_families(
         label: partial(check_first_round, promise) for label, promise in PROMISES[name].items() if label in labels
     }
     assign = entry.assign if bug is None else partial(bug.wrapper, entry.assign)
-    subject = Subject(name, assign, Traits(entry.protocol is Protocol.COOPERATIVE))
+    subject = Subject(name, assign, Traits(is_cooperative=entry.protocol is Protocol.COOPERATIVE))
     search = Search(subject, list(rules), rules_for(["valid"]) | rules)
     search.enumerate(families)
     return search.finish()

@@ -55,7 +55,7 @@ def is_left_out(check: GuaranteeCheck) -> bool:
 
 
 def is_among(check: GuaranteeCheck, names: Iterable[str]) -> bool:
-    """Whether a check has one of some names, or is a quick control of a check that has: its name begins with that."""
+    """Whether a check has one of some names, or is a quick one whose name begins with one, as those of controls do."""
     separator = "_" if check.name.startswith("history-") else "-"
     return any(
         check.name == name or (check.effort == "quick" and check.name.startswith(name + separator)) for name in names

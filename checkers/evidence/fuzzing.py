@@ -32,7 +32,7 @@ FAMILY: Final = "fuzzers"
 SEEDS_OF_A_CHECK: Final = 20
 """The seeds per check of a cluster fuzzer. A component fuzzer or a deep check gets ten times as many."""
 SHARES_MAX: Final = {UNFOLLOWED: 0.1, STALLED: 0.5}
-"""More runs than this share, and than one, must not leave something unexamined for these reasons."""
+"""The largest share of runs that may leave something unexamined for each of these reasons. One run always may."""
 EXTRA_SEEDS_MAX: Final = 400
 """How many more runs the fuzzers may take for the goals that a budget has not reached."""
 FIRST_EXTRA_SEED: Final = 10_000
@@ -45,18 +45,23 @@ def checks() -> Iterator[GuaranteeCheck]:
     for bug in all_bugs():
         evidence = simulated(bug.guarantee, bug.breaks)
         yield GuaranteeCheck(
-            f"bug-{bug.name}", "bugs", f"logproof replay {bug.name}", (evidence,), partial(catch_bug, bug)
+            name=f"bug-{bug.name}",
+            group="bugs",
+            command=f"logproof replay {bug.name}",
+            evidence=(evidence,),
+            run=partial(catch_bug, bug),
         )
 
 
 def checks_of(fuzzer: ReferenceFuzzer) -> Iterator[GuaranteeCheck]:
+    """Split the seeds that each budget adds to the smaller ones into checks."""
     is_of_cluster = fuzzer.guarantees == CLUSTER_GUARANTEES
     # Results are printed when their group ends. Components take little time, so they don't wait for the cluster.
     quick_group = "fuzz-quick-cluster" if is_of_cluster else "fuzz-quick-components"
     for effort, start, end in zip(EFFORTS, (0, *fuzzer.seeds), fuzzer.seeds, strict=False):
-        size = SEEDS_OF_A_CHECK if is_of_cluster and effort != "deep" else 10 * SEEDS_OF_A_CHECK
-        for first in range(start, end, size):
-            check = check_of_seeds(fuzzer.name, range(first, min(first + size, end)))
+        seeds_per_check = SEEDS_OF_A_CHECK if is_of_cluster and effort != "deep" else 10 * SEEDS_OF_A_CHECK
+        for first in range(start, end, seeds_per_check):
+            check = check_of_seeds(fuzzer.name, range(first, min(first + seeds_per_check, end)))
             groups = {"quick": quick_group, "deep": check.name}
             yield replace(check, group=groups.get(effort, check.group), effort=effort)
 
@@ -129,16 +134,25 @@ def check_of_goals(goals: Sequence[Goals]) -> GuaranteeCheck:
     missed: dict[str, set[str]] = {}
     for check_goals in goals:
         missed.setdefault(check_goals.fuzzer, set()).update(set(check_goals.missed) - reached)
-    wanted = {name: sorted(own) for name, own in sorted(missed.items()) if own}
-    run = partial(reach_goals, wanted, len(reached))
-    return GuaranteeCheck("fuzz-goals", "fuzz-goals", "logproof verify", (), run, "gate", CLUSTER_GUARANTEES, FAMILY)
+    missed_by_fuzzer = {name: sorted(fuzzer_goals) for name, fuzzer_goals in sorted(missed.items()) if fuzzer_goals}
+    run = partial(reach_goals, missed_by_fuzzer, len(reached))
+    return GuaranteeCheck(
+        name="fuzz-goals",
+        group="fuzz-goals",
+        command="logproof verify",
+        evidence=(),
+        run=run,
+        effort="gate",
+        may_examine=CLUSTER_GUARANTEES,
+        family=FAMILY,
+    )
 
 
-def reach_goals(wanted: Mapping[str, Iterable[str]], reached: int) -> CheckOutcome:
+def reach_goals(missed_by_fuzzer: Mapping[str, Iterable[str]], reached_count: int) -> CheckOutcome:
     """Run more seeds of the fuzzers that have missed goals. So a harmless edit that moves all runs fails nothing."""
-    missed = {goal for goals in wanted.values() for goal in goals}
-    figures = {"goals": reached + len(missed), "runs": 0}
-    for name, seed in islice(runs_for(wanted, missed), EXTRA_SEEDS_MAX):
+    missed = {goal for goals in missed_by_fuzzer.values() for goal in goals}
+    figures = {"goals": reached_count + len(missed), "runs": 0}
+    for name, seed in islice(runs_for(missed_by_fuzzer, missed), EXTRA_SEEDS_MAX):
         totals = run_seeds(FUZZERS[name].with_bug(), [seed])
         if totals.failure is not None:
             return outcome_of(name, totals)
@@ -150,11 +164,11 @@ def reach_goals(wanted: Mapping[str, Iterable[str]], reached: int) -> CheckOutco
     return CheckOutcome("holds", summary, figures=figures)
 
 
-def runs_for(wanted: Mapping[str, Iterable[str]], missed: set[str]) -> Iterator[tuple[str, int]]:
+def runs_for(missed_by_fuzzer: Mapping[str, Iterable[str]], missed: set[str]) -> Iterator[tuple[str, int]]:
     """Fuzzers and seeds, until the caller has emptied `missed`. A pair of the fault table gets runs of its own."""
     for attempt in range(EXTRA_SEEDS_MAX):
         for goal in sorted(missed.intersection(fault_table.GOALS)):
             yield "one-aimed-fault", seed_aimed_at(goal, attempt)
-        for name, goals in wanted.items():
+        for name, goals in missed_by_fuzzer.items():
             if missed.intersection(goals).difference(fault_table.GOALS):
                 yield name, FIRST_EXTRA_SEED + attempt

@@ -92,7 +92,7 @@ def anomaly_evidence(recordings: Sequence[Recording]) -> tuple[Evidence, ...]:
 
 def model_in(settings: Sequence[str]) -> str | None:
     """The model that the options of `logproof check` name, or None."""
-    return next((option.partition("=")[2] for option in settings if option.startswith("--model=")), None)
+    return next((option.removeprefix("--model=") for option in settings if option.startswith("--model=")), None)
 
 
 def check_recording(recording: Recording) -> CheckOutcome:
@@ -118,12 +118,12 @@ def check_recording(recording: Recording) -> CheckOutcome:
 
 def difference(recording: Recording, result: CheckResult) -> str | None:
     """How the result differs from what is known."""
-    known = (recording.verdict, list_names(recording.anomalies), recording.linearizable)
+    expected = (recording.verdict, list_names(recording.anomalies), recording.linearizable)
     actual = (result.verdict, list_names(result.anomalies), result.linearizability.verdict)
-    if known == actual:
+    if expected == actual:
         return None
     sentence = "verdict {}, anomalies {}, linearizability {}"
-    return f"{recording.name} must have {sentence.format(*known)}; but has {sentence.format(*actual)}"
+    return f"{recording.name} must have {sentence.format(*expected)}; but has {sentence.format(*actual)}"
 
 
 def list_names(names: Iterable[str]) -> str:

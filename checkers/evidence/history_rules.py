@@ -112,7 +112,8 @@ def keys_are_partitioned_by_murmur2(history: History) -> RuleResult:
             expected = partition_of(key.encode(), partitions)
             for row in send.rows:
                 problem = f"the key {key!r} went to {row.key}, and belongs to partition {expected}"
-                result.require(send, problem, holds=str(row.key).rpartition("-")[2] == str(expected))
+                partition = str(row.key).split("-")[-1]
+                result.require(send, problem, holds=partition == str(expected))
     return result
 
 
@@ -121,26 +122,39 @@ def compaction_keeps_the_last_values(history: History) -> RuleResult:
     result = RuleResult()
     sends = sends_by_key(history)
     for scan in completed_events(history, "scan"):
-        records = scan.records
-        last = dict[str, tuple[Completed, Row]]()
-        offsets = [row.offset for row in scan.rows if row.offset != NIL]
-        kept = set[str]()
         by_offset = sorted(sends[scan.key], key=lambda send_and_row: send_and_row[1].offset)
-        for send, row in by_offset:
-            if send.begin < scan.end and "record_key" in send.fields:
-                name = str(send.fields["record_key"])
-                last[name] = send, row
-                if row.offset in records and not send.fields.get("tombstone"):
-                    kept.add(name)
-                    result.require(scan, f"offset {row.offset} has changed", holds=records[row.offset] == row.value)
-        if last:
-            result.require(scan, "the offsets do not ascend", holds=offsets == sorted(set(offsets)))
-        for name, (send, row) in last.items():
-            if send.end < scan.end:
-                is_deleted = bool(send.fields.get("tombstone"))
-                problem = f"the deleted key {name!r} is back" if is_deleted else f"the last value of {name!r} is gone"
-                result.require(scan, problem, holds=row.offset in records or (is_deleted and name not in kept))
+        keyed_sends = [(send, row) for send, row in by_offset if send.begin < scan.end and "record_key" in send.fields]
+        check_compacted_scan(scan, keyed_sends, result)
     return result
+
+
+def check_compacted_scan(scan: Completed, sends: list[tuple[Completed, Row]], result: RuleResult) -> None:
+    """Compare a scan with the sends of records with keys that began before it ended, in the order of their offsets."""
+    records = scan.records
+
+    # Each record that the scan has found must be as it was sent.
+    last_sends = dict[str, tuple[Completed, Row]]()
+    keys_with_values = set[str]()
+    for send, row in sends:
+        record_key = str(send.fields["record_key"])
+        last_sends[record_key] = send, row
+        if row.offset in records and not send.fields.get("tombstone"):
+            keys_with_values.add(record_key)
+            result.require(scan, f"offset {row.offset} has changed", holds=records[row.offset] == row.value)
+    if last_sends:
+        offsets = [row.offset for row in scan.rows if row.offset != NIL]
+        result.require(scan, "the offsets do not ascend", holds=offsets == sorted(set(offsets)))
+
+    # The last record of each key must be there. A tombstone may be gone, if no earlier value is left.
+    for record_key, (send, row) in last_sends.items():
+        if send.end < scan.end:
+            is_deleted = bool(send.fields.get("tombstone"))
+            if is_deleted:
+                problem = f"the deleted key {record_key!r} is back"
+            else:
+                problem = f"the last value of {record_key!r} is gone"
+            may_be_gone = is_deleted and record_key not in keys_with_values
+            result.require(scan, problem, holds=row.offset in records or may_be_gone)
 
 
 def old_leader_epochs_are_refused(history: History) -> RuleResult:
@@ -153,8 +167,9 @@ def old_leader_epochs_are_refused(history: History) -> RuleResult:
         broker = request.fields.get("broker")
         if isinstance(epoch, int):
             rises = served[f"{request.key} {broker}"]
-            known = max((risen_to for end, risen_to in rises if end < request.begin), default=epoch)
-            result.require(request, f"broker {broker} serves leader epoch {epoch} after {known}", holds=epoch >= known)
+            highest = max((risen_to for end, risen_to in rises if end < request.begin), default=epoch)
+            problem = f"broker {broker} serves leader epoch {epoch} after {highest}"
+            result.require(request, problem, holds=epoch >= highest)
             if all(epoch > risen_to for _, risen_to in rises):
                 rises.append((request.end, epoch))
     return result
@@ -167,20 +182,20 @@ def outages(history: History, replicas: Completed) -> Iterator[tuple[int, int]]:
     if not isinstance(brokers, list) or not isinstance(minimum, int):
         return
     down = list[Json]()
-    since = None
+    outage_start = None
     for event in completed_events(history, "down", "up"):
         broker = event.rows[0].value
         down = [other for other in down if other != broker]
         if event.function == "down":
             down.append(broker)
         is_short = sum(broker not in down for broker in brokers) < minimum
-        if is_short and since is None:
-            since = event.end
-        elif not is_short and since is not None:
-            yield since, event.end
-            since = None
-    if since is not None:
-        yield since, len(history)
+        if is_short and outage_start is None:
+            outage_start = event.end
+        elif not is_short and outage_start is not None:
+            yield outage_start, event.end
+            outage_start = None
+    if outage_start is not None:
+        yield outage_start, len(history)
 
 
 def nothing_commits_below_min_isr(history: History) -> RuleResult:
@@ -189,13 +204,15 @@ def nothing_commits_below_min_isr(history: History) -> RuleResult:
     sends = sends_by_key(history)
     scans = list(completed_events(history, "scan"))
     for replicas in completed_events(history, "replicas"):
-        for since, until in outages(history, replicas):
-            during = [(send, row) for send, row in sends[replicas.key] if since < send.begin and send.end < until]
+        for outage_start, outage_end in outages(history, replicas):
+            during = [
+                (send, row) for send, row in sends[replicas.key] if outage_start < send.begin and send.end < outage_end
+            ]
             for send, row in during:
                 problem = f"offset {row.offset} is acknowledged for acks=all by too few replicas"
                 result.require(send, problem, holds=send.fields.get("acks") != "all")
                 for scan in scans:
-                    if scan.key == replicas.key and send.end < scan.end < until:
+                    if scan.key == replicas.key and send.end < scan.end < outage_end:
                         problem = f"offset {row.offset} is readable although too few replicas have it"
                         result.require(scan, problem, holds=row.offset not in scan.records)
     return result
@@ -206,6 +223,7 @@ def unclean_elections_lose_only_what_was_missed(history: History) -> RuleResult:
     result = RuleResult()
     sends = sends_by_key(history)
     went_down = dict[str, int]()
+    # For each partition: the events at which a replica went down, and at which an unclean election then chose it.
     exempt = defaultdict[Json, list[tuple[int, int]]](list)
     for event in completed_events(history, "down", "unclean_election", "scan"):
         if event.function == "down":

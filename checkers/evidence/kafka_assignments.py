@@ -40,28 +40,31 @@ def kafka_cases(file: str) -> tuple[Case, ...]:
 def case_of(number: int, entry: dict[str, Any]) -> Case:
     result = entry.get("result")
     return Case(
-        f"{entry['assignor']}-{entry.get('test', number)}",
-        entry["assignor"],
-        Group(tuple(map(member_of, entry["members"])), tuple(map(topic_of, entry["topics"]))),
-        None if result is None else {member: partitions_of(owned) for member, owned in result.items()},
-        tuple(entry.get("order", ())),
+        name=f"{entry['assignor']}-{entry.get('test', number)}",
+        assignor=entry["assignor"],
+        group=Group(tuple(map(member_of, entry["members"])), tuple(map(topic_of, entry["topics"]))),
+        expected=None if result is None else {member: partitions_of(owned) for member, owned in result.items()},
+        order=tuple(entry.get("order", ())),
     )
 
 
 def member_of(entry: dict[str, Any]) -> Member:
     return Member(
-        entry["id"],
-        tuple(entry["topics"]),
-        partitions_of(entry.get("owned", [])),
-        entry.get("generation"),
-        entry.get("instance"),
-        entry.get("rack"),
+        id=entry["id"],
+        topics=tuple(entry["topics"]),
+        owned=partitions_of(entry.get("owned", [])),
+        generation=entry.get("generation"),
+        instance=entry.get("instance"),
+        rack=entry.get("rack"),
     )
 
 
 def topic_of(entry: dict[str, Any]) -> Topic:
     return Topic(
-        entry["name"], entry["partitions"], tuple(map(tuple, entry.get("racks", []))), int(entry.get("uuid", 0))
+        entry["name"],
+        entry["partitions"],
+        racks=tuple(map(tuple, entry.get("racks", []))),
+        uuid=int(entry.get("uuid", 0)),
     )
 
 

@@ -75,7 +75,7 @@ def read_group_log() -> list[tuple[bytes, bytes | None]]:
 def group_records_are_written_as_by_kafka() -> TrialResult:
     log = read_group_log()
     inputs = f"{len(log)} records of Apache Kafka 4.4.0"
-    reader = GroupLogReader(GroupNames("g", {}, [], [], []))
+    reader = GroupLogReader(GroupNames("g", topic_ids={}, partitions=[], members=[], instances=[]))
     values = {}
     for key, value in log:
         stored = decode_record(key, value)

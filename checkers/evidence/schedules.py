@@ -48,9 +48,8 @@ def follow_counterexample(expected: ExpectedViolation) -> CheckOutcome:
     verdict = verdict_on(expected)
     if not isinstance(verdict, Violated):
         return CheckOutcome("holds", "", f"{bug} must break {breaks}", caught=bug)
-    with_bug, without_bug = (
-        follow(expected.instance, verdict.trace, switches) for switches in (Switches(**{bug: True}), NO_BUGS)
-    )
+    with_bug = follow(expected.instance, verdict.trace, Switches(**{bug: True}))
+    without_bug = follow(expected.instance, verdict.trace, NO_BUGS)
     if (violation := without_bug.violation) is not None:
         return CheckOutcome("violated", "", f"without {bug}: {violation}", breaks=violation.guarantee)
     if with_bug.violation is None or with_bug.violation.event != with_bug.refused_step:
@@ -67,7 +66,13 @@ def checks() -> Iterator[GuaranteeCheck]:
             violations.setdefault(expected.variant, expected)
     command = "logproof simulate"
     yield GuaranteeCheck(
-        f"{SUBJECT}-{spec.name}-cover", spec.name, f"{command} cover", (), take_every_step, "default", AT_STAKE
+        name=f"{SUBJECT}-{spec.name}-cover",
+        group=spec.name,
+        command=f"{command} cover",
+        evidence=(),
+        run=take_every_step,
+        effort="default",
+        may_examine=AT_STAKE,
     )
     for bug, expected in violations.items():
         yield GuaranteeCheck(

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from functools import partial
-from typing import Final
+from typing import Final, NamedTuple
 
 from logproof.checkers.evidence import history_rules as rules
 from logproof.checkers.evidence.check import CheckOutcome, Evidence, GuaranteeCheck
@@ -18,16 +18,25 @@ from logproof.checkers.results.quantity import quantity
 from logproof.specs.catalogue import doc_of
 
 Rule = Callable[[History], rules.RuleResult]
-RECORDINGS: Final[tuple[tuple[Rule, str, str], ...]] = (
-    (rules.keys_are_partitioned_by_murmur2, "keys", "keys_by_crc32"),
-    (rules.compaction_keeps_the_last_values, "compaction", "compaction_with_deletion"),
-    (rules.old_leader_epochs_are_refused, "leader_epochs", "leader_epochs_not_sent"),
-    (rules.nothing_commits_below_min_isr, "min_isr", "min_isr_of_1"),
-    (rules.unclean_elections_lose_only_what_was_missed, "unclean", "unclean_wiped"),
-    (rules.consumers_keep_their_delivery_promise, "commit_after", "commit_before_as_at_least_once"),
-    (rules.consumers_keep_their_delivery_promise, "commit_before", "commit_after_as_at_most_once"),
+
+
+class RuleRecordings(NamedTuple):
+    """A rule, the name of a history that keeps it, and the name of the control, which breaks it."""
+
+    rule: Rule
+    clean: str
+    control: str
+
+
+RECORDINGS: Final = (
+    RuleRecordings(rules.keys_are_partitioned_by_murmur2, "keys", "keys_by_crc32"),
+    RuleRecordings(rules.compaction_keeps_the_last_values, "compaction", "compaction_with_deletion"),
+    RuleRecordings(rules.old_leader_epochs_are_refused, "leader_epochs", "leader_epochs_not_sent"),
+    RuleRecordings(rules.nothing_commits_below_min_isr, "min_isr", "min_isr_of_1"),
+    RuleRecordings(rules.unclean_elections_lose_only_what_was_missed, "unclean", "unclean_wiped"),
+    RuleRecordings(rules.consumers_keep_their_delivery_promise, "commit_after", "commit_before_as_at_least_once"),
+    RuleRecordings(rules.consumers_keep_their_delivery_promise, "commit_before", "commit_after_as_at_most_once"),
 )
-"""Each rule with a history that keeps it, and the control."""
 
 
 def checks() -> Iterator[GuaranteeCheck]:
@@ -39,7 +48,7 @@ def checks() -> Iterator[GuaranteeCheck]:
                 name=f"history-rules_{name}",
                 group="histories",
                 command=f"logproof verify {guarantee}",
-                evidence=(Evidence(guarantee, "H", f"apache_kafka_{clean}", rule.__name__, (control,)),),
+                evidence=(Evidence(guarantee, "H", f"apache_kafka_{clean}", rule.__name__, catches=(control,)),),
                 run=partial(check_rule, rule, name, is_control=name == control),
             )
 
@@ -51,8 +60,9 @@ def check_rule(rule: Rule, name: str, *, is_control: bool) -> CheckOutcome:
     if result.cases == 0:
         return CheckOutcome("unknown", "", f"{name} has nothing that {rule.__name__} applies to", caught)
     if result.problems:
-        return CheckOutcome(
-            "violated", f"caught: {result.problems[0]}", None if is_control else result.problems[0], caught
-        )
+        first = result.problems[0]
+        return CheckOutcome("violated", f"caught: {first}", problem=None if is_control else first, caught=caught)
     problem = f"{name} must break {rule.__name__}, but it holds" if is_control else None
-    return CheckOutcome("holds", f"holds in {quantity(result.cases, 'case')}", problem, caught, {"cases": result.cases})
+    return CheckOutcome(
+        "holds", f"holds in {quantity(result.cases, 'case')}", problem, caught, figures={"cases": result.cases}
+    )

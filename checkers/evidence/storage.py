@@ -53,14 +53,14 @@ CRASHES = (
     # a second crash after the recovery
     CrashBounds(2, (APPEND,), SMALL_SECTORS, afterwards=CrashBounds(1, (APPEND, Operation.ELECT, Operation.FLUSH))),
 )
-"""`verify --deep` has longer programs."""
+"""The first number is the length of the programs. `verify --deep` has longer ones."""
 ERRORS = (
     ErrorBounds(1, Fault.ERROR, prepared=(APPEND,)),
     ErrorBounds(1, Fault.FULL, prepared=(APPEND,)),
     ErrorBounds(1, Fault.DROPPED, prepared=(APPEND,), system_restarts=True),
 )
 """All operations, on a disk of which one operation fails, which is full, or which drops what it could not flush."""
-ERRORS_AT_FLUSH = ErrorBounds(1, Fault.DROPPED, (Operation.FLUSH,), (APPEND,), system_restarts=True)
+ERRORS_AT_FLUSH = ErrorBounds(1, Fault.DROPPED, (Operation.FLUSH,), prepared=(APPEND,), system_restarts=True)
 SEEDS = range(20)
 SYMBOLS = 20_000
 SKEWED = (0.6, 0.2, 0.1, 0.05, 0.05)
@@ -118,7 +118,13 @@ def recovery_that_cuts_whatever_is_wrong() -> TrialResult:
 
 def misdirect_writes(operations: tuple[Operation, ...] = tuple(Operation), config: LogConfig = CONFIG) -> TrialResult:
     """Misdirect each write of each operation to each place."""
-    result = misdirected_writes(1, BATCH_BYTES, (APPEND, APPEND, Operation.FLUSH), operations, config)
+    result = misdirected_writes(
+        length_max=1,
+        sector_bytes=BATCH_BYTES,
+        prepared=(APPEND, APPEND, Operation.FLUSH),
+        operations=operations,
+        config=config,
+    )
     summary = f"{result.noticed + result.intact} misdirected writes: {result.noticed} noticed, {result.intact} harmless"
     return TrialResult(summary, result.findings[0] if result.findings else "")
 
@@ -186,7 +192,7 @@ def batches_round_trip_and_flips_are_refused() -> TrialResult:
 @tries("LOG-8")
 def batches_are_read_as_by_a_plain_reader() -> TrialResult:
     """Each byte is changed, and the CRC put right."""
-    result = compare_readers(1)
+    result = compare_readers(count=1)
     return TrialResult(f"{result.flips:,} variants of {result.batches} batches", result.finding)
 
 
@@ -198,7 +204,7 @@ def reader_that_drops_headers() -> TrialResult:
         bare = (Record(record.offset, record.timestamp, record.key, record.value) for record in batch.records)
         return replace(batch, records=tuple(bare))
 
-    return TrialResult("batches", compare_readers(1, read).finding)
+    return TrialResult("batches", compare_readers(count=1, read=read).finding)
 
 
 @tries("INF-1")

@@ -61,9 +61,9 @@ def coverage(
     return tuple(
         Coverage(
             GUARANTEES[name],
-            tuple(piece for piece in pieces if piece not in refuted),
-            {piece: refuted[piece] for piece in pieces if piece in refuted},
-            tuple(sorted({omitted.kind for omitted in left_out if omitted.guarantee == name})),
+            evidence=tuple(piece for piece in pieces if piece not in refuted),
+            refuted={piece: refuted[piece] for piece in pieces if piece in refuted},
+            left_out=tuple(sorted({omitted.kind for omitted in left_out if omitted.guarantee == name})),
         )
         for name, pieces in by_guarantee.items()
     )
@@ -84,21 +84,23 @@ def refuted_evidence(results: Sequence[Result]) -> dict[Evidence, str]:
     failed = set[Evidence]()
     held = set[Evidence]()
     violated_by_bugs = set[Evidence]()
-    unfinished = set[str]()
+    unfinished_guarantees = set[str]()
     for result in results:
         if result.outcome.problem is not None:
             failed.update(result.evidence)
-            unfinished |= result.check.may_examine
+            unfinished_guarantees |= result.check.may_examine
         elif result.outcome.caught is None:
             held.update(result.evidence)
         else:
             violated_by_bugs.update(result.evidence)
-    controlled = {evidence.guarantee for evidence in (held & violated_by_bugs) - failed if evidence.kind == "S"}
+    guarantees_with_bugs = {
+        evidence.guarantee for evidence in (held & violated_by_bugs) - failed if evidence.kind == "S"
+    }
     reasons = dict.fromkeys(violated_by_bugs - held, "only injected bugs were checked")
     for evidence in held:
-        if evidence.kind == "S" and evidence.guarantee in unfinished:
+        if evidence.kind == "S" and evidence.guarantee in unfinished_guarantees:
             reasons[evidence] = "other runs have not passed"
-        elif evidence.kind == "S" and evidence.guarantee not in controlled:
+        elif evidence.kind == "S" and evidence.guarantee not in guarantees_with_bugs:
             reasons[evidence] = f"no injected bug has violated {evidence.guarantee}"
     return reasons | dict.fromkeys(failed, "a check has not passed")
 

@@ -13,6 +13,7 @@ from concurrent.futures import FIRST_COMPLETED, Future, wait
 from dataclasses import dataclass
 from functools import cached_property, partial
 from math import inf
+from typing import NamedTuple
 
 from logproof.checkers.evidence.check import EFFORTS, CheckOutcome, Evidence, GuaranteeCheck, simulated
 from logproof.checkers.evidence.results.kept_results import KeptResults
@@ -142,6 +143,16 @@ def run_checks(
         yield from without_verdict(group, f"not done within {resources.seconds_max:g} s")
 
 
+class Rank(NamedTuple):
+    """The order in which groups start, by the first field that differs. False and small numbers come first."""
+
+    is_unchanged: bool
+    effort: int
+    may_examine_nothing: bool
+    is_proof: bool
+    seconds: float
+
+
 def groups_of(checks: Sequence[GuaranteeCheck], kept: KeptResults | None) -> list[Group]:
     """The checks that share a process. What has changed comes first, then what is cheap, to show failures early.
 
@@ -151,12 +162,15 @@ def groups_of(checks: Sequence[GuaranteeCheck], kept: KeptResults | None) -> lis
     for check in checks:
         groups.setdefault(check.group, []).append(check)
 
-    def rank(group: Group) -> tuple[bool, int, bool, bool, float]:
+    def rank(group: Group) -> Rank:
         has_changed = kept is not None and any(kept.has_changed(check.name, check.run) for check in group)
-        seconds = sum(kept.seconds(check.name) for check in group) if kept else 0.0
-        is_proof = any(evidence.kind == "P" for evidence in group[0].evidence)
-        effort = min(EFFORTS.index(check.effort) for check in group)
-        return not has_changed, effort, not group[0].may_examine, is_proof, seconds
+        return Rank(
+            is_unchanged=not has_changed,
+            effort=min(EFFORTS.index(check.effort) for check in group),
+            may_examine_nothing=not group[0].may_examine,
+            is_proof=any(evidence.kind == "P" for evidence in group[0].evidence),
+            seconds=sum(kept.seconds(check.name) for check in group) if kept else 0.0,
+        )
 
     return sorted(groups.values(), key=rank)
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cache
 from typing import Final
@@ -22,6 +22,7 @@ from logproof.model.theory.entropy import CompressionRow, compression_table
 from logproof.model.theory.performance import records_per_batch
 
 TOLERANCE: Final = 0.1
+PARTITION: Final = 0
 RECORDS = 4000
 GAP_MS = 1000
 """The mean time between two records."""
@@ -37,27 +38,27 @@ GAIN_MIN: Final = 1.1
 
 def mean_batch(settings: ProducerSettings, seed: int) -> float:
     """Records per batch of the reference producer, when records arrive at random and every request gets a response."""
-    producer = Producer(0, settings)
+    producer = Producer(producer_id=0, settings=settings)
     generator = np.random.default_rng(seed)
-    producer.update_leader(0, Leader(broker=0, epoch=0))
+    producer.update_leader(PARTITION, Leader(broker=0, epoch=0))
     now = 0
     batches = 0
     records = 0
 
     def poll() -> None:
         nonlocal batches, records
-        for request in producer.poll(now, 0):
+        for request in producer.poll(now, draw=0):
             batches += 1
             records += request.batch.header.record_count
-            producer.handle_response(request.number, Produced(Error.NONE, base_offset=0), now, 0)
+            producer.handle_response(request.number, Produced(Error.NONE, base_offset=0), now, draw=0)
 
     for ticket, gap in enumerate(generator.exponential(GAP_MS, RECORDS).tolist()):
         arrival = now + round(gap)
-        while (due := producer.next_poll_ms(now)) <= arrival:
-            now = due
+        while (poll_ms := producer.next_poll_ms(now)) <= arrival:
+            now = poll_ms
             poll()
         now = arrival
-        producer.send(0, ticket, Record(0, now, None, b""))
+        producer.send(PARTITION, ticket, Record(0, now, None, b""))
         poll()
     return records / batches
 
@@ -99,26 +100,40 @@ def measured_sizes() -> Sequence[CompressionRow]:
 
 
 def compare_compression(size_with: Callable[[dict[int, int], int], float]) -> TrialResult:
-    """Compare the sizes of compressed batches with a straight line: a fixed part, and a part for each record."""
-    sizes = dict[tuple[str, Compression], dict[int, int]]()
+    """Check that the size of a compressed batch is linear in its records, and that large batches gain.
+
+    `size_with` gives the size for a number of records, from the measured sizes by their numbers of records.
+    """
+    measured_by_kind = dict[tuple[str, Compression], dict[int, int]]()
     for row in measured_sizes():
-        sizes.setdefault((row.payload, row.compression), {})[row.records] = row.batch_bytes
+        measured_by_kind.setdefault((row.payload, row.compression), {})[row.records] = row.batch_bytes
     counts = [count for count in BATCH_SIZES if count > 1]  # only the control needs batches of one record
-    few = min(counts)
-    many = max(counts)
-    for (payload, codec), measured in sizes.items():
+    for (payload, codec), measured in measured_by_kind.items():
         batch_bytes = {count: size_with(measured, count) for count in counts}
-        per_record = (batch_bytes[many] - batch_bytes[few]) / (many - few)
-        for count, size in batch_bytes.items():
-            line = batch_bytes[few] + per_record * (count - few)
-            if abs(size / line - 1) > TOLERANCE:
-                return TrialResult(
-                    "", f"{payload}, {codec.name}: {count} records take {size:.0f} bytes, not {line:.0f}"
-                )
-        gain = (batch_bytes[few] / few) / (batch_bytes[many] / many)
-        if codec is not Compression.NONE and payload != "random" and gain < GAIN_MIN:
-            return TrialResult("", f"{payload}, {codec.name}: records take {gain:.2f} times less in large batches")
-    return TrialResult(f"{len(sizes)} kinds of batches of {few} to {many:,} records, within {TOLERANCE:.0%}")
+        must_gain = codec is not Compression.NONE and payload != "random"
+        if problem := size_problem(batch_bytes, must_gain=must_gain):
+            return TrialResult("", f"{payload}, {codec.name}: {problem}")
+    kinds = len(measured_by_kind)
+    return TrialResult(f"{kinds} kinds of batches of {min(counts)} to {max(counts):,} records, within {TOLERANCE:.0%}")
+
+
+def size_problem(batch_bytes: Mapping[int, float], *, must_gain: bool) -> str:
+    """What is wrong with the sizes of one kind of batches, by their numbers of records. Empty if nothing is."""
+    few = min(batch_bytes)
+    many = max(batch_bytes)
+
+    # All sizes must be near the straight line through the smallest and the largest batch.
+    per_record = (batch_bytes[many] - batch_bytes[few]) / (many - few)
+    for count, size in batch_bytes.items():
+        on_line = batch_bytes[few] + per_record * (count - few)
+        if abs(size / on_line - 1) > TOLERANCE:
+            return f"{count} records take {size:.0f} bytes, not {on_line:.0f}"
+
+    # A record must take less room in the largest batch than in the smallest.
+    gain = (batch_bytes[few] / few) / (batch_bytes[many] / many)
+    if must_gain and gain < GAIN_MIN:
+        return f"records take {gain:.2f} times less in large batches"
+    return ""
 
 
 @tries("INF-1")

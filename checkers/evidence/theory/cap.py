@@ -31,15 +31,19 @@ Responses = tuple[tuple[Operation, int | None], ...]
 def every_protocol(messages: int) -> Iterator[Replicas[int]]:
     """All protocols whose replicas have two states. Both use the same tables. Only messages need `hear`."""
     pairs = len(STATES) * len(STATES)
-    hearing = list(product(STATES, repeat=pairs)) if messages else [KEEP_STATE]
-    writing = product(STATES, repeat=len(STATES) * len(VALUES))
-    reading = product(STATES, repeat=len(STATES))
-    responding = product(VALUES, repeat=len(STATES))
-    for write, read, hear, respond in product(writing, reading, hearing, responding):
+    hear_tables = list(product(STATES, repeat=pairs)) if messages else [KEEP_STATE]
+    write_tables = product(STATES, repeat=len(STATES) * len(VALUES))
+    read_tables = product(STATES, repeat=len(STATES))
+    respond_tables = product(VALUES, repeat=len(STATES))
+    for write, read, hear, respond in product(write_tables, read_tables, hear_tables, respond_tables):
         for second_state in STATES:
             initial_states = (0, second_state)
             yield Replicas(
-                initial_states, partial(look_up, write), read.__getitem__, partial(look_up, hear), respond.__getitem__
+                start=initial_states,
+                write=partial(look_up, write),
+                read=read.__getitem__,
+                hear=partial(look_up, hear),
+                respond=respond.__getitem__,
             )
 
 

@@ -39,16 +39,19 @@ class RunSoFar:
     def extend(self, event: Event, entry: Entry) -> RunSoFar:
         """The run with one more event."""
         previous = self.latest.get(event.process)
-        direct = {position for position in (previous, event.received_from) if position is not None}
+        direct_causes = {position for position in (previous, event.received_from) if position is not None}
         vector = (0,) * PROCESSES if previous is None else self.vectors[previous]
         own_time = 0 if previous is None else self.lamport[previous]
         received_time = 0 if event.received_from is None else self.lamport[event.received_from]
         return RunSoFar(
-            (*self.events, event),
-            (*self.vectors, vector_time(event, self.vectors, vector, entry)),
-            (*self.lamport, lamport_time(own_time, received_time)),
-            (*self.causes, frozenset(direct).union(*(self.causes[position] for position in direct))),
-            {**self.latest, event.process: len(self.events)},
+            events=(*self.events, event),
+            vectors=(*self.vectors, vector_time(event, self.vectors, vector, entry)),
+            lamport=(*self.lamport, lamport_time(own_time, received_time)),
+            causes=(
+                *self.causes,
+                frozenset(direct_causes).union(*(self.causes[position] for position in direct_causes)),
+            ),
+            latest={**self.latest, event.process: len(self.events)},
         )
 
     def next_events(self) -> Iterator[Event]:

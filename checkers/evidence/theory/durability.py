@@ -31,13 +31,13 @@ def difference(scheme: Scheme, switches: Switches) -> str:
     """
     runs = [observe(scheme, FAILURES, CHANGES, seed, switches) for seed in range(RUNS)]
     chain = forecast(scheme, FAILURES)
-    name = f"{scheme.replicas} replicas, min.insync.replicas={scheme.needed}"
+    setting = f"{scheme.replicas} replicas, min.insync.replicas={scheme.needed}"
     losses = sum(run.losses for run in runs)
     expected = sum(run.hours for run in runs) * chain.losses_per_year / HOURS_PER_YEAR
-    at_most = pdtr(losses, expected)  # the cumulative Poisson distribution
-    fewer = pdtr(losses - 1, expected) if losses else 0
-    if not (at_most >= (1 - CONFIDENCE) / 2 and fewer < (1 + CONFIDENCE) / 2):
-        return f"{name}: the cluster loses records {losses} times, where the chain expects {expected:.1f}"
+    chance_of_at_most = pdtr(losses, expected)  # the cumulative Poisson distribution
+    chance_of_fewer = pdtr(losses - 1, expected) if losses else 0
+    if not (chance_of_at_most >= (1 - CONFIDENCE) / 2 and chance_of_fewer < (1 + CONFIDENCE) / 2):
+        return f"{setting}: the cluster loses records {losses} times, where the chain expects {expected:.1f}"
     shares = [run.hours_unavailable / run.hours for run in runs]
     # The confidence interval of the mean. `stdtrit` gives the quantile of Student's t distribution.
     half_width = stdtrit(RUNS - 1, (1 + CONFIDENCE) / 2) * np.std(shares, ddof=1) / RUNS**0.5
@@ -45,7 +45,7 @@ def difference(scheme: Scheme, switches: Switches) -> str:
         problem = (
             f"{np.mean(shares):.4f} ± {half_width:.4f} of the time, where the chain expects {chain.unavailable:.4f}"
         )
-        return f"{name}: the cluster refuses writes for {problem}"
+        return f"{setting}: the cluster refuses writes for {problem}"
     return ""
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import cache
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 
@@ -35,9 +35,18 @@ PRODUCERS = 20
 CONSUMERS = 8
 LATENCIES = 6
 BATCHES = 150
+CONSUMED_BATCHES = 300
 RECORDS = 500
 PERCENTILES = (0.5, 0.95)
 Formula = Callable[[Pipeline, Hardware], float]
+
+
+class MeasuredProducer(NamedTuple):
+    """Random settings, and the rate of acknowledged batches that they have in the cluster."""
+
+    pipeline: Pipeline
+    hardware: Hardware
+    batch_rate: float
 
 
 def draw_hardware(choices: Choices) -> Hardware:
@@ -57,8 +66,8 @@ def differs(formula: float, measured: float, subject: str, tolerance: float = TO
 
 
 @cache
-def producer_of(seed: int) -> tuple[Pipeline, Hardware, float]:
-    """Random settings, and the rate of acknowledged batches in the cluster."""
+def producer_of(seed: int) -> MeasuredProducer:
+    """Draw the settings of a producer, and measure it."""
     choices = choices_from_seed(seed)
     hardware = draw_hardware(choices)
     replicas = choices.between(1, 4, "replicas")
@@ -66,7 +75,8 @@ def producer_of(seed: int) -> tuple[Pipeline, Hardware, float]:
     in_flight = choices.pick((5, 1), "requests in flight")
     settings = producer_settings(acks=acks, batch_size=choices.between(300, 4000, "batch size"), in_flight=in_flight)
     measured = measure_producer(hardware, settings, replicas, BATCHES, seed)
-    return Pipeline(measured.batch_bytes, in_flight, replicas, acks_all=acks == ACKS_ALL), hardware, measured.batch_rate
+    pipeline = Pipeline(measured.batch_bytes, in_flight, replicas, acks_all=acks == ACKS_ALL)
+    return MeasuredProducer(pipeline, hardware, measured.batch_rate)
 
 
 def compare_producers(formula: Formula) -> TrialResult:
@@ -103,7 +113,7 @@ def consumers_are_as_fast_as_the_formula() -> TrialResult:
         choices = choices_from_seed(seed)
         hardware = replace(draw_hardware(choices), disk_rate=float("inf"))
         settings = producer_settings(acks=1, batch_size=choices.between(300, 3000, "batch size"), in_flight=5)
-        measured, response = measure_consumer(hardware, settings, 300, seed)
+        measured, response = measure_consumer(hardware, settings, CONSUMED_BATCHES, seed)
         if problem := differs(fetch_rate(response, hardware), measured, f"seed {seed}: bytes per µs with {hardware}"):
             return TrialResult(f"{seed + 1} consumers", problem)
     return TrialResult(f"{CONSUMERS} consumers with random settings, within {TOLERANCE:.0%}")

@@ -111,27 +111,27 @@ def little_law_holds_in_the_cluster() -> TrialResult:
             replace(scenario, faults=[fault for fault in scenario.faults if not isinstance(fault, JumpClock)]), seed
         )
         cluster = simulation.deployment
-        area = 0
-        before = 0
+        pending_times_ms = 0
+        previous_ms = 0
         while len(simulation.events) < EVENTS:
             pending = sum(node.pending for node in cluster.senders)
             simulation.run_events(1)
-            area += pending * (simulation.now - before)
-            before = simulation.now
+            pending_times_ms += pending * (simulation.now - previous_ms)
+            previous_ms = simulation.now
         spent = waiting_time(cluster, simulation.now)
-        if area != spent:
-            return TrialResult("", f"seed {seed}: {area} records times ms, but {spent} ms were spent")
+        if pending_times_ms != spent:
+            return TrialResult("", f"seed {seed}: {pending_times_ms} records times ms, but {spent} ms were spent")
         records += cluster.applications.tickets
     return TrialResult(f"{records:,} records in {RUNS} runs of the reference cluster under faults")
 
 
 def waiting_time(cluster: Deployment, end: int) -> int:
     """How long the applications have waited for the outcomes of all records together."""
-    sent = {ticket: item.now for item in cluster.seen if isinstance(item, Sent) for ticket in item.tickets}
-    known = {
+    sent_ms = {ticket: item.now for item in cluster.seen if isinstance(item, Sent) for ticket in item.tickets}
+    outcome_ms = {
         ticket: item.now for item in cluster.seen if isinstance(item, Delivered) for ticket in item.delivery.tickets
     }
-    return sum(known.get(ticket, end) - since for ticket, since in sent.items())
+    return sum(outcome_ms.get(ticket, end) - start_ms for ticket, start_ms in sent_ms.items())
 
 
 # --------------------------------------------------------------------------------------------------------- the formulas
@@ -169,8 +169,8 @@ def simulate(case: Case, seed: int) -> tuple[float, float]:
     generator = np.random.default_rng(seed)
     arrivals = np.cumsum(exponential(case.arrival_rate)(generator, CUSTOMERS)).tolist()
     if case.rate_before is not None:
-        before = serve(arrivals, exponential(case.rate_before)(generator, CUSTOMERS).tolist())
-        arrivals = [visit.departure for visit in before]
+        visits_before = serve(arrivals, exponential(case.rate_before)(generator, CUSTOMERS).tolist())
+        arrivals = [visit.departure for visit in visits_before]
     visits = serve(arrivals, case.service(generator, CUSTOMERS).tolist(), case.servers, case.room)
     waits = [visit.start - visit.arrival for visit in visits if visit.arrival >= arrivals[WARM_UP]]
     return sum(waits) / len(waits), 1 - len(waits) / (CUSTOMERS - WARM_UP)
