@@ -134,7 +134,9 @@ def without_bugs(name: str, summary: str, seeds: Seeds, driver: Callable[[Harnes
 
 def of_log(focus: Focus, summary: str, seeds: Seeds) -> ReferenceFuzzer:
     run = partial(run_driver, partial(LogDriver, focus))
-    return ReferenceFuzzer(f"log-{focus}", summary, seeds, run, guarantees_in((LogDriver.__module__,), ()), LOG_BUGS)
+    return ReferenceFuzzer(
+        f"log-{focus}", summary, seeds, run, guarantees_in((LogDriver.__module__,), specs=()), LOG_BUGS
+    )
 
 
 # fmt: off

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Collection
-from typing import Final
+from typing import Final, NamedTuple
 
 from logproof.checkers.environment.choices import Record
 from logproof.checkers.fuzzers.fuzzer import Fuzzer
@@ -28,10 +28,24 @@ def shrink(fuzzer: Fuzzer, failure: FailingRun, runs_max: int = RUNS_MAX) -> Fai
     return shrinker.best
 
 
-def complexity(failure: FailingRun) -> tuple[int, ...]:
+class Complexity(NamedTuple):
     """Simpler runs sort first. Each number is at least 0, so shrinking ends."""
+
+    size: int
+    unusual_choices: int
+    """How many choices take another alternative than the first."""
+    choices: int
+    sum_of_alternatives: int
+
+
+def complexity(failure: FailingRun) -> Complexity:
     taken = [choice.taken for choice in failure.record]
-    return failure.outcome.size, len(taken) - taken.count(0), len(taken), sum(taken)
+    return Complexity(
+        size=failure.outcome.size,
+        unusual_choices=len(taken) - taken.count(0),
+        choices=len(taken),
+        sum_of_alternatives=sum(taken),
+    )
 
 
 class ChoiceShrinker:

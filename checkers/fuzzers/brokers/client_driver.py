@@ -131,7 +131,7 @@ class ClientsDriver:
     def perform(self, event: Event) -> None:
         self.announce(event)
         system = self.system
-        producer = self.sender.producer
+        producer_before = self.sender.producer
         if system.perform(event, self.agenda.now) and isinstance(event, events.Restart):
             self.agenda.cancel_timers(event.broker)
         for effect in system.effects:
@@ -145,9 +145,11 @@ class ClientsDriver:
         system.seen.clear()
         self.is_in_doubt |= SendOutcome.UNKNOWN in outcomes
         if outcomes:
-            is_due = self.is_in_doubt and not self.sender.pending
-            REOPENED.require_equal("whether it has a new producer", self.sender.producer is not producer, is_due)
-            if is_due:
+            needs_new_producer = self.is_in_doubt and not self.sender.pending
+            REOPENED.require_equal(
+                "whether it has a new producer", self.sender.producer is not producer_before, needs_new_producer
+            )
+            if needs_new_producer:
                 self.is_in_doubt = False
 
     # -- steps
@@ -164,10 +166,11 @@ class ClientsDriver:
         duration_ms = self.choices.pick((20, 150), "duration in ms")
         fault = self.choices.pick(("restart", "hang", "close"), "fault of a client")
         if fault == "restart":
-            before = set(awaited(client, protocol.Request))
+            awaited_before = set(awaited(client, protocol.Request))
             self.agenda.cancel_timers(client.number)
             self.perform(client_events.RestartClient(client.number))
-            AWAITS.require(before.isdisjoint(awaited(client, protocol.Request)), "it waits for the former process")
+            awaited_after = awaited(client, protocol.Request)
+            AWAITS.require(awaited_before.isdisjoint(awaited_after), "it waits for the former process")
         elif fault == "hang":
             self.perform(client_events.KeepBusy(client.number, duration_ms))
         elif system.consumers:
@@ -186,7 +189,8 @@ class ClientsDriver:
         if fault == "restart":
             self.perform(events.Restart(broker))
             for client in self.system.clients.values():
-                if any(client.exchanges[number].broker == broker for number in awaited(client, protocol.Request)):
+                exchanges = (client.exchanges[correlation_id] for correlation_id in awaited(client, protocol.Request))
+                if any(exchange.broker == broker for exchange in exchanges):
                     self.expect_disconnect(client.number, broker)
 
     def expect_disconnect(self, client: int, broker: int) -> None:

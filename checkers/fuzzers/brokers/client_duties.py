@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from logproof.checkers.fuzzers.brokers.duties import Duties
 from logproof.checkers.results.violation import Property
 from logproof.model import protocol
@@ -17,13 +19,17 @@ from logproof.model.events import NEVER
 AWAITS = Property("CLI-2", "clients_wait_for_what_they_need", "a client has one request for each thing that it lacks")
 TRANSACTIONS = Property("TXN-6", "coordinators_follow_leaders", "the leader of each epoch has its own coordinator")
 SHARES = Property("GRP-6", "shares_follow_leaders", "only the leader of an epoch has its state of a share group")
+AT_ONCE: Final = 0
+"""A time that has always passed."""
 
 
 def awaited(client: NetworkClient, kind: type[protocol.Request]) -> list[int]:
     """The correlation ids of the requests of a kind for which a client waits."""
     exchanges = client.exchanges.items()
     # `done` is the callback that waits for the response.
-    return [number for number, exchange in exchanges if exchange.done and isinstance(exchange.request, kind)]
+    return [
+        correlation_id for correlation_id, exchange in exchanges if exchange.done and isinstance(exchange.request, kind)
+    ]
 
 
 def led_epochs(broker: Broker, topic: str) -> dict[int, int]:
@@ -54,9 +60,9 @@ class ClientDuties:
             self.require_wake(client, self.agenda.now + wait_ms)
 
     def check_timeouts(self, client: NetworkClient) -> None:
-        for number in awaited(client, protocol.Request):
-            if client.exchanges[number].connection is None:
-                self.require_soon(events.GiveUp(client.number, number))
+        for correlation_id in awaited(client, protocol.Request):
+            if client.exchanges[correlation_id].connection is None:
+                self.require_soon(events.GiveUp(client.number, correlation_id))
 
     def check_sender(self, sender: Sender) -> None:
         producer = sender.producer
@@ -79,8 +85,8 @@ class ClientDuties:
         self.check_metadata(consumer)
         self.require_wake(consumer, consumer.fetcher.wake_ms)
         for partition, position in consumer.fetcher.positions.items():
-            known = consumer.metadata.leaders.get(partition, protocol.NO_HINT)
-            AWAITS.require(position.leader.epoch >= known.epoch, "a position has not heard of its leader")
+            known_leader = consumer.metadata.leaders.get(partition, protocol.NO_HINT)
+            AWAITS.require(position.leader.epoch >= known_leader.epoch, "a position has not heard of its leader")
         if member is not None:
             self.check_member(consumer, member)
 
@@ -116,7 +122,7 @@ class ClientDuties:
             TRANSACTIONS.require_equal("the responses that it keeps to itself", coordinator.responses, [])
             for entry in coordinator.entries.values():
                 is_committed = entry.pending is not None and entry.pending.end_offset <= coordinator.log.high_watermark
-                self.require_wake(service.client, 0 if is_committed else coordinator.due_ms(entry))
+                self.require_wake(service.client, AT_ONCE if is_committed else coordinator.due_ms(entry))
 
     def check_shares(self, broker: Broker) -> None:
         service = broker.shares
@@ -125,7 +131,7 @@ class ClientDuties:
         SHARES.require_equal("the epochs of its coordinators", epochs, led_epochs(broker, protocol.SHARE_STATE_TOPIC))
         for coordinator in service.coordinators.values():
             if any(end_offset <= coordinator.log.high_watermark for end_offset, _, _ in coordinator.waiting):
-                self.require_wake(service.client, 0)
+                self.require_wake(service.client, AT_ONCE)
             elif not coordinator.is_loaded:
                 self.require_wake(service.client, self.agenda.now + 1)
         for (_, partition), share in service.shares.items():

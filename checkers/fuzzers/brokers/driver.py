@@ -33,7 +33,8 @@ class BrokersDriver:
     """Each round has a request or a fault, and some events."""
 
     def __init__(self, harness: Harness) -> None:
-        self.choices = choices = harness.choices
+        choices = harness.choices
+        self.choices = choices
         self.announce = harness.announce
         self.topic = Topic(unclean_leader_election_enable=choices.flag("unclean elections"))
         self.settings = Settings(
@@ -83,7 +84,9 @@ class BrokersDriver:
         for broker in self.cluster.brokers:
             if broker.epoch != before.broker_epochs[broker.number]:
                 self.agenda.cancel_timers(broker.number)
-                self.pending = {key: call for key, call in self.pending.items() if call.broker is not broker}
+                self.pending = {
+                    request_id: pending for request_id, pending in self.pending.items() if pending.broker is not broker
+                }
         if is_possible:
             self.reactions.check(event, before, self.agenda.now)
         self.take_effects()
@@ -94,14 +97,16 @@ class BrokersDriver:
         self.cluster.effects.clear()
         for outgoing in self.cluster.responses:
             TIMELY.require(outgoing.request_id in self.pending, "a response leaves for which nobody waits")
-            call = self.pending.pop(outgoing.request_id)
-            if not call.broker.has_stopped:
-                call.check(outgoing.response, self.agenda.now)
-                check_lookup(call.broker, call.request, outgoing.response)
+            pending = self.pending.pop(outgoing.request_id)
+            if not pending.broker.has_stopped:
+                pending.check(outgoing.response, self.agenda.now)
+                check_lookup(pending.broker, pending.request, outgoing.response)
         self.cluster.responses.clear()
-        self.pending = {key: call for key, call in self.pending.items() if not call.broker.has_stopped}
-        for call in self.pending.values():
-            call.check(None, self.agenda.now)
+        self.pending = {
+            request_id: pending for request_id, pending in self.pending.items() if not pending.broker.has_stopped
+        }
+        for pending in self.pending.values():
+            pending.check(None, self.agenda.now)
 
     def send(self, number: int, request: Request) -> None:
         self.announce(f"{self.agenda.now} ms: broker {number} gets {request}")
@@ -127,6 +132,7 @@ class BrokersDriver:
         return partition, leader
 
     def choose_offset(self, partition: int, broker: int) -> int:
+        """An offset at or beside one of the borders of a replica's log."""
         replica = self.cluster.brokers[broker].replicas.get(partition)
         if replica is None:
             return 0
@@ -138,9 +144,8 @@ class BrokersDriver:
         keys = self.choices.pick(((b"a",), (b"b",), (b"a", b"b")), "keys")
         batch = encode(Batch(0, [Record(offset, self.agenda.now, key, b"") for offset, key in enumerate(keys)]))
         acks = self.choices.pick((ACKS_ALL, ACKS_ALL, 1, 0), "acks")
-        self.send(
-            broker, protocol.ProduceRequest(acks, self.choices.pick(TIMEOUTS_MS, "timeout"), ((partition, batch),))
-        )
+        timeout_ms = self.choices.pick(TIMEOUTS_MS, "timeout")
+        self.send(broker, protocol.ProduceRequest(acks, timeout_ms, ((partition, batch),)))
 
     def fetch(self) -> None:
         partition, broker = self.choose_replica()
@@ -169,7 +174,9 @@ class BrokersDriver:
         offsets = (protocol.PartitionOffset(partition=0, offset=1),)
         self.send(
             broker,
-            protocol.OffsetCommitRequest(protocol.NO_MEMBER, None, protocol.NO_GENERATION, offsets, group_id="g"),
+            protocol.OffsetCommitRequest(
+                protocol.NO_MEMBER, instance_id=None, generation=protocol.NO_GENERATION, offsets=offsets, group_id="g"
+            ),
         )
 
     # -- operators and faults
@@ -190,7 +197,8 @@ class BrokersDriver:
             cleaned = replace(self.topic, retention_ms=one_of(None, 40), is_compacted=self.choices.flag("compaction"))
             request = protocol.AlterConfigsRequest((replace(cleaned, min_insync_replicas=one_of(1, 2, 3)),))
         else:
-            replicas = self.choices.pick(list(permutations(BROKERS, one_of(2, 2, 3, 1))), "replicas")
+            replication_factor = one_of(2, 2, 3, 1)
+            replicas = self.choices.pick(list(permutations(BROKERS, replication_factor)), "replicas")
             request = protocol.AlterPartitionReassignmentsRequest(((partitions[0], replicas),))
         self.send(self.choices.pick(BROKERS, "broker"), request)
 

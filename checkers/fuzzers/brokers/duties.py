@@ -32,10 +32,10 @@ class Duties:
         self.settings = cluster.settings
         self.agenda = agenda
 
-    def require_soon(self, *wanted: Event, within_ms: int = NEVER // 2) -> None:
+    def require_soon(self, *candidates: Event, within_ms: int = NEVER // 2) -> None:
         """Require that one of some events is due in time. By default any time will do, except NEVER."""
-        if WAKES.fails_if(self.agenda.first_ms(*wanted) > self.agenda.now + within_ms):
-            WAKES.require(holds=False, found=f"{wanted[0]} comes too late, or never")
+        if WAKES.fails_if(self.agenda.first_ms(*candidates) > self.agenda.now + within_ms):
+            WAKES.require(holds=False, found=f"{candidates[0]} comes too late, or never")
 
     def check_broker(self, broker: Broker) -> None:
         number = broker.number
@@ -70,15 +70,17 @@ class Duties:
                 continue
             is_served = partition.id in broker.replicas and not broker.has_stopped
             leader = replica.state.leader if is_served else None
-            roles = leader == broker.number, leader not in (None, broker.number)
+            must_lead = leader == broker.number
+            must_follow = leader not in (None, broker.number)
+            roles = must_lead, must_follow
             ROLES.require_equal("whether a replica leads and follows", (replica.leads, replica.follows), roles)
             if partition.id not in broker.replicas and not partition.is_deleted:
                 ROLES.require_equal("the end of a replica that was moved away", replica.log.end_offset, 0)
 
     def check_leader(self, partition: Partition, leader: Replica) -> None:
         ids = partition.id, leader.number
-        due = [end for end in leader.log.ends if leader.high_watermark < end <= leader.next_high_watermark()]
-        WAKES.require_equal("the ends of the batches that could be committed", due, [])
+        committable = [end for end in leader.log.ends if leader.high_watermark < end <= leader.next_high_watermark()]
+        WAKES.require_equal("the ends of the batches that could be committed", committable, [])
         self.require_soon(events.CheckIsr(*ids), within_ms=self.settings.replica_lag_time_max_ms // 2)
         if leader.pending is not None and leader.state.partition_epoch == partition.state.partition_epoch:
             _, error = partition.requests[leader.number] or (None, None)

@@ -18,6 +18,7 @@ COORDINATORS = Property("GRP-5", "coordinators_are_found", "a broker names the c
 
 
 def offset_result(leader: Replica, timestamp: int) -> tuple[Error, int]:
+    """The error and the offset that a leader must give in its response to ListOffsets."""
     log = leader.log
     if timestamp == protocol.EARLIEST:
         return Error.NONE, log.start_offset

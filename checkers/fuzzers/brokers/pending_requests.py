@@ -19,6 +19,7 @@ FETCHED = Property("REP-2", "fetches_follow_their_replica", "a fetch gets what i
 
 
 def access_error(broker: Broker, partition: int, leader_epoch: int = NO_EPOCH, *, may_follow: bool = False) -> Error:
+    """The error that a broker must give for a partition. With `may_follow`, a follower serves it too."""
     replica = broker.replicas.get(partition)
     if replica is None:
         return Error.NOT_LEADER_OR_FOLLOWER if partition in broker.metadata.partitions else Error.UNKNOWN_TOPIC_ID
@@ -35,13 +36,14 @@ def read_replica(leader: Replica, rack: int | None, offset: int) -> int | None:
     # A rack has the number of its one broker.
     if rack is None or not leader.leads or rack not in leader.state.isr - {leader.number}:
         return None
-    known = leader.followers[rack]
-    if known.log_end_offset is None:
+    progress = leader.followers[rack]
+    if progress.log_end_offset is None:
         return None
-    return rack if offset in range(known.log_start_offset, known.log_end_offset + 1) else None
+    return rack if offset in range(progress.log_start_offset, progress.log_end_offset + 1) else None
 
 
 def fetch_result(broker: Broker, request: protocol.FetchRequest) -> Fetched:
+    """What a broker must respond now to a fetch of one partition."""
     (part,) = request.partitions
     if error := access_error(broker, part.partition, part.current_leader_epoch, may_follow=True):
         state = broker.metadata.partitions.get(part.partition)
@@ -123,8 +125,8 @@ class PendingRequest:
         """Compare a response, or the lack of one, with the expected result."""
         # Nothing wakes a fetch when a follower becomes able to serve it, or when retention passes its offset.
         names_follower = expected.preferred_read_replica is not None
-        is_due = expected.records or expected.error not in (Error.NONE, Error.OFFSET_OUT_OF_RANGE)
-        has_news = is_due or expected.error or names_follower
+        must_wake = expected.records or expected.error not in (Error.NONE, Error.OFFSET_OUT_OF_RANGE)
+        has_news = must_wake or expected.error or names_follower
         if isinstance(response, protocol.FetchResponse):
             (result,) = response.partitions
             # A replica that is moved away first learns of its next epoch.
@@ -134,7 +136,7 @@ class PendingRequest:
             is_behind = offset < expected.high_watermark  # compaction may have removed all that lies between
             TIMELY.require(has_news or is_behind or now == self.deadline_ms, "a fetch without news does not wait")
         else:
-            TIMELY.require(not (has_news if self.is_new else is_due), "a fetch waits although there is news for it")
+            TIMELY.require(not (has_news if self.is_new else must_wake), "a fetch waits although there is news for it")
 
     def write_result(self) -> Error | None:
         """The expected error code of a Produce or a DeleteRecords, or None while it must wait."""

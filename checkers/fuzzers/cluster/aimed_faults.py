@@ -138,16 +138,16 @@ def adapt(scenario: Scenario, choices: Choices, options: RunOptions, *, has_disk
     return replace(scenario, system=system, workload=actions, faults=faults, events=EVENTS, heals_without=None)
 
 
-def list_operations(lasting: str, changing: str) -> Iterator[Action]:
+def list_operations(lasting_topic: str, changing_topic: str) -> Iterator[Action]:
     """Every request of an operator, for two topics."""
     often = Every(200)
-    yield workload.AlterTopic(lasting, when=often)
-    yield workload.DeleteRecords(Leader(lasting), when=often)
-    yield workload.MoveReplicas(Leader(lasting), when=often)
-    yield workload.Send(changing, when=Every(50))
-    yield workload.GrowTopic(changing, more_max=1, when=often)
-    yield workload.DeleteTopic(changing, when=Every(400))
-    yield workload.CreateTopic(changing, when=Every(100))
+    yield workload.AlterTopic(lasting_topic, when=often)
+    yield workload.DeleteRecords(Leader(lasting_topic), when=often)
+    yield workload.MoveReplicas(Leader(lasting_topic), when=often)
+    yield workload.Send(changing_topic, when=Every(50))
+    yield workload.GrowTopic(changing_topic, more_max=1, when=often)
+    yield workload.DeleteTopic(changing_topic, when=Every(400))
+    yield workload.CreateTopic(changing_topic, when=Every(100))
     yield workload.DeleteOffsets("g", when=often)
     yield Resign(ActiveController(), when=Every(1000))
 
@@ -171,9 +171,9 @@ class FaultInjector:
         self.waiting = {kind: [fault for fault, target in pairs if target == kind] for kind in FAULTS_OF}
         """The faults that have yet to strike each kind of message."""
         self.struck = set[tuple[Fault, MessageKind]]()
-        self.doomed = set[MessageKind]()
+        self.to_lose = set[MessageKind]()
         """The kinds of which the next request is lost."""
-        self.held = set[GiveUp]()
+        self.held_timeouts = set[GiveUp]()
         """The timeouts that don't end, since their responses are held."""
         self.injections: Mapping[Fault, Callable[[Arrival], bool]] = {
             Fault.STORAGE_ERROR: self.fail_disk,
@@ -187,7 +187,7 @@ class FaultInjector:
             Fault.NEW_REPLICA_AFTER: partial(self.follow_up, Reassign(Leader("t"))),
         }
         self.scheduler.divert = self.divert
-        self.scheduler.interceptors.setdefault(GiveUp, []).append(lambda timeout: timeout not in self.held)
+        self.scheduler.interceptors.setdefault(GiveUp, []).append(lambda timeout: timeout not in self.held_timeouts)
 
     def divert(self, event: Event, node: int, loss: Event | None) -> bool:
         """Perhaps strike a message that reaches a node. Return True if the scheduler must not deliver it."""
@@ -197,8 +197,8 @@ class FaultInjector:
         if kind is None:
             return False
         arrival = Arrival(kind, event, node, loss)
-        if kind in self.doomed:
-            self.doomed.remove(kind)
+        if kind in self.to_lose:
+            self.to_lose.remove(kind)
             self.struck.add((Fault.HELD_ACROSS_EPOCHS, MessageKind(kind.api, is_response=True)))
             return self.lose(arrival)
         if not self.waiting[kind] or not self.choices.happens(f"a fault at {kind}", once_in=ONCE_IN.get(kind.api, 1)):
@@ -283,11 +283,11 @@ class FaultInjector:
             self.deliver(arrival)
             return False
         timeouts = {GiveUp(event.client, event.correlation_id)} if isinstance(event, ReceiveResponse) else set()
-        self.held |= timeouts
-        self.doomed.add(MessageKind(arrival.kind.api))
+        self.held_timeouts |= timeouts
+        self.to_lose.add(MessageKind(arrival.kind.api))
 
         def release() -> None:
-            self.held -= timeouts
+            self.held_timeouts -= timeouts
             self.deliver_in(0, arrival)
             for timeout in timeouts:
                 self.scheduler.after(1, timeout, arrival.node)

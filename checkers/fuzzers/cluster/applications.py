@@ -90,6 +90,7 @@ def spare_leaders(simulation: Simulation) -> list[int]:
 
 
 def go_on_without(simulation: Simulation, broker: int) -> Violation | None:
+    """Cut a broker off for good. The others must converge, accept new records, and serve the clients."""
     run = simulation.state
     run.cut(both_ways((broker, other) for other in (*run.nodes(), *run.deployment.clients) if other != broker))
     healing = simulation.healing
@@ -121,7 +122,7 @@ def find_refused(simulation: Simulation) -> Violation | None:
         if partitions[0] not in run.ledger.topics:
             continue
         for sender in run.deployment.senders:
-            if not all(can_commit(metadata.partitions.get(number)) for number in partitions):
+            if not all(can_commit(metadata.partitions.get(partition)) for partition in partitions):
                 break
             is_refused = not any(is_accepted(simulation, sender, topic, key) for key in range(TRIES))
             is_still_there = metadata.topics.get(topic) == partitions  # a deletion may have been under way

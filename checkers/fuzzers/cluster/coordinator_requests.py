@@ -40,29 +40,32 @@ REMEMBERED_REQUESTS: Final = 30
 FIRST_NUMBER: Final = 5
 """`OddRequests` has the member ids below it. A coordinator never gives one id to two members."""
 BRIEFLY_MS: Final = range(1, 100)
+ANY_BROKER: Final = 0
+"""Where requests go while there is no coordinator."""
 
 
 def scenario_of(seed: int, options: RunOptions, internal_topic: str) -> Scenario:
     """The cluster of a seed, in memory. In every third one, brokers create the internal topics when they need them."""
     scenario = draw_scenario(seed, options, (*BROKER_CHECKS, Traffic, Punctuality, Membership))
     assert isinstance(scenario.system, System)
-    names = {"t", *INTERNAL_TOPICS}
+    topic_names = {"t", *INTERNAL_TOPICS}
     if seed % 3 == 0:
-        names = {"t"}
+        topic_names = {"t"}
         internal_topic = OFFSETS_TOPIC
-    topics = tuple(topic for topic in scenario.system.cluster.topics if topic.name in names)
-    cluster = replace(scenario.system.cluster, topics=topics, disk=None, quorum=None, load_batches=4 if seed % 2 else 1)
+    topics = tuple(topic for topic in scenario.system.cluster.topics if topic.name in topic_names)
+    load_batches = 4 if seed % 2 else 1
+    cluster = replace(scenario.system.cluster, topics=topics, disk=None, quorum=None, load_batches=load_batches)
     if seed % 4 == 1:  # a short cut then shrinks the ISR, and the coordinator can't write
         cluster = replace(cluster, replica_lag_time_max_ms=30, replica_fetch_wait_max_ms=20)
-    anyone = AnyOf(0, 1, 2)
+    any_broker = AnyOf(0, 1, 2)
     faults = (
         Network(latency_ms=2, timeout_ms=20),
-        ElectLeader(Leader(None, None), when=Every(60)),
-        ElectLeader(Leader(internal_topic, None), unnoticed_ms=BRIEFLY_MS, when=Every(300)),
-        Isolate(anyone, range(1, 3 * cluster.replica_lag_time_max_ms), Role.BROKERS, when=Every(700)),
-        Isolate(anyone, BRIEFLY_MS, Role.BROKERS, when=Every(150)),
-        Isolate(anyone, range(1, 300), Role.CONTROLLERS, "received", when=Every(200)),
-        Stop(anyone, BRIEFLY_MS, when=Every(1500)),
+        ElectLeader(Leader(topic=None, index=None), when=Every(60)),
+        ElectLeader(Leader(internal_topic, index=None), unnoticed_ms=BRIEFLY_MS, when=Every(300)),
+        Isolate(any_broker, range(1, 3 * cluster.replica_lag_time_max_ms), Role.BROKERS, when=Every(700)),
+        Isolate(any_broker, BRIEFLY_MS, Role.BROKERS, when=Every(150)),
+        Isolate(any_broker, range(1, 300), Role.CONTROLLERS, "received", when=Every(200)),
+        Stop(any_broker, BRIEFLY_MS, when=Every(1500)),
         Kill(0, BRIEFLY_MS, "unflushed", when=Every(1500)),
         *(CleanLog(topic, when=Every(100)) for topic in dict.fromkeys(("t", OFFSETS_TOPIC, internal_topic))),
     )
@@ -122,8 +125,8 @@ class CoordinatorRun:
                 hosted = coordinator.groups.get(group_id)
                 candidates.append((broker.number, None if hosted is None else hosted.group))
         if not candidates:
-            self.client.send(0, protocol.FindCoordinatorRequest(group_id))
-            return 0, None
+            self.client.send(ANY_BROKER, protocol.FindCoordinatorRequest(group_id))
+            return ANY_BROKER, None
         return self.choices.pick(candidates, "coordinator")
 
     def new_offsets(self, partitions: Sequence[int] = (0, 1)) -> tuple[PartitionOffset]:

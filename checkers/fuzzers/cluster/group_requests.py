@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sized
+from typing import Final
 
 from msgspec import structs
 
@@ -26,6 +27,8 @@ from logproof.model.protocol import (
     JoinGroupRequest,
 )
 
+GROUP_SIZES: Final = 1, 1, 1, 1, 2, 4
+"""How many members a group should have, each number as often as it is likely."""
 Timeouts = tuple[int, int] | None
 """A member's session and rebalance timeouts in ms, or None for those of its group."""
 
@@ -39,7 +42,10 @@ def send_group_requests(choices: Choices, bug: str | None) -> Outcome:
 
 def is_unused(group: Group | None) -> bool:
     """Whether the next member decides on the protocol of a group that is not configured."""
-    return group is None or not (group.members or (isinstance(group, Generations) and group.expected))
+    if group is None:
+        return True
+    awaits_new_members = isinstance(group, Generations) and group.expected
+    return not group.members and not awaits_new_members
 
 
 class Members:
@@ -53,11 +59,11 @@ class Members:
 
     def send_next(self) -> None:
         """Send a request for each of some members of one group."""
-        name = self.choices.one_of("g", OWN_GROUP)
-        broker, group = self.run.find_group(name)
+        group_id = self.choices.one_of("g", OWN_GROUP)
+        broker, group = self.run.find_group(group_id)
         if self.choices.happens("an odd request", once_in=6):
-            requests = [self.run.odd.about_group(name)]
-        elif name == OWN_GROUP and is_unused(group):
+            requests = [self.run.odd.about_group(group_id)]
+        elif group_id == OWN_GROUP and is_unused(group):
             if self.choices.happens("the other protocol", once_in=5):
                 self.is_classic = not self.is_classic
             requests = [self.first_join(self.timeouts()) if self.is_classic else self.first_heartbeat()]
@@ -68,10 +74,10 @@ class Members:
         else:
             requests = list(self.classic_requests(group))
         for request in requests:
-            self.run.send(broker, structs.replace(request, group_id=name))
+            self.run.send(broker, structs.replace(request, group_id=group_id))
 
     def needs_member(self, members: Sized) -> bool:
-        return len(members) < self.choices.one_of(1, 1, 1, 1, 2, 4)
+        return len(members) < self.choices.one_of(*GROUP_SIZES)
 
     def instance_id(self) -> int | None:
         return self.choices.one_of(None, None, 0, 1)
@@ -91,21 +97,26 @@ class Members:
         if self.needs_member(group.members):
             yield self.first_join(timeouts)
         if not self.choices.happens("new members wait", once_in=3):
-            for number in group.expected:
+            for member_id in group.expected:
                 yield JoinGroupRequest(
-                    number, spare=number, instance_id=None, generation=NO_GENERATION, owned=0, timeouts_ms=timeouts
+                    member_id,
+                    spare=member_id,
+                    instance_id=None,
+                    generation=NO_GENERATION,
+                    owned=0,
+                    timeouts_ms=timeouts,
                 )
-        for number in group.members:
+        for member_id in group.members:
             if not self.choices.happens("a member is silent", once_in=3):
-                yield self.classic_request(group, number, timeouts)
+                yield self.classic_request(group, member_id, timeouts)
 
-    def classic_request(self, group: Generations, number: int, timeouts: Timeouts) -> GroupRequest:
+    def classic_request(self, group: Generations, member_id: int, timeouts: Timeouts) -> GroupRequest:
         one_of = self.choices.one_of
-        member = group.members[number]
-        identity = number, member.instance, group.generation
+        member = group.members[member_id]
+        identity = member_id, member.instance, group.generation
         join = JoinGroupRequest(
-            number,
-            spare=number,
+            member_id,
+            spare=member_id,
             instance_id=member.instance,
             generation=group.generation,
             owned=member.assignment,
@@ -117,44 +128,46 @@ class Members:
         commit = protocol.OffsetCommitRequest(*identity, self.run.new_offsets())
         if self.choices.happens("a member leaves or restarts", once_in=28):
             restart = structs.replace(join, member_id=NO_MEMBER, spare=next(self.run.numbers))
-            return one_of(protocol.LeaveGroupRequest(number), join if member.instance is None else restart)
-        due = {State.PREPARING_REBALANCE: join, State.COMPLETING_REBALANCE: sync}.get(group.state)
-        if due is None or self.choices.happens("a request out of turn", once_in=5):
+            return one_of(protocol.LeaveGroupRequest(member_id), join if member.instance is None else restart)
+        in_turn = {State.PREPARING_REBALANCE: join, State.COMPLETING_REBALANCE: sync}.get(group.state)
+        if in_turn is None or self.choices.happens("a request out of turn", once_in=5):
             return one_of(heartbeat, heartbeat, commit, join, sync)
-        return due
+        return in_turn
 
     # -- KIP-848
 
     def first_heartbeat(self) -> GroupRequest:
-        number = next(self.run.numbers)
+        member_id = next(self.run.numbers)
         timeout_ms = self.choices.one_of(None, 80)
         return ConsumerGroupHeartbeatRequest(
-            number, self.instance_id(), protocol.JOINS, owned=0, topics=("t",), rebalance_timeout_ms=timeout_ms
+            member_id, self.instance_id(), protocol.JOINS, owned=0, topics=("t",), rebalance_timeout_ms=timeout_ms
         )
 
     def consumer_requests(self, group: ConsumerGroup) -> Iterator[GroupRequest]:
         if self.needs_member(group.members):
             yield self.first_heartbeat()
-        for number, member in group.members.items():
+        for member_id, member in group.members.items():
             if member.epoch > 0 and self.choices.flag("a member sends"):
-                yield self.consumer_request(group, number)
+                yield self.consumer_request(group, member_id)
 
-    def consumer_request(self, group: ConsumerGroup, number: int) -> GroupRequest:
+    def consumer_request(self, group: ConsumerGroup, member_id: int) -> GroupRequest:
         """The next request of a member. Every third member never gives its partitions up."""
         one_of = self.choices.one_of
-        member = group.members[number]
+        member = group.members[member_id]
         held = member.assigned | member.pending_revocation
-        has_revoked = number % 3 != 0 and self.choices.flag("it has revoked")
+        has_revoked = member_id % 3 != 0 and self.choices.flag("it has revoked")
         owned = member.assigned if has_revoked else held
-        heartbeat = ConsumerGroupHeartbeatRequest(number, member.instance, member.epoch, owned, member.topics)
+        heartbeat = ConsumerGroupHeartbeatRequest(member_id, member.instance, member.epoch, owned, member.topics)
         if not self.choices.happens("no usual heartbeat", once_in=4):
             return heartbeat
-        leave = protocol.LEAVES if member.instance is None else one_of(protocol.LEAVES, protocol.LEAVES_FOR_A_WHILE)
-        odd_epoch = one_of(member.previous_epoch, protocol.JOINS, leave)
+        leave_epoch = (
+            protocol.LEAVES if member.instance is None else one_of(protocol.LEAVES, protocol.LEAVES_FOR_A_WHILE)
+        )
+        odd_epoch = one_of(member.previous_epoch, protocol.JOINS, leave_epoch)
         epoch = one_of(member.epoch, member.previous_epoch)
         offsets = self.run.new_offsets(list(partitions_of(held)) or [0])
         return one_of(
             structs.replace(heartbeat, member_epoch=odd_epoch, owned=one_of(owned, 0)),
-            protocol.OffsetCommitRequest(number, member.instance, epoch, offsets),
-            protocol.OffsetFetchRequest(number, epoch, partitions=0b11, require_stable=False),
+            protocol.OffsetCommitRequest(member_id, member.instance, epoch, offsets),
+            protocol.OffsetFetchRequest(member_id, epoch, partitions=0b11, require_stable=False),
         )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from msgspec import structs
 
@@ -44,6 +44,23 @@ OTHER_VALUES: Final[Mapping[str, object]] = {
 }
 UNKNOWN_BROKER: Final = 9
 UNKNOWN_PARTITION: Final = 999
+UNKNOWN_PRODUCER: Final = 1 << 20
+
+
+class Border(NamedTuple):
+    """Where a read of a log begins, by offset or by time, and how many bytes it may return."""
+
+    offset: int
+    timestamp: int
+    bytes_max: int
+
+
+class WrongWrite(NamedTuple):
+    """What a wrong Produce request has, and the error that it must get."""
+
+    acks: int
+    batch: bytes
+    error: Error
 
 
 class OddRequests:
@@ -57,11 +74,23 @@ class OddRequests:
     # -- records
 
     def reads(self, replica: Replica) -> Iterator[Request]:
-        """Requests about the borders of a log and of its batches."""
+        """Requests about the borders of a log and of its batches: Fetch, ListOffsets and OffsetForLeaderEpoch."""
         one_of = self.choices.one_of
-        log = replica.log
         known_epoch = replica.state.leader_epoch
         epoch = one_of(known_epoch, known_epoch, known_epoch, NO_EPOCH, known_epoch - 1, known_epoch + 1)
+        border = self.choose_border(replica)
+        part = protocol.FetchPartition(replica.partition, border.offset, epoch, border.bytes_max)
+        rack = one_of(None, None, *replica.state.replicas)
+        max_wait_ms = one_of(0, 0, 30)
+        yield protocol.FetchRequest((part,), max_wait_ms, rack, self.choices.flag("read_committed"))
+        yield protocol.ListOffsetsRequest((protocol.OffsetQuery(replica.partition, border.timestamp, epoch),))
+        requested_epoch = self.choices.choose(known_epoch + 2, "leader epoch")  # up to one beyond the replica's
+        yield protocol.OffsetForLeaderEpochRequest((protocol.EpochQuery(replica.partition, requested_epoch, epoch),))
+
+    def choose_border(self, replica: Replica) -> Border:
+        """A place at a border of a log, or of some of its batches. It may be off by one."""
+        one_of = self.choices.one_of
+        log = replica.log
         first = self.choices.choose(len(log.batches) + 1, "first batch")
         batches = log.batches[first : first + one_of(1, 2, 3)]
         deviation = one_of(0, 0, -1, 1)
@@ -71,31 +100,26 @@ class OddRequests:
             header = batches[0].header
             offset = one_of(offset, header.base_offset, header.last_offset)
             timestamp = one_of(timestamp, max(header.max_timestamp + deviation, 0))
-        bytes_max = sum(len(batch.data) for batch in batches) + deviation
-        part = protocol.FetchPartition(replica.partition, offset, epoch, bytes_max)
-        rack = one_of(None, None, *replica.state.replicas)
-        max_wait_ms = one_of(0, 0, 30)
-        yield protocol.FetchRequest((part,), max_wait_ms, rack, self.choices.flag("read_committed"))
-        yield protocol.ListOffsetsRequest((protocol.OffsetQuery(replica.partition, timestamp, epoch),))
-        requested_epoch = self.choices.choose(known_epoch + 2, "leader epoch")
-        yield protocol.OffsetForLeaderEpochRequest((protocol.EpochQuery(replica.partition, requested_epoch, epoch),))
+        return Border(offset, timestamp, bytes_max=sum(len(batch.data) for batch in batches) + deviation)
 
     def wrong_write(self, partition: int) -> tuple[Request, Error]:
         """A Produce request that is wrong, and its error."""
         record = Record(0, 0, b"k", b"0")
-        producer = Producer(id=1 << 20, epoch=0, base_sequence=0)
+        producer = Producer(id=UNKNOWN_PRODUCER, epoch=0, base_sequence=0)
         plain = encode(Batch(0, [record]))
         transactional = encode(Batch(0, [record], producer=producer, is_transactional=True))
         abort = Record(0, 0, *encode_control(EndTransaction(ControlType.ABORT, coordinator_epoch=0)))
         marker = encode(Batch(0, [abort], producer=producer, is_transactional=True, is_control=True))
-        acks, batch, error = self.choices.one_of(
-            (2, plain, Error.INVALID_REQUIRED_ACKS),
-            (1, plain[:-1] + b"?", Error.CORRUPT_MESSAGE),
-            (ACKS_ALL, transactional, Error.INVALID_TXN_STATE),
-            (1, marker, Error.INVALID_RECORD),
-            (1, encode(Batch(0, [record], last_offset=1)), Error.INVALID_RECORD),
-            (ACKS_ALL, plain + bytes(MESSAGE_BYTES_MAX), Error.MESSAGE_TOO_LARGE),
+        with_gap = encode(Batch(0, [record], last_offset=1))
+        writes = (
+            WrongWrite(acks=2, batch=plain, error=Error.INVALID_REQUIRED_ACKS),
+            WrongWrite(acks=1, batch=plain[:-1] + b"?", error=Error.CORRUPT_MESSAGE),
+            WrongWrite(acks=ACKS_ALL, batch=transactional, error=Error.INVALID_TXN_STATE),
+            WrongWrite(acks=1, batch=marker, error=Error.INVALID_RECORD),
+            WrongWrite(acks=1, batch=with_gap, error=Error.INVALID_RECORD),
+            WrongWrite(acks=ACKS_ALL, batch=plain + bytes(MESSAGE_BYTES_MAX), error=Error.MESSAGE_TOO_LARGE),
         )
+        acks, batch, error = self.choices.one_of(*writes)
         copies = self.choices.one_of(1, 2)
         return protocol.ProduceRequest(acks, timeout_ms=50, batches=((partition, batch),) * copies), error
 
@@ -148,8 +172,8 @@ class OddRequests:
         two_replicas = ((0, 1),)
         return one_of((), (), (single_replicas,), (single_replicas,), (two_replicas,))
 
-    def reassignment(self, number: int) -> Request:
-        partition = self.cluster.partitions.get(number)
+    def reassignment(self, partition_id: int) -> Request:
+        partition = self.cluster.partitions.get(partition_id)
         present = () if partition is None else partition.replicas
         two_brokers = tuple(dict.fromkeys((*present, 0, 1)))[:2]  # the present replicas come first
         targets = (
@@ -163,21 +187,28 @@ class OddRequests:
             (UNKNOWN_BROKER,),
             (),
         )
-        return protocol.AlterPartitionReassignmentsRequest(((number, self.choices.pick(targets, "new replicas")),))
+        target = self.choices.pick(targets, "new replicas")
+        return protocol.AlterPartitionReassignmentsRequest(((partition_id, target),))
 
     # -- groups and transactions
 
     def about_offsets(self, group_id: str) -> GroupRequest:
         """A request that reads the offsets of a group or, less often, changes them."""
         one_of = self.choices.one_of
-        partitions = one_of(0b1, 0b11, 0b1111)
+        partitions = one_of(0b1, 0b11, 0b1111)  # bit sets
         request: GroupRequest = protocol.OffsetFetchRequest(
             NO_MEMBER, NO_GENERATION, partitions, self.choices.flag("stable")
         )
         if self.choices.happens("offsets change", once_in=3):
-            offsets = (protocol.PartitionOffset(one_of(0, 1), one_of(0, 1)),)
+            offsets = (protocol.PartitionOffset(partition=one_of(0, 1), offset=one_of(0, 1)),)
             request = one_of(
-                protocol.OffsetCommitRequest(NO_MEMBER, None, NO_GENERATION, offsets, metadata=one_of((), ("a text",))),
+                protocol.OffsetCommitRequest(
+                    NO_MEMBER,
+                    instance_id=None,
+                    generation=NO_GENERATION,
+                    offsets=offsets,
+                    metadata=one_of((), ("a text",)),
+                ),
                 protocol.OffsetDeleteRequest(one_of(0b01, 0b10, 0b11)),
                 protocol.DeleteGroupRequest(),
             )
@@ -209,10 +240,11 @@ class OddRequests:
         if isinstance(request, protocol.SyncGroupRequest):  # it may be the leader's now, who always brings assignments
             request = structs.replace(request, assignments=request.assignments or {})
         kind = type(request)
-        sent = self.simulation.check(Traffic).forms
+        sent_forms = self.simulation.check(Traffic).forms
         changes = dict(self.changes_of(request))
         variants = [request, *(structs.replace(request, **{name: value}) for name, value in changes.items())]
-        unsent = {name for name in optional_fields(kind) if (kind, name) not in sent}
+        unsent = {name for name in optional_fields(kind) if (kind, name) not in sent_forms}
+        # The request as it was comes first. A change that was never sent gets a larger weight.
         weights = [1, *(len(variants) if name in unsent else 1 for name in changes)]
         return variants[self.choices.choose(len(variants), "changed field", weights)]
 

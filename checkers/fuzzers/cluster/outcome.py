@@ -103,15 +103,17 @@ def outcome_of(simulation: Simulation, violation: Violation | None, examined: Co
     reached.update(form_of(*form) for form in traffic.forms)
     reached.update(map(response_with, traffic.errors))
     goals = set(GOALS if simulation.state.has_cluster else ())
-    for oracle in simulation.spec_checkers:
-        oracle.count_steps()
-        if oracle.system == ("cluster" if simulation.state.has_cluster else "quorum"):
-            steps = oracle.trace_check.steps_by_action()
-            goals.update(f"the step {action} of the {oracle.system}" for action in steps)
-            reached.update(f"the step {action} of the {oracle.system}" for action in steps if steps[action] > 0)
+    main_system = "cluster" if simulation.state.has_cluster else "quorum"
+    for checker in simulation.spec_checkers:
+        checker.count_steps()
+        if checker.system == main_system:
+            steps = checker.trace_check.steps_by_action()
+            goals.update(f"the step {action} of the {checker.system}" for action in steps)
+            reached.update(f"the step {action} of the {checker.system}" for action in steps if steps[action] > 0)
     if violation is None:
         return Outcome(None, examined, frozenset(reached), goals=frozenset(goals))
-    plan = Plan.of(simulation.scenario.system, simulation.events[: violation.event or None])
+    events = simulation.events[: violation.event or None]  # all of them, if the violation names no event
+    plan = Plan.of(simulation.scenario.system, events)
     failure = Failure(plan, violation, Stage.AT_AN_EVENT, simulation)
     story = partial(describe_last_events, failure)
     return Outcome(violation, examined, size=len(plan), story=story, failure=failure, repeat=partial(repeat, failure))

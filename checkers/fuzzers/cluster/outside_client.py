@@ -118,8 +118,13 @@ class OutsideClient:
                 raise PropertyViolated(ONE_RESPONSE.violated(problem))
 
     def count_responses(self) -> list[tuple[Request, int]]:
+        """Each request that needs a response, and how many it has got."""
         counts = Counter(response.request_id.correlation_id for response in self.responses)
-        return [(sent.request, counts[number]) for number, sent in enumerate(self.sent) if sent.needs_response]
+        return [
+            (sent.request, counts[correlation_id])
+            for correlation_id, sent in enumerate(self.sent)
+            if sent.needs_response
+        ]
 
     def wait_for_markers(self) -> None:
         """Wait until decided transactions complete. They block readers even if no producer waits for them."""
@@ -131,18 +136,19 @@ class OutsideClient:
             self.simulation.run_for(PAUSE_MS)
             ending.intersection_update(self.ending_transactions())
         if ending:
-            name, _ = min(ending)
-            raise PropertyViolated(ENDED.violated(f"transactional id {name} still waits for its markers"))
+            transactional_id, _ = min(ending)
+            raise PropertyViolated(ENDED.violated(f"transactional id {transactional_id} still waits for its markers"))
 
     def ending_transactions(self) -> Iterator[tuple[str, int]]:
         """The ids whose outcome is decided, and since when. Left out are those that need a partition that is down."""
         states = self.cluster.metadata.partitions
         services = (broker.transactions for broker in self.cluster.brokers if broker.transactions is not None)
-        for coordinator in (coordinator for service in services for coordinator in service.coordinators.values()):
-            for name, entry in coordinator.entries.items():
+        coordinators = [coordinator for service in services for coordinator in service.coordinators.values()]
+        for coordinator in coordinators:
+            for transactional_id, entry in coordinator.entries.items():
                 needed = states.keys() & {coordinator.log.partition_id, *partitions_of(entry.current.partitions)}
                 if entry.current.is_ending and all(can_commit(states[partition]) for partition in needed):
-                    yield name, entry.since_ms
+                    yield transactional_id, entry.since_ms
 
     def check_refusals(self) -> None:
         for message in self.responses:
@@ -188,11 +194,13 @@ class OutsideClient:
     def send_until_served(self, request: Request, is_served: Callable[[Any], object]) -> None:
         """Send a request to the brokers in turn. Raises PropertyViolated unless one serves it in time."""
         SERVED.count()
-        first = len(self.sent)
+        first_id = len(self.sent)
         for attempt in range(ATTEMPTS):
             self.send(attempt % len(self.cluster.brokers), request)
             self.simulation.run_for(min(attempt, PAUSE_MS))
-            responses = (message.response for message in self.responses if message.request_id.correlation_id >= first)
+            responses = (
+                message.response for message in self.responses if message.request_id.correlation_id >= first_id
+            )
             if any(map(is_served, responses)):
                 return
         raise PropertyViolated(SERVED.violated(f"no broker serves {describe_request(self.simulation.state, request)}"))

@@ -57,12 +57,12 @@ def with_lagging_followers(scenario: Scenario) -> Scenario:
         replica_lag_time_max_ms=30,
         replica_fetch_wait_max_ms=20,
     )
-    anyone = AnyOf(0, 1, 2)
+    any_broker = AnyOf(0, 1, 2)
     faults = (
         Network(latency_ms=2, timeout_ms=20),
-        Isolate(anyone, range(40, 120), Role.BROKERS, when=Every(300)),
-        Isolate(anyone, range(40, 200), Role.BROKERS, when=OnRequest("WriteTxnMarkers", once_in=4)),
-        JumpClock(anyone, range(1, 200), when=Every(40)),
+        Isolate(any_broker, range(40, 120), Role.BROKERS, when=Every(300)),
+        Isolate(any_broker, range(40, 200), Role.BROKERS, when=OnRequest("WriteTxnMarkers", once_in=4)),
+        JumpClock(any_broker, range(1, 200), when=Every(40)),
     )
     checks = tuple(check for check in scenario.checks if check is not Punctuality)
     return replace(scenario, system=System(cluster), faults=faults, checks=checks)

@@ -48,10 +48,11 @@ def send_next(run: CoordinatorRun) -> None:
         offsets: dict[str, tuple[int, ...]] = {"accepted": (), "released": (), "gaps": ()}
         for offset in held:
             if not choices.happens("a record stays locked", once_in=5):
-                offsets[choices.one_of("accepted", "accepted", "released", "gaps")] += (offset,)
+                field = choices.one_of("accepted", "accepted", "released", "gaps")
+                offsets[field] += (offset,)
         run.send(leader.number, ShareAcknowledgeRequest(group_id, member, leader.partition, **offsets))
     else:
-        run.send(leader.number, ShareFetchRequest(group_id, member, leader.partition, choices.one_of(1, 3)))
+        run.send(leader.number, ShareFetchRequest(group_id, member, leader.partition, max_records=choices.one_of(1, 3)))
     if choices.flag("a batch"):
         batch = encode(next_batch(choices, leader, run.simulation.now))
         if len(batch) <= bytes_max(leader):  # this event bypasses the leader's own checks

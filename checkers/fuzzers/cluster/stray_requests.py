@@ -37,6 +37,9 @@ REPEATED_TYPES: Final = (
     protocol.ProduceRequest,
 )
 FIRST_PARTITIONS: Final = 0b1111
+"""The partitions 0 to 3, as a bit set."""
+OWN_TOPICS: Final = "x", "x", "x", "y", "y", "no name"
+"""The topics of admin requests, each as often as it is likely. The last name is not a valid one."""
 
 
 class RecentRequests(Check):
@@ -84,15 +87,16 @@ class StrayRequests:
         if self.choices.flag("a topic changes"):
             self.administer(broker)
         if groups := self.cluster.settings.all_groups:
-            for name in self.choices.pick(groups, "group").group_id, OWN_GROUP:
-                log = self.cluster.offsets_partition(name)
-                if log is not None and log.state.leader is not None:
-                    self.client.send(log.state.leader, self.odd.about_group(name))
+            configured = self.choices.pick(groups, "group")
+            for group_id in configured.group_id, OWN_GROUP:
+                offsets_partition = self.cluster.offsets_partition(group_id)
+                if offsets_partition is not None and offsets_partition.state.leader is not None:
+                    self.client.send(offsets_partition.state.leader, self.odd.about_group(group_id))
         self.disturb_transactions()
         if self.recent:
             requests_of_type = self.choices.one_of(*self.recent.values())
-            number, request = self.choices.one_of(*requests_of_type)
-            self.client.send(number, self.odd.variant_of(request))
+            receiver, request = self.choices.one_of(*requests_of_type)
+            self.client.send(receiver, self.odd.variant_of(request))
 
     def probe_logs(self, broker: Broker) -> None:
         replica = self.choices.one_of(*broker.replicas.values())
@@ -113,21 +117,21 @@ class StrayRequests:
 
     def administer(self, broker: Broker) -> None:
         """Send an admin request. The fuzzer's own topics get records, so that a wrong change has something to lose."""
-        name = self.choices.one_of("x", "x", "x", "y", "y", "no name")
-        self.client.send(broker.number, self.odd.administration(name))
-        for partition in self.cluster.metadata.topics.get(name, ()):
+        topic = self.choices.one_of(*OWN_TOPICS)
+        self.client.send(broker.number, self.odd.administration(topic))
+        for partition in self.cluster.metadata.topics.get(topic, ()):
             if (leader := self.cluster.partitions[partition].state.leader) is not None:
                 self.client.simulation.scheduler.after(0, events.Produce(partition, leader), leader)
                 if self.choices.happens("a disk fails at a write", once_in=20):
                     self.write_to_a_failing_disk(partition, leader)
             self.follow_up(partition)
 
-    def follow_up(self, number: int) -> None:
+    def follow_up(self, partition: int) -> None:
         """Soon after an operator's request, another leader may be elected, or a replica be replaced by an empty one."""
-        state = self.cluster.metadata.partitions.get(number)
+        state = self.cluster.metadata.partitions.get(partition)
         if state is not None and self.choices.happens("a fault follows", once_in=3):
             broker = self.choices.pick(state.replicas, "broker")
-            fault = self.choices.one_of(events.Elect(number, broker), events.Readd(number, broker))
+            fault = self.choices.one_of(events.Elect(partition, broker), events.Readd(partition, broker))
             self.client.simulation.scheduler.after(self.choices.one_of(0, 10, 50), fault)
 
     def disturb_transactions(self) -> None:

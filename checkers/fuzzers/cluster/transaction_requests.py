@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Final, NamedTuple
 
 from logproof.checkers.environment.choices import Choices
-from logproof.checkers.fuzzers.cluster.coordinator_requests import CoordinatorRun
+from logproof.checkers.fuzzers.cluster.coordinator_requests import ANY_BROKER, CoordinatorRun
 from logproof.checkers.fuzzers.fuzzer import Outcome
 from logproof.checkers.simulator.bugs import bugs_of
 from logproof.checkers.simulator.checks.brokers_alone import OWN_GROUP
@@ -24,6 +24,14 @@ PARTITIONS_MAX: Final = 12
 PRODUCE_TIMEOUT_MS: Final = 50
 
 
+class BatchKey(NamedTuple):
+    """What makes a batch the retry of another one."""
+
+    partition: int
+    producer: ProducerIdAndEpoch
+    sequence: int
+
+
 def send_transaction_requests(choices: Choices, bug: str | None) -> Outcome:
     """One run against the transaction coordinators."""
     size = Size(topics=1, partitions=1, groups=0, brokers=3, share_groups=0)
@@ -32,14 +40,17 @@ def send_transaction_requests(choices: Choices, bug: str | None) -> Outcome:
 
 
 class Producers:
-    """Sends the requests of producers. Each uses the id and the epoch that some coordinator has for it."""
+    """Sends the requests of producers. Each uses the id and the epoch that some coordinator has for it.
+
+    In the methods, `name` is a transactional id.
+    """
 
     def __init__(self, run: CoordinatorRun) -> None:
         self.run = run
         self.choices = run.choices
-        self.batches: dict[tuple[int, ProducerIdAndEpoch, int], bytes] = {}
-        """The batches by partition, producer and sequence number, since a retry has the same bytes."""
-        self.epochs = {name: [NO_PRODUCER] for name in VERSIONS}
+        self.batches: dict[BatchKey, bytes] = {}
+        """The batches that were sent, since a retry has the same bytes."""
+        self.past_producers = {name: [NO_PRODUCER] for name in VERSIONS}
         """The ids and epochs that each transactional id has had."""
         self.endings: dict[str, tuple[TransactionMetadata, int]] = {}
         """The last outcome of version 2 that was seen for each, with the epoch of its coordinator."""
@@ -56,31 +67,33 @@ class Producers:
             if index in service.coordinators:
                 candidates.append((broker.number, service.coordinators[index]))
         if not candidates:
-            self.write(broker=0, name=name, producer=(0, 0))  # no coordinator can verify this batch for its leader
-            self.run.client.send(0, protocol.FindTransactionCoordinatorRequest(name))
+            # No coordinator can verify this batch for its leader.
+            self.write(ANY_BROKER, name, producer=(0, 0))
+            self.run.client.send(ANY_BROKER, protocol.FindTransactionCoordinatorRequest(name))
             return
-        number, coordinator = self.choices.pick(candidates, "coordinator")
-        self.advance(name, number, coordinator)
+        coordinating_broker, coordinator = self.choices.pick(candidates, "coordinator")
+        self.advance(name, coordinating_broker, coordinator)
         side_steps = self.read, self.read, self.use_offsets, self.use_offsets, self.change_topics, self.write_everywhere
         self.choices.pick(side_steps, "other request")()
 
     def advance(self, name: str, broker: int, coordinator: TransactionCoordinator) -> None:
+        """Send the next request of a producer: it starts, writes, stages offsets, or ends its transaction."""
         one_of = self.choices.one_of
         entry = coordinator.entries.get(name)
         producer = NO_PRODUCER if entry is None else entry.current.producer
         version = VERSIONS[name]
         producer_id, epoch = producer
         is_usable = producer_id >= 0 and epoch < coordinator.settings.max_epoch  # the last epoch only fences
-        if is_usable and producer not in self.epochs[name]:
-            self.epochs[name].append(producer)
+        if is_usable and producer not in self.past_producers[name]:
+            self.past_producers[name].append(producer)
         if entry is not None and entry.current.is_ending and coordinator.is_active:
             self.note_ending(name, entry.current, coordinator)
         if self.choices.happens("a zombie", once_in=4):
             self.send_as_zombie(broker, name)
         if entry is None or not is_usable or self.choices.happens("a producer restarts", once_in=20):
-            known = one_of(NO_PRODUCER, producer) if is_usable else NO_PRODUCER
+            claimed = one_of(NO_PRODUCER, producer) if is_usable else NO_PRODUCER
             timeout_ms = one_of(None, 300)
-            self.run.send(broker, protocol.InitTransactionsRequest(name, known, timeout_ms, version=version))
+            self.run.send(broker, protocol.InitTransactionsRequest(name, claimed, timeout_ms, version=version))
         elif entry.current.partitions and self.choices.happens("a transaction ends", once_in=3):
             commits = not self.choices.happens("it aborts", once_in=3)
             self.run.send(broker, protocol.EndTxnRequest(name, producer, commits, version=version))
@@ -93,7 +106,7 @@ class Producers:
 
     def send_as_zombie(self, broker: int, name: str) -> None:
         """A producer with the epoch before the last one tries to recover, or to end its transaction."""
-        producer = self.epochs[name][-2:][0]  # the last but one, or the only one
+        producer = self.past_producers[name][-2:][0]  # the last but one, or the only one
         if producer == NO_PRODUCER:
             return
         version = VERSIONS[name]
@@ -113,6 +126,7 @@ class Producers:
             self.run.client.send(broker, marker)
 
     def write(self, broker: int, name: str, producer: ProducerIdAndEpoch) -> None:
+        """Add a partition at the coordinator on `broker`, and send a batch to the leader of that partition."""
         run = self.run
         leader = run.find_leader(self.choices.one_of("t", "x")) or run.find_leader("t")
         if leader is None:
@@ -130,7 +144,7 @@ class Producers:
             self.repeat_marker(name, leader.number, leader.partition)
         record = Record(0, run.simulation.now, self.choices.one_of(b"a", b"b"), b"%d" % next(run.numbers))
         batch = encode(Batch(0, [record], producer=Producer(*producer, sequence), is_transactional=True))
-        batch = self.batches.setdefault((leader.partition, producer, sequence), batch)
+        batch = self.batches.setdefault(BatchKey(leader.partition, producer, sequence), batch)
         version = VERSIONS[name]
         run.send(broker, protocol.AddPartitionsToTxnRequest(name, producer, leader.partition, version=version))
         run.send(
@@ -149,7 +163,14 @@ class Producers:
             member_id = 1
             generation = 1
         commit = protocol.TxnOffsetCommitRequest(
-            member_id, None, generation, offsets, name, producer, version, group_id=OWN_GROUP
+            member_id,
+            instance_id=None,
+            generation=generation,
+            offsets=offsets,
+            transactional_id=name,
+            producer=producer,
+            version=version,
+            group_id=OWN_GROUP,
         )
         group_coordinator, _ = run.find_group(OWN_GROUP)
         run.send(group_coordinator, commit)

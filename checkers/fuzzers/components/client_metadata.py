@@ -24,29 +24,32 @@ class MetadataDriver:
 
     def draw_versions(self) -> Iterator[TopicMetadata]:
         """The topic after each change."""
-        ids = [0]
+        partition_ids = [0]
         epochs = {0: 0}
         for _ in range(CHANGES):
             change = self.choices.pick(("elect", "grow", "create"), "change")
             if change == "elect":
-                epochs |= {number: epochs[number] + 1 for number in ids}
+                epochs |= {partition: epochs[partition] + 1 for partition in partition_ids}
             else:
                 new_id = len(epochs)
                 epochs[new_id] = 0
-                ids = [*ids, new_id] if change == "grow" else [new_id]
-            parts = (PartitionMetadata(number, Leader(0, epochs[number]), (0,), frozenset()) for number in ids)
-            yield TopicMetadata("t", ids[0], tuple(parts))
+                partition_ids = [*partition_ids, new_id] if change == "grow" else [new_id]
+            partitions = tuple(
+                PartitionMetadata(partition, Leader(broker=0, epoch=epochs[partition]), replicas=(0,), isr=frozenset())
+                for partition in partition_ids
+            )
+            yield TopicMetadata("t", topic_id=partition_ids[0], partitions=partitions)
 
     def run(self) -> None:
         versions = list(self.draw_versions())
         metadata = ClientMetadata()
         newest = 0
         for _ in range(CHANGES):
-            number = self.choices.choose(CHANGES, "response")
-            epochs = {part.partition: part.leader.epoch for part in versions[number].partitions}
-            self.announce(f"a response has version {number} of the topic, with the partitions and epochs {epochs}")
-            metadata.update(MetadataResponse(Error.NONE, (0,), (versions[number],)))
-            newest = max(newest, number)
+            version = self.choices.choose(CHANGES, "response")
+            epochs = {part.partition: part.leader.epoch for part in versions[version].partitions}
+            self.announce(f"a response has version {version} of the topic, with the partitions and epochs {epochs}")
+            metadata.update(MetadataResponse(Error.NONE, brokers=(0,), topics=(versions[version],)))
+            newest = max(newest, version)
             leaders = {part.partition: part.leader for part in versions[newest].partitions}
             PARTITIONS.require_equal("the partitions", metadata.topics["t"], tuple(leaders))
             PARTITIONS.require_equal("the newest partitions", metadata.newest["t"], tuple(leaders))

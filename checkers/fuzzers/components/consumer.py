@@ -38,7 +38,8 @@ class ConsumerDriver:
     """Plays the application and all brokers of one consumer."""
 
     def __init__(self, harness: Harness) -> None:
-        self.choices = choices = harness.choices
+        choices = harness.choices
+        self.choices = choices
         self.announce = harness.announce
         settings = ConsumerSettings(
             choices.pick(("earliest", "latest", "none"), "auto.offset.reset"),
@@ -73,19 +74,23 @@ class ConsumerDriver:
         self.now += self.choices.pick((1, 6), "time in ms")
         for broker, request in self.fetcher.next_requests(self.now):
             self.under_way.append((broker, request))
-            for partition in (query.partition for query in request.partitions):
+            for query in request.partitions:
+                partition = query.partition
                 follower, until_ms = self.followers.get(partition, (NO_LEADER, 0))
                 is_named = broker == follower and self.now <= until_ms
                 if not is_named:
                     ROUTED.require_equal("the receiver", broker, self.fetcher.positions[partition].leader.broker)
-        if self.under_way:
-            return
+        if not self.under_way:
+            self.check_wakes()
+
+    def check_wakes(self) -> None:
+        """While no request is under way, each position that needs records must wait for metadata or for a timer."""
         has_timer = self.now < self.fetcher.wake_ms <= self.now + self.fetcher.settings.retry_backoff_ms
         for partition, position in self.fetcher.positions.items():
             if not position.fetched and position.state is not FetchState.STOPPED:
                 has_no_leader = position.leader.broker == NO_LEADER or position.leader.epoch < position.offset_epoch
-                is_due = self.fetcher.metadata.is_needed if has_no_leader else has_timer
-                GOES_ON.require(is_due, f"nothing wakes partition {partition}")
+                will_wake = self.fetcher.metadata.is_needed if has_no_leader else has_timer
+                GOES_ON.require(will_wake, f"nothing wakes partition {partition}")
 
     def assign(self) -> None:
         """The consumer gets a partition, with a committed offset or not."""
@@ -93,7 +98,8 @@ class ConsumerDriver:
         choices = self.choices
         offset = choices.pick((NO_OFFSET, 0, 7), "committed offset")
         self.announce(f"it gets partition {partition}, with the committed offset {offset}")
-        self.fetcher.add(partition, offset, choices.between(NO_EPOCH, 2, "its epoch") if offset > 0 else NO_EPOCH)
+        epoch = choices.between(NO_EPOCH, 2, "its epoch") if offset > 0 else NO_EPOCH
+        self.fetcher.add(partition, offset, epoch)
         self.followers.pop(partition, None)
         self.elect(partition)
 
@@ -112,7 +118,7 @@ class ConsumerDriver:
         """The application polls. It gets nothing of a paused partition."""
         paused = self.choices.choose(PARTITIONS + 1, "paused partition")  # the last number pauses none
         self.announce(f"the application polls, and partition {paused} is paused")
-        taken = self.fetcher.take_records(self.choices.between(1, 4, "records"), 1 << paused)
+        taken = self.fetcher.take_records(self.choices.between(1, 4, "records"), paused=1 << paused)
         APART.require(all(records.partition != paused for records in taken), "it reads the paused partition")
         self.poll()
 
@@ -148,9 +154,8 @@ class ConsumerDriver:
         if choices.happens("a follower is named", once_in=6):
             self.followers[query.partition] = FOLLOWER, self.now + self.fetcher.settings.metadata_max_age_ms
             return Fetched(Error.NONE, preferred_read_replica=FOLLOWER)
-        return self.some_batches(
-            max(query.fetch_offset + choices.between(-1, 1, "offsets"), 0), query.current_leader_epoch
-        )
+        first_offset = max(query.fetch_offset + choices.between(-1, 1, "offsets"), 0)
+        return self.some_batches(first_offset, query.current_leader_epoch)
 
     def some_batches(self, offset: int, last_epoch: int) -> Fetched:
         """Plain batches, and those of the transactions of two producers with their markers."""
@@ -163,9 +168,8 @@ class ConsumerDriver:
             records = [Record(offset + number, 0, b"k", b"%d" % self.now) for number in range(2)]
             is_marker = producer in will_abort and self.choices.flag("a marker")
             if is_marker:
-                end = EndTransaction(
-                    ControlType.ABORT if will_abort.pop(producer) else ControlType.COMMIT, coordinator_epoch=0
-                )
+                outcome = ControlType.ABORT if will_abort.pop(producer) else ControlType.COMMIT
+                end = EndTransaction(outcome, coordinator_epoch=0)
                 records = [Record(offset, 0, *encode_control(end))]
             elif producer and producer not in will_abort:
                 will_abort[producer] = self.choices.flag("aborted")

@@ -59,17 +59,19 @@ class ControllersDriver:
         self.choices = harness.choices
         self.network = QuorumNetwork(harness)
         settings = Settings(len(BROKERS), quorum=self.network.settings)
-        metadata = Metadata([0] * len(BROKERS))
+        metadata = Metadata(broker_epochs=[0] * len(BROKERS))
         self.controllers = ControllerQuorum(settings, metadata, self.take_effect, self.network.effects, Observer())
         self.nodes = self.controllers.quorum.nodes
         self.causes: list[Event] = []
         """The cause of each decision. The value of a decision's entry in the log is an index into this list."""
         self.effective: list[Event] = []
+        """The causes of the decisions that have taken effect."""
         self.log: list[Event | None] = []
         """The causes of the committed entries."""
         self.known_to_brokers = 0
         """How many entries were committed at the last decision. Brokers count as having read just those."""
         self.active_epochs: dict[int, int] = {}
+        """The last epoch in which each controller was active."""
         self.waiting: list[WaitingRequest] = []
         self.responded: list[WaitingRequest] = []
         """The requests that have got their responses in the current step."""
@@ -98,7 +100,11 @@ class ControllersDriver:
     def decide(self, node: Node) -> None:
         """A request arrives, which mostly writes something."""
         broker = self.choices.one_of(None, *BROKERS)
-        cause = WriteNoOp(node.number, node.epoch) if broker is None else Register(broker, len(self.causes), None)
+        cause: Event
+        if broker is None:
+            cause = WriteNoOp(node.number, node.epoch)
+        else:
+            cause = Register(broker, broker_epoch=len(self.causes), loss=None)
         if not self.choices.happens("it only reads", once_in=3):
             self.causes.append(cause)
             self.known_to_brokers = len(self.log)
@@ -119,13 +125,13 @@ class ControllersDriver:
         IN_LOG.require_equal(f"the broker epochs at {number}", committed.broker_epochs, broker_epochs_after(applied))
         IN_LOG.require_equal(f"{number} is up to date", self.controllers.is_up_to_date(number), applied == self.log)
         active = self.controllers.active(number)
-        is_due = node.leads and node.log.epoch_before(node.applied) == node.epoch
-        ACTIVE.require_equal(f"{number} is active", active is not None, is_due)
+        must_be_active = node.leads and node.log.epoch_before(node.applied) == node.epoch
+        ACTIVE.require_equal(f"{number} is active", active is not None, must_be_active)
         if active is None:
             return
-        written = broker_epochs_after([*applied, *self.causes_in(node, node.applied, node.log.end_offset)])
+        written_epochs = broker_epochs_after([*applied, *self.causes_in(node, node.applied, node.log.end_offset)])
         IN_LOG.require_equal(f"the epoch of the active {number}", active.epoch, node.epoch)
-        IN_LOG.require_equal(f"the broker epochs at the active {number}", active.metadata.broker_epochs, written)
+        IN_LOG.require_equal(f"the broker epochs at the active {number}", active.metadata.broker_epochs, written_epochs)
         if self.active_epochs.get(number) != node.epoch:
             self.active_epochs[number] = node.epoch
             for work in CheckSessions(number, node.epoch), WriteNoOp(number, node.epoch), ElectFirstLeaders(number):

@@ -28,7 +28,7 @@ class DeposedControllersDriver:
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
         self.announce = harness.announce
-        self.active = Controller(Metadata([0] * len(BROKERS)), bugs_of(harness.bug).cluster)
+        self.active = Controller(Metadata(broker_epochs=[0] * len(BROKERS)), bugs_of(harness.bug).cluster)
         self.versions = [self.active.metadata.copy()]
 
     def run(self) -> None:
@@ -49,20 +49,24 @@ class DeposedControllersDriver:
 
     def request_change(self) -> None:
         versions_with_topic = self.versions[1:]
-        state = self.choices.pick(versions_with_topic, "metadata of the leader").partitions[PARTITION]
+        at_leader = self.choices.pick(versions_with_topic, "metadata of the leader").partitions[PARTITION]
         metadata = self.choices.pick(self.versions, "metadata of the controller")
-        if state.leader is None:
+        if at_leader.leader is None:
             return
-        isr = frozenset({state.leader})
+        isr = frozenset({at_leader.leader})
         request = AlterPartitionRequest(
-            state.leader, isr, state.leader_epoch, state.partition_epoch, new_member_epoch=0
+            at_leader.leader, isr, at_leader.leader_epoch, at_leader.partition_epoch, new_member_epoch=0
         )
-        known = metadata.partitions.get(PARTITION)
-        self.announce(f"a controller that has {known} gets {request}")
+        at_controller = metadata.partitions.get(PARTITION)
+        self.announce(f"a controller that has {at_controller} gets {request}")
         decision = Controller(metadata, self.active.switches).alter_partition(PARTITION, request)
         error = decision if isinstance(decision, Error) else Error.NONE
-        if known is None or known.partition_epoch < state.partition_epoch:
+        if at_controller is None or at_controller.partition_epoch < at_leader.partition_epoch:
             RETRIED.require_equal("the error", error.name, Error.NOT_CONTROLLER.name)
         else:
-            expected = Error.NONE if known.partition_epoch == state.partition_epoch else Error.INVALID_UPDATE_VERSION
+            expected = (
+                Error.NONE
+                if at_controller.partition_epoch == at_leader.partition_epoch
+                else Error.INVALID_UPDATE_VERSION
+            )
             FENCED.require_equal("the error", error.name, expected.name)

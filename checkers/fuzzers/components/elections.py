@@ -33,7 +33,7 @@ class ElectionsDriver:
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
         self.announce = harness.announce
-        self.metadata = Metadata([0] * len(BROKERS))
+        self.metadata = Metadata(broker_epochs=[0] * len(BROKERS))
         self.controller = Controller(self.metadata)
         self.complete = set(BROKERS)
         """The brokers that have all acknowledged records."""

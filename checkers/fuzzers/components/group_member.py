@@ -38,6 +38,9 @@ SETTLES = Property("GRP-5", "members_settle", "without errors, a member soon doe
 ROUNDS: Final = 6
 STEPS: Final = 30
 CALM_POLLS: Final = 12
+CALM_RESPONSES_PER_POLL: Final = 5
+IDS_PER_PROCESS: Final = 1000
+"""Each process of the member takes its member ids from a range of its own."""
 UNCLEAR_RESULTS: Final = None, Error.NOT_COORDINATOR, Error.COORDINATOR_LOAD_IN_PROGRESS
 """The results that say nothing about the membership. None stands for a lost response."""
 FENCING_ERRORS: Final = (
@@ -68,6 +71,7 @@ class MemberRules(MemberObserver):
         """The partitions that it may take."""
         self.id_and_generation: tuple[int, int] | None = None
         self.unknown_id: int | None = None
+        """The member id of its last JoinGroup that got UNKNOWN_MEMBER_ID."""
         self.is_fenced = False
         self.has_left = False
         self.is_revocation_overdue: Callable[[], bool] = lambda: False
@@ -129,7 +133,8 @@ class MemberDriver:
     """Plays the application and the coordinator."""
 
     def __init__(self, harness: Harness) -> None:
-        self.choices = choices = harness.choices
+        choices = harness.choices
+        self.choices = choices
         self.announce = harness.announce
         self.now = 0
         self.numbers = count(1)
@@ -156,8 +161,8 @@ class MemberDriver:
     def start_member(self) -> None:
         self.announce(f"a member starts: {self.settings.protocol.value}, instance id {self.instance}")
         kind = ConsumerProtocolMember if self.settings.protocol is Protocol.CONSUMER else ClassicMember
-        first_id = 1000 * next(self.numbers)
-        identity = Identity(CLIENT, range(first_id, first_id + 999), self.instance)
+        first_id = IDS_PER_PROCESS * next(self.numbers)
+        identity = Identity(CLIENT, range(first_id, first_id + IDS_PER_PROCESS - 1), self.instance)
         fetcher = Fetcher(ConsumerSettings(), ClientMetadata())
         fetcher.metadata.topics |= {"u": (1,), "t": (0, 2)} if "u" in self.settings.topics else {"t": (0, 1, 2)}
         self.rules = MemberRules()
@@ -191,7 +196,7 @@ class MemberDriver:
         for _ in range(CALM_POLLS):
             self.poll()
             self.heartbeat()
-            for _ in range(5):
+            for _ in range(CALM_RESPONSES_PER_POLL):
                 self.respond()
         self.is_calm = False
 
@@ -288,16 +293,18 @@ class MemberDriver:
             return
         oldest = next(iter(member.awaited))
         overtaking = [
-            key for key, request in member.awaited.items() if type(request) is not protocol.OffsetCommitRequest
+            other_id
+            for other_id, request in member.awaited.items()
+            if type(request) is not protocol.OffsetCommitRequest
         ]
-        number = self.choices.pick([oldest, *overtaking], "request")
-        request = member.awaited[number]
+        correlation_id = self.choices.pick([oldest, *overtaking], "request")
+        request = member.awaited[correlation_id]
         error = Error.NONE if self.is_calm else self.draw_error(request)
         if error is None:
             self.announce(f"{api_of(request)} gets no response")
-            self.duties.respond(number, None, self.now)
+            self.duties.respond(correlation_id, None, self.now)
         else:
-            self.deliver(number, request, error)
+            self.deliver(correlation_id, request, error)
         self.send_all()
 
     def draw_error(self, request: Request) -> Error | None:
@@ -313,7 +320,7 @@ class MemberDriver:
             errors.append(Error.FENCED_INSTANCE_ID)
         return self.choices.pick(errors, "error")
 
-    def deliver(self, number: int, request: Request, error: Error) -> None:
+    def deliver(self, correlation_id: int, request: Request, error: Error) -> None:
         member = self.member
         was_ending = member.is_closing or member.is_closed
         is_current = self.is_current(request, error)
@@ -323,7 +330,7 @@ class MemberDriver:
             self.rules.unknown_id = None if request.member_id == protocol.NO_MEMBER else request.member_id
         response = self.response_to(request, error, grants=is_current and not error)
         self.announce(response)
-        self.duties.respond(number, response, self.now)
+        self.duties.respond(correlation_id, response, self.now)
         if error is Error.FENCED_INSTANCE_ID and is_current:
             STATIC.require(member.is_closed and not member.owned, "it goes on after FENCED_INSTANCE_ID")
         elif not was_ending:
@@ -344,12 +351,15 @@ class MemberDriver:
         return has_its_id and not self.member.is_closed
 
     def response_to(self, request: Request, error: Error, *, grants: bool) -> Response:
+        """The response with an error. If it `grants`, the member may take the partitions of its target."""
         if isinstance(request, protocol.OffsetCommitRequest):
             if not error:
                 self.rules.committed.update((offset.partition, offset.offset) for offset in request.offsets)
             return protocol.OffsetCommitResponse(error)
         if isinstance(request, protocol.OffsetFetchRequest):
-            offsets = (protocol.PartitionOffset(number, next(self.numbers)) for number in listed(request.partitions))
+            offsets = (
+                protocol.PartitionOffset(partition, next(self.numbers)) for partition in listed(request.partitions)
+            )
             if error is Error.UNSTABLE_OFFSET_COMMIT:
                 return protocol.OffsetFetchResponse(error, tuple(offsets)[1:])  # the first one is unstable
             return protocol.OffsetFetchResponse(error, () if error else tuple(offsets))
@@ -377,19 +387,19 @@ class MemberDriver:
 
     def join(self, request: protocol.JoinGroupRequest, error: Error) -> Response:
         rules = self.rules
-        number = request.spare if request.member_id == protocol.NO_MEMBER else request.member_id
-        if not error and number != request.member_id and self.instance is None:
-            rules.id_and_generation = number, protocol.NO_GENERATION
-            return protocol.JoinGroupResponse(Error.MEMBER_ID_REQUIRED, number)
+        member_id = request.spare if request.member_id == protocol.NO_MEMBER else request.member_id
+        if not error and member_id != request.member_id and self.instance is None:
+            rules.id_and_generation = member_id, protocol.NO_GENERATION
+            return protocol.JoinGroupResponse(Error.MEMBER_ID_REQUIRED, member_id)
         if not error and self.stage is Stage.JOINING:
             self.generation += 1
             if not self.is_calm and self.choices.happens("a generation is missed", once_in=4):
                 self.generation += 1
                 rules.fence()
             self.is_rebalancing = False
-            rules.id_and_generation = number, self.generation
+            rules.id_and_generation = member_id, self.generation
             rules.granted = 0
             rules.assignments = None
-        itself = protocol.ClaimingMember(number, self.instance, request.generation, owned=0)
+        itself = protocol.ClaimingMember(member_id, self.instance, request.generation, owned=0)
         members = (itself,) if self.choices.flag("it leads") else None
-        return protocol.JoinGroupResponse(error, number, self.generation, members)
+        return protocol.JoinGroupResponse(error, member_id, self.generation, members)

@@ -47,7 +47,7 @@ class MemberDuties:
         self.revoking_since_ms: int | None = None
         self.confirmed: dict[int, int] = {}
         """The offsets that it knows to be committed."""
-        self.former_ids = set[int]()
+        self.used_ids = set[int]()
 
     def awaits(self, kind: type[Request]) -> bool:
         return kind in map(type, self.member.awaited.values())
@@ -75,13 +75,13 @@ class MemberDuties:
 
     def check_id(self, request: Request) -> None:
         if isinstance(request, protocol.JoinGroupRequest) and request.member_id == protocol.NO_MEMBER:
-            NEW_IDS.require(request.spare not in self.former_ids, f"it asks for the id {request.spare} again")
+            NEW_IDS.require(request.spare not in self.used_ids, f"it asks for the id {request.spare} again")
         elif isinstance(request, protocol.SyncGroupRequest):
-            self.former_ids.add(request.member_id)
+            self.used_ids.add(request.member_id)
         elif isinstance(request, ConsumerGroupHeartbeatRequest):
-            NEW_IDS.require(request.member_id not in self.former_ids, f"it goes on with the id {request.member_id}")
+            NEW_IDS.require(request.member_id not in self.used_ids, f"it goes on with the id {request.member_id}")
             if is_leave(request):
-                self.former_ids.add(request.member_id)
+                self.used_ids.add(request.member_id)
                 epoch = protocol.LEAVES if self.member.instance is None else protocol.LEAVES_FOR_A_WHILE
                 HEARTBEATS.require_equal("the epoch with which it leaves", request.member_epoch, epoch)
 
@@ -98,8 +98,8 @@ class MemberDuties:
         self.check_commits([processed[partition] for partition in sorted(member.positions)], now)
         missing = staying & ~set_of(member.positions)
         may_fetch = now >= member.retry_ms and not self.awaits(protocol.OffsetFetchRequest)
-        wanted = [request.partitions for request in member.requests if type(request) is protocol.OffsetFetchRequest]
-        POSITIONS.require_equal("what it fetches offsets for", wanted, [missing] if missing and may_fetch else [])
+        requested = [request.partitions for request in member.requests if type(request) is protocol.OffsetFetchRequest]
+        POSITIONS.require_equal("what it fetches offsets for", requested, [missing] if missing and may_fetch else [])
 
     def check_commits(self, processed: list[PartitionOffset], now: int) -> None:
         member = self.member
@@ -113,12 +113,12 @@ class MemberDuties:
             is_repetition = sent and is_awaiting and self.revoking_since_ms is not None
             ONE_AT_A_TIME.require(not is_repetition, "it repeats a commit that is under way")
             return
-        due = []
+        expected = []
         if now >= self.next_commit_ms and not is_awaiting:
             self.next_commit_ms = now + settings.auto_commit_interval_ms
             changed = [offset for offset in processed if offset.offset != self.confirmed.get(offset.partition)]
-            due = processed if settings.commits_old_positions else changed
-        AUTO_COMMITS.require_equal("what it commits", sent, due if settings.enable_auto_commit else [])
+            expected = processed if settings.commits_old_positions else changed
+        AUTO_COMMITS.require_equal("what it commits", sent, expected if settings.enable_auto_commit else [])
 
     # -- heartbeats
 
@@ -127,29 +127,29 @@ class MemberDuties:
         has_hung = now - self.polled_ms > member.settings.max_poll_interval_ms
         if isinstance(member, ConsumerProtocolMember):
             leaves = has_hung and member.generation != protocol.JOINS
-            is_due = not member.has_left and (leaves or not self.awaits(ConsumerGroupHeartbeatRequest))
+            must_send = not member.has_left and (leaves or not self.awaits(ConsumerGroupHeartbeatRequest))
         else:
             assert isinstance(member, ClassicMember)
             leaves = has_hung
             is_member = member.stage in (Stage.SYNCING, Stage.ASSIGNED, Stage.STABLE) and member.refusal is None
-            is_due = is_member and not self.awaits(protocol.HeartbeatRequest)
-        expected = [leaves] if is_due and not member.is_closed else []
+            must_send = is_member and not self.awaits(protocol.HeartbeatRequest)
+        expected = [leaves] if must_send and not member.is_closed else []
         member.heartbeat(now)
         HEARTBEATS.require_equal("for each request, whether it leaves", list(map(is_leave, member.requests)), expected)
 
     # -- responses
 
-    def respond(self, number: int, response: Response | None, now: int) -> None:
+    def respond(self, correlation_id: int, response: Response | None, now: int) -> None:
         member = self.member
-        request = member.awaited[number]
-        positions = positions_of(member)
+        request = member.awaited[correlation_id]
+        positions_before = positions_of(member)
         is_open = not member.is_closed
         is_elsewhere = response is None or response.error in OTHER_COORDINATOR
         member.needs_coordinator = False
         if response is None:
-            member.give_up(number, now)
+            member.give_up(correlation_id, now)
         else:
-            member.handle_response(number, response, now)
+            member.handle_response(correlation_id, response, now)
         COORDINATORS.require_equal("whether it looks for one", member.needs_coordinator, is_open and is_elsewhere)
         if is_open and is_elsewhere and response is not None:
             COORDINATORS.require_equal("its backoff", member.retry_ms - now, member.settings.retry_backoff_ms)
@@ -161,10 +161,10 @@ class MemberDuties:
             new_positions = {
                 offset.partition: offset for offset in response.offsets if offset.partition in staying and not error
             }
-            POSITIONS.require_equal("its positions", positions_of(member), new_positions | positions)
+            POSITIONS.require_equal("its positions", positions_of(member), new_positions | positions_before)
 
     def note_commit(self, request: protocol.OffsetCommitRequest, error: Error) -> None:
         for partition, offset, _ in request.offsets:
-            known = self.confirmed.pop(partition, offset)
+            confirmed_before = self.confirmed.pop(partition, offset)
             if not error:
-                self.confirmed[partition] = max(known, offset)
+                self.confirmed[partition] = max(confirmed_before, offset)

@@ -27,6 +27,7 @@ PARTITIONS: Final = 3
 
 
 def is_even(items: Iterable[object], among: Collection[object]) -> bool:
+    """Whether each of `among` occurs equally often in `items`, give or take one."""
     counts = Counter(items)
     return max(counts[item] for item in among) - min(counts[item] for item in among) <= 1
 
@@ -40,14 +41,16 @@ class PlacementDriver:
         names = "abc"[: self.choices.between(1, 3, "racks")]
         brokers = range(self.choices.between(1, 6, "brokers"))
         self.racks = {FIRST_BROKER + broker: self.choices.pick(names, "rack") for broker in brokers}
-        self.factor = self.choices.between(0, len(self.racks) + 1, "replication factor")
+        """The rack of each broker."""
+        self.replication_factor = self.choices.between(0, len(self.racks) + 1, "replication factor")
         self.fenced = {broker for broker in self.racks if self.choices.happens("a broker is fenced", once_in=4)}
 
     def run(self) -> None:
         for place in self.place_striped, self.place_in_rounds, self.place_over_racks:
-            self.announce(f"{place.__name__}: {self.factor} replicas on {self.racks}; fenced: {sorted(self.fenced)}")
+            fenced = sorted(self.fenced)
+            self.announce(f"{place.__name__}: {self.replication_factor} replicas on {self.racks}; fenced: {fenced}")
             has_leader = place != self.place_striped or len(self.fenced) < len(self.racks)
-            is_possible = has_leader and 1 <= self.factor <= len(self.racks)
+            is_possible = has_leader and 1 <= self.replication_factor <= len(self.racks)
             try:
                 place()
             except InvalidReplicationFactor as error:
@@ -59,18 +62,20 @@ class PlacementDriver:
         self.weigh_queues()
 
     def check_spread(self, placed: Iterable[Sequence[int]], *, knows_racks: bool) -> None:
-        racks = min(self.factor, len(set(self.racks.values())))
+        rack_count = min(self.replication_factor, len(set(self.racks.values())))
         for replicas in placed:
-            SPREAD.require(len(set(replicas)) == len(replicas) == self.factor, f"the replicas are {replicas}")
+            SPREAD.require(
+                len(set(replicas)) == len(replicas) == self.replication_factor, f"the replicas are {replicas}"
+            )
             if knows_racks:
-                SPREAD.require_equal(f"the racks of {replicas}", len(set(map(self.racks.get, replicas))), racks)
+                SPREAD.require_equal(f"the racks of {replicas}", len(set(map(self.racks.get, replicas))), rack_count)
 
     def place_striped(self) -> None:
         brokers = [UsableBroker(broker, rack, broker in self.fenced) for broker, rack in self.racks.items()]
         placer = StripedPlacer.over(brokers, partial(self.choices.choose, what="random number"))
         unfenced = self.racks.keys() - self.fenced
         for shuffles in range(3):
-            placed = [placer.place(self.factor) for _ in range(max(len(unfenced), 1))]
+            placed = [placer.place(self.replication_factor) for _ in range(max(len(unfenced), 1))]
             self.check_spread(placed, knows_racks=True)
             leaders = [replicas[0] for replicas in placed]
             SPREAD.require(unfenced.issuperset(leaders), f"a fenced broker is among the leaders {leaders}")
@@ -91,7 +96,7 @@ class PlacementDriver:
         brokers = list(self.racks)
         count = len(brokers)
         rounds = self.rounds()
-        placed = replica_placement.place_in_rounds(brokers, 2 * count, self.factor, rounds)
+        placed = replica_placement.place_in_rounds(brokers, 2 * count, self.replication_factor, rounds)
         self.check_spread(placed, knows_racks=False)
         EVEN.require_equal("the number of partitions", len(placed), 2 * count)
         shift = rounds.shift
@@ -100,11 +105,11 @@ class PlacementDriver:
                 shift += 1
             leader_index = (partition + rounds.start) % count
             leader, *others = brokers[leader_index:] + brokers[:leader_index]
-            followers = [others[(shift + number) % len(others)] for number in range(self.factor - 1)]
+            followers = [others[(shift + number) % len(others)] for number in range(self.replication_factor - 1)]
             EVEN.require_equal(f"partition {partition} of {rounds}", replicas, [leader, *followers])
 
     def place_over_racks(self) -> None:
-        placed = replica_placement.place_over_racks(self.racks, len(self.racks), self.factor, self.rounds())
+        placed = replica_placement.place_over_racks(self.racks, len(self.racks), self.replication_factor, self.rounds())
         self.check_spread(placed, knows_racks=True)
         EVEN.require_equal("the leaders", sorted(replicas[0] for replicas in placed), sorted(self.racks))
 
@@ -113,13 +118,13 @@ class PlacementDriver:
         for _ in range(8):
             available = self.choices.subset(range(PARTITIONS), "partitions with a leader")
             before = partitioner.partition
-            full = self.choices.one_of(before, 0)
-            self.announce(f"a batch of partition {full} is complete for {partitioner}; available: {available}")
-            numbers = iter(range(self.choices.choose(6, "random number"), 99))
-            partitioner = partitioner.after_batch(full, available, PARTITIONS, numbers.__next__)
+            completed = self.choices.one_of(before, 0)
+            self.announce(f"a batch of partition {completed} is complete for {partitioner}; available: {available}")
+            random_numbers = iter(range(self.choices.choose(6, "random number"), 99))  # more than it can need
+            partitioner = partitioner.after_batch(completed, available, PARTITIONS, random_numbers.__next__)
             # Another available partition if there is one, else the same one, else any.
             allowed = set(available) - {before} or set(available) or set(range(PARTITIONS))
-            if before is not None and before != full:
+            if before is not None and before != completed:
                 allowed = {before}
             STICKY.require(partitioner.partition in allowed, f"it takes partition {partitioner.partition}")
 
@@ -146,6 +151,6 @@ class PlacementDriver:
         table = load_table(list(queued.values()), eligible, len(available))
         weights = {partition: max(queued.values()) + 1 - batches for partition, batches in queued.items()}
         expected = Counter(weights) or Counter(available)
-        numbers = iter(range(2 * expected.total()))
-        chosen = Counter(next_partition(table, available, numbers.__next__) for _ in range(2 * expected.total()))
+        random_numbers = iter(range(2 * expected.total()))
+        chosen = Counter(next_partition(table, available, random_numbers.__next__) for _ in range(2 * expected.total()))
         WEIGHTS.require_equal("the partitions for all random numbers", chosen, expected + expected)

@@ -27,6 +27,8 @@ PARTITIONS: Final = 2
 BROKERS: Final = 3
 BUFFER_BYTES: Final = 1 << 20
 STEPS: Final = 150
+EXTRA_ROUNDS: Final = 20
+"""At the end, the producer gets one response for each record, and this many more."""
 PRODUCE_ERRORS: Final = (
     *(Error.OUT_OF_ORDER_SEQUENCE_NUMBER,) * 4, Error.NOT_ENOUGH_REPLICAS, Error.NOT_LEADER_OR_FOLLOWER,
     Error.REQUEST_TIMED_OUT, Error.MESSAGE_TOO_LARGE, Error.INVALID_RECORD,
@@ -43,7 +45,8 @@ class ProducerDriver:
 
     def __init__(self, harness: Harness) -> None:
         """The producer knows all leaders. It may have sent nearly 2^31 records to each partition."""
-        self.choices = choices = harness.choices
+        choices = harness.choices
+        self.choices = choices
         self.announce = harness.announce
         settings = ProducerSettings(
             batch_size=choices.pick((1, 130), "batch size"),
@@ -58,7 +61,7 @@ class ProducerDriver:
             first_sequence=choices.one_of(0, SEQUENCES - choices.between(1, 9, "numbers left")),
             switches=bugs_of(harness.bug).producer,
         )
-        self.producer = Producer(0, settings)
+        self.producer = Producer(producer_id=0, settings=settings)
         self.duties = ProducerDuties(self.producer)
         self.now = 0
         self.tickets = 0
@@ -169,7 +172,7 @@ class ProducerDriver:
 
     def finish(self) -> None:
         """Once all requests succeed, each record gets one outcome, and an acknowledged one its offset."""
-        for _ in range(self.tickets + 20):
+        for _ in range(self.tickets + EXTRA_ROUNDS):
             if sum(len(delivery.tickets) for delivery in self.producer.deliveries) < self.tickets:
                 self.wait(duration_ms=3)
                 self.respond(Error.NONE)

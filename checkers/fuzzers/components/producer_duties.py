@@ -28,34 +28,47 @@ class ProducerDuties:
         self.producer = producer
         self.settings = producer.settings
         self.sent_ms: dict[int, int] = {}
+        """When each request was sent, by its number."""
         self.connections = Counter[int]()
         """The number of the current connection to each broker: how many have broken before it."""
         self.wake_ms: int | None = None
         """When it wants its next poll, unless something else has happened since."""
 
     def poll(self, now: int) -> list[Sending]:
+        """Poll the producer, and return what it sends. It must give up just the requests that are late."""
         producer = self.producer
-        before = dict(producer.requests)
-        epoch = producer.epoch
-        outcomes = len(producer.deliveries)
-        late_requests = [number for number in before if now - self.sent_ms[number] >= self.settings.request_timeout_ms]
-        silent_brokers = {before[number].broker for number in late_requests}
+        in_flight = dict(producer.requests)
+        epoch_before = producer.epoch
+        outcomes_before = len(producer.deliveries)
+
+        # A late request breaks its connection, and so ends all requests to its broker.
+        late_requests = [
+            number for number in in_flight if now - self.sent_ms[number] >= self.settings.request_timeout_ms
+        ]
+        silent_brokers = {in_flight[number].broker for number in late_requests}
         self.connections.update(silent_brokers)
         sent = producer.poll(now, JITTER_DRAW)
-        for number, (batch, broker, _) in before.items():
+        for number, (batch, broker, _) in in_flight.items():
             is_over = broker in silent_brokers or now - batch.created_ms >= self.settings.delivery_timeout_ms
-            if is_over or producer.epoch == epoch:  # a new epoch ends the requests that are in doubt
+            if is_over or producer.epoch == epoch_before:  # a new epoch ends the requests that are in doubt
                 TIMEOUTS.require_equal("whether a request is given up", number not in producer.requests, is_over)
+        self.note_sent(sent, now)
+
+        # If it had something to do, it must have asked for this poll.
+        has_worked = late_requests or sent or len(producer.deliveries) > outcomes_before
+        if self.wake_ms is not None and has_worked:
+            TIMEOUTS.require(self.wake_ms <= now, f"it has work at {now} ms, and wanted to sleep until {self.wake_ms}")
+        self.wake_ms = producer.next_poll_ms(now)
+        self.check_queues(now)
+        return sent
+
+    def note_sent(self, sent: list[Sending], now: int) -> None:
+        """Each new request must use the current connection to its broker."""
         for sending in sent:
             self.sent_ms[sending.number] = now
             CONNECTIONS.require_equal(
                 "the connection of a request", sending.connection, self.connections[sending.broker]
             )
-        if self.wake_ms is not None and (late_requests or sent or len(producer.deliveries) > outcomes):
-            TIMEOUTS.require(self.wake_ms <= now, f"it has work at {now} ms, and wanted to sleep until {self.wake_ms}")
-        self.wake_ms = producer.next_poll_ms(now)
-        self.check_queues(now)
-        return sent
 
     def check_queues(self, now: int) -> None:
         for queue in self.producer.accumulator.queues.values():

@@ -7,14 +7,20 @@ election hides a timer that was not set or a notice that was not sent.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from copy import copy
 from dataclasses import dataclass
 from typing import Final
 
 from logproof.checkers.fuzzers.components.harness import Harness
 from logproof.checkers.fuzzers.components.quorum_network import QuorumNetwork
-from logproof.checkers.fuzzers.components.quorum_roles import NOMINEES, is_defeated, is_majority, next_role
+from logproof.checkers.fuzzers.components.quorum_roles import (
+    NOMINEES,
+    RoleAndEpoch,
+    is_defeated,
+    is_majority,
+    next_role,
+)
 from logproof.checkers.results.violation import Property
 from logproof.model.events import NEVER, Event, Message
 from logproof.model.quorum import events
@@ -69,12 +75,23 @@ def exactly(time_ms: int) -> range:
     return range(time_ms, time_ms + 1)
 
 
+def check_role(old: Node, node: Node, predicted: RoleAndEpoch) -> None:
+    """Compare the role and the epoch of a node with those that `next_role` has predicted from its `old` state."""
+    role, epoch = predicted
+    # A leader resigns as soon as its own removal from the voters is committed.
+    if role is Role.LEADER and not node.is_voter and node.log.voters_offset < node.high_watermark:
+        role = Role.RESIGNED
+        epoch = old.epoch
+    ROLES.require_equal(f"the role and epoch of {node.number}", (node.role.name, node.epoch), (role.name, epoch))
+
+
 class Term:
     """What a leader has heard of the others in its epoch."""
 
     def __init__(self, start_offset: int) -> None:
         self.start_offset = start_offset
         self.ends: dict[int, int] = {}
+        """Where the log of each follower ended at its last fetch."""
         self.fetched_ms: dict[int, int] = {}
         self.own_ends: dict[int, int] = {}
         """Where the leader's log ended at the last fetch of each follower."""
@@ -133,6 +150,7 @@ class QuorumDriver:
         self.lost_elections = Counter[int]()
         self.committed: dict[int, Entry] = {}
         self.values_of_states: dict[object, list[int]] = {}
+        """For each state of a state machine, the values of the entries that first led to it."""
         self.in_contact_with_leader = set[int]()
         self.refused_followers = set[int]()
         self.network.schedule_effects()
@@ -158,24 +176,35 @@ class QuorumDriver:
         """Try an event, and check the role that it leads to."""
         quorum = self.quorum
         now = self.network.now
+
+        # Copy what the event may change.
         fetches = {number: copy(fetch) for number, fetch in quorum.fetches.items()}
-        is_at_leader = isinstance(event, events.HandleFetch) and event.node in fetches
-        node = self.nodes[fetches[event.node].receiver if is_at_leader else event.node]
+        node = self.node_of(event)
         old = copy_of(node)
         parked = set(quorum.parked[node.number])
-        role, epoch = next_role(quorum, old, event, now)
+
+        # The rules predict from the state before the event.
+        predicted_role = next_role(quorum, old, event, now)
         is_defeat = is_defeated(quorum, old, event)
         is_possible = self.is_possible(old, event)
+
+        # Perform it, and compare.
         has_happened = quorum.perform(event, now)
-        sent = [effect.delivery for effect in self.network.schedule_effects() if isinstance(effect, Message)]
+        sent = self.send_messages()
         if is_possible is not None:
             POSSIBLE.require_equal("the event is possible", has_happened, is_possible)
-        # A leader resigns as soon as its own removal from the voters is committed.
-        if role is Role.LEADER and not node.is_voter and node.log.voters_offset < node.high_watermark:
-            role = Role.RESIGNED
-            epoch = old.epoch
-        ROLES.require_equal(f"the role and epoch of {node.number}", (node.role.name, node.epoch), (role.name, epoch))
+        check_role(old, node, predicted_role)
         return Step(event, now, old, node, fetches, parked, is_defeat, has_happened, sent)
+
+    def node_of(self, event: QuorumEvent) -> Node:
+        """The node at which an event happens. HandleFetch names the follower, but happens where its fetch arrives."""
+        fetches = self.quorum.fetches
+        is_at_leader = isinstance(event, events.HandleFetch) and event.node in fetches
+        return self.nodes[fetches[event.node].receiver if is_at_leader else event.node]
+
+    def send_messages(self) -> list[Event]:
+        """Schedule the effects of the last event. Returns the events by which its messages would arrive."""
+        return [effect.delivery for effect in self.network.schedule_effects() if isinstance(effect, Message)]
 
     def is_possible(self, node: Node, event: QuorumEvent) -> bool | None:
         """Whether an event is possible, or None if no rule decides that."""
@@ -266,19 +295,19 @@ class QuorumDriver:
     def check_notices(self, step: Step) -> None:
         node = step.node
         notice_ms = step.old.notice_ms
-        due = Counter(self.responses(step))
+        expected = Counter(self.responses(step))
         if isinstance(step.event, events.Poll) and notice_ms <= step.now:
             notice_ms = step.now + self.settings.fetch_timeout_ms // 2
-            due.update(self.regular_notices(step))
+            expected.update(self.regular_notices(step))
         if step.has_new_role:
             notice_ms = step.now if node.role in (Role.UNATTACHED, Role.LEADER) else NEVER
         elif step.is_timeout:
             notice_ms = step.now
         NOTICES.require_equal(f"the time of the next notice of {node.number}", node.notice_ms, notice_ms)
         if step.old.leads and step.has_new_role:
-            due.update(self.last_notices(step))
+            expected.update(self.last_notices(step))
         sent = Counter(message for message in step.sent if isinstance(message, NOTICE_EVENTS))
-        NOTICES.require_equal(f"the notices of {node.number}", sent, due)
+        NOTICES.require_equal(f"the notices of {node.number}", sent, expected)
 
     def regular_notices(self, step: Step) -> Iterator[Event]:
         """A leader reminds silent voters, and a node without a leader asks for one."""
@@ -328,8 +357,8 @@ class QuorumDriver:
         is_free = (old.voted, old.leader) == (None, None) and old.role is not Role.RESIGNED
         hears_a_leader = node.leads or (node.role is Role.FOLLOWER and node.number in self.in_contact_with_leader)
         has_vote_left = is_free or request.epoch > old.epoch
-        is_due = not hears_a_leader if request.pre_vote else has_vote_left
-        if request.epoch == node.epoch and is_complete and is_due and not node.is_impostor:
+        must_grant = not hears_a_leader if request.pre_vote else has_vote_left
+        if request.epoch == node.epoch and is_complete and must_grant and not node.is_impostor:
             VOTES.require(ballot.votes[node.number], f"{node.number} refuses {candidate}: {request}")
 
     def note_contacts(self, step: Step) -> None:
@@ -343,32 +372,54 @@ class QuorumDriver:
         self.refused_followers.update(sent.node for sent in step.sent if isinstance(sent, events.RefuseFetch))
 
     def check_under_way(self, node: Node) -> None:
-        number = node.number
+        """Whatever a node waits for in its role must be among the events that are to come."""
         # In reverse, so that an event that is scheduled twice keeps its earliest time.
         pending = {scheduled.event: scheduled.due_ms for scheduled in sorted(self.network.pending, reverse=True)}
-        polls = (due for event, due in pending.items() if isinstance(event, events.Poll) and event.node == number)
-        needed_ms = max(min(node.timer, node.notice_ms), self.network.now)
-        TIMERS.require(min(polls, default=NEVER) <= needed_ms, f"no timer of {number} ends by {needed_ms} ms")
+        self.check_next_poll(node, pending)
         if node.role is Role.FOLLOWER:
-            fetch = self.quorum.fetches[number]
-            actual = fetch.receiver, fetch.request.epoch, fetch.request.offset
-            expected = node.leader, node.epoch, node.log.end_offset
-            UNDER_WAY.require_equal(f"the leader, epoch and offset in the fetch of {number}", actual, expected)
-            leader = fetch.receiver
-            is_parked = events.CompleteParked(leader, number) in pending and number in self.quorum.parked[leader]
-            is_sent = any(kind(number) in pending for kind in FETCH_EVENTS)
-            UNDER_WAY.require(is_parked or is_sent or number in self.refused_followers, f"{number} does not fetch")
+            self.check_follower_fetches(node, pending)
         elif node.role in NOMINEES:
-            for voter in sorted(node.log.voters - node.granted - node.refused):
-                steps = events.SendVote(number, voter), events.HandleVote(voter, number), events.TakeVote(number, voter)
-                if self.nodes[voter].epoch <= node.epoch and not self.nodes[voter].has_lost_disk:
-                    UNDER_WAY.require(pending.keys() & steps, f"{number} does not ask {voter} for its vote")
+            self.check_votes_are_requested(node, pending)
         elif node.leads:
-            is_flushed = node.log.flushed == node.log.end_offset
-            UNDER_WAY.require(is_flushed or events.Flush(number) in pending, f"{number} does not flush its log")
-            for follower in self.quorum.parked[number]:
-                offset = self.quorum.fetches[follower].request.offset
-                UNDER_WAY.require_equal(f"the offset at which {follower} waits", offset, node.log.end_offset)
+            self.check_leader_goes_on(node, pending)
+
+    def check_next_poll(self, node: Node, pending: Mapping[QuorumEvent, int]) -> None:
+        """A node must be polled by the time at which its role ends, or its next notice is due."""
+        number = node.number
+        polls_ms = (
+            due_ms for event, due_ms in pending.items() if isinstance(event, events.Poll) and event.node == number
+        )
+        needed_ms = max(min(node.timer, node.notice_ms), self.network.now)
+        TIMERS.require(min(polls_ms, default=NEVER) <= needed_ms, f"no timer of {number} ends by {needed_ms} ms")
+
+    def check_follower_fetches(self, node: Node, pending: Mapping[QuorumEvent, int]) -> None:
+        """A follower's fetch is for the end of its log. It is under way, waits at the leader, or was refused."""
+        number = node.number
+        fetch = self.quorum.fetches[number]
+        actual = fetch.receiver, fetch.request.epoch, fetch.request.offset
+        expected = node.leader, node.epoch, node.log.end_offset
+        UNDER_WAY.require_equal(f"the leader, epoch and offset in the fetch of {number}", actual, expected)
+        leader = fetch.receiver
+        is_parked = events.CompleteParked(leader, number) in pending and number in self.quorum.parked[leader]
+        is_sent = any(kind(number) in pending for kind in FETCH_EVENTS)
+        UNDER_WAY.require(is_parked or is_sent or number in self.refused_followers, f"{number} does not fetch")
+
+    def check_votes_are_requested(self, node: Node, pending: Mapping[QuorumEvent, int]) -> None:
+        """A nominee has a request or a response under way for each voter that can still vote in its epoch."""
+        number = node.number
+        for voter in sorted(node.log.voters - node.granted - node.refused):
+            steps = events.SendVote(number, voter), events.HandleVote(voter, number), events.TakeVote(number, voter)
+            if self.nodes[voter].epoch <= node.epoch and not self.nodes[voter].has_lost_disk:
+                UNDER_WAY.require(pending.keys() & steps, f"{number} does not ask {voter} for its vote")
+
+    def check_leader_goes_on(self, node: Node, pending: Mapping[QuorumEvent, int]) -> None:
+        """A leader is going to flush its log, and holds back only the fetches for which it has no entries."""
+        number = node.number
+        is_flushed = node.log.flushed == node.log.end_offset
+        UNDER_WAY.require(is_flushed or events.Flush(number) in pending, f"{number} does not flush its log")
+        for follower in self.quorum.parked[number]:
+            offset = self.quorum.fetches[follower].request.offset
+            UNDER_WAY.require_equal(f"the offset at which {follower} waits", offset, node.log.end_offset)
 
     # -- logs
 
@@ -387,8 +438,8 @@ class QuorumDriver:
                 COMMITS.require(node.high_watermark >= replicated, f"{problem}, and the logs end at {ends}")
         response = step.fetches[node.number].response if step.was(events.TakeResponse) else None
         if isinstance(response, FetchResponse):
-            due = min(response.high_watermark, node.log.end_offset)
-            COMMITS.require(node.high_watermark >= due, f"{problem}, and was told {response.high_watermark}")
+            lowest = min(response.high_watermark, node.log.end_offset)
+            COMMITS.require(node.high_watermark >= lowest, f"{problem}, and was told {response.high_watermark}")
         COMMITS.require_equal(f"the entries that {node.number} has applied", node.applied, node.high_watermark)
 
     def check_log(self, step: Step) -> None:
@@ -397,12 +448,14 @@ class QuorumDriver:
         log = node.log
         if isinstance(step.event, events.Restart):
             lost = step.event.lost if old.leads else 0
-            kept = max(old.log.end_offset - lost, old.log.flushed)
-            DURABLE.require_equal("the flushed and the end offset", (log.flushed, log.end_offset), (kept, kept))
+            expected_end = max(old.log.end_offset - lost, old.log.flushed)
+            DURABLE.require_equal(
+                "the flushed and the end offset", (log.flushed, log.end_offset), (expected_end, expected_end)
+            )
         applied = dict(enumerate(log.entries[: node.applied - log.start_offset], log.start_offset))
-        earlier = {offset: self.committed.setdefault(offset, entry) for offset, entry in applied.items()}
+        first_applied = {offset: self.committed.setdefault(offset, entry) for offset, entry in applied.items()}
         if applied:
-            DURABLE.require_equal(f"the committed entries of {node.number}", applied, earlier)
+            DURABLE.require_equal(f"the committed entries of {node.number}", applied, first_applied)
         # Negative values belong to the quorum's own entries, which state machines ignore.
         values = [entry.value for offset, entry in self.committed.items() if offset < node.applied and entry.value >= 0]
         expected = self.values_of_states.setdefault(node.state, values)

@@ -30,7 +30,8 @@ class QuorumNetwork:
     """Schedules the messages and timers of a quorum. Timers are exact, and no clock jumps."""
 
     def __init__(self, harness: Harness) -> None:
-        self.choices = choices = harness.choices
+        choices = harness.choices
+        self.choices = choices
         self.announce = harness.announce
         nodes = choices.between(3, 5, "nodes")
         self.settings = Settings(
@@ -51,6 +52,7 @@ class QuorumNetwork:
         self.order = count()
         self.pending: list[Scheduled] = []
         self.cut = set[tuple[int, int]]()
+        """The sender and the receiver of each link that loses all messages."""
         self.delivered: list[QuorumEvent] = []
 
     def schedule_effects(self) -> list[Effect]:
@@ -90,12 +92,9 @@ class QuorumNetwork:
         anyone = choices.pick(self.numbers, "node")
         other = choices.pick(self.numbers, "node")
         leaders = [number for number, node in nodes.items() if node.leads]
-        leader = choices.pick([*leaders * 5, anyone], "leader")
+        leader = choices.pick([*leaders * 5, anyone], "leader")  # now and then a node that does not lead
         if choices.happens("other links are cut", once_in=5):
-            from_leader = {(leader, number) for number in self.numbers}
-            to_leader = {(number, leader) for number in self.numbers}
-            to_anyone = {(number, anyone) for number in self.numbers}
-            self.cut = choices.one_of(set(), set(), {(anyone, other)}, to_anyone, from_leader, from_leader | to_leader)
+            self.cut = self.draw_cut(leader, anyone, other)
         if not any(node.has_lost_disk for node in nodes.values()) and choices.happens("a lost disk", once_in=120):
             return events.LoseDisk(anyone)
         candidates: list[QuorumEvent] = [
@@ -110,3 +109,12 @@ class QuorumNetwork:
             *self.delivered[-12::4],  # up to three recent messages
         ]
         return choices.pick(candidates, "intervention")
+
+    def draw_cut(self, leader: int, anyone: int, other: int) -> set[tuple[int, int]]:
+        """The links that lose all messages from now on: none, a single one, or those of a node."""
+        no_link = set[tuple[int, int]]()
+        one_link = {(anyone, other)}
+        to_anyone = {(number, anyone) for number in self.numbers}
+        from_leader = {(leader, number) for number in self.numbers}
+        to_leader = {(number, leader) for number in self.numbers}
+        return self.choices.one_of(no_link, no_link, one_link, to_anyone, from_leader, from_leader | to_leader)

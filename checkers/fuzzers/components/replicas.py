@@ -79,12 +79,12 @@ def last_values(contents: Iterable[Content]) -> dict[bytes | None, bytes]:
 
 def last_batches(log: Log) -> dict[int, tuple[int, int]]:
     """Each producer's last epoch in a log, and the offset of its last batch of records in that epoch, or else -1."""
-    batches: dict[int, tuple[int, int]] = {}
+    by_producer: dict[int, tuple[int, int]] = {}
     for header in log.headers():
         offset = -1 if header.is_control else header.base_offset
         last = header.producer_epoch, offset
-        batches[header.producer_id] = max(last, batches.get(header.producer_id, last))
-    return batches
+        by_producer[header.producer_id] = max(last, by_producer.get(header.producer_id, last))
+    return by_producer
 
 
 def draw_settings(choices: Choices, bugs: Bugs) -> Settings:
@@ -125,6 +125,7 @@ class ReplicasDriver:
         self.received: dict[int, list[EncodedBatch]] = {number: [] for number in BROKERS}
         """The leader's batches that each replica has received, even if it has removed them since."""
         self.compacted_to = 0
+        """The highest offset up to which any replica has cleaned."""
         self.has_paused_follower = False
         self.producers_cache: dict[tuple[int, bytes], Producers] = {}
         """The cache of `producers_of`: the state after a batch, by the id of the state before it and the batch."""
@@ -163,6 +164,7 @@ class ReplicasDriver:
         return producers
 
     def perform(self, *steps: Event) -> None:
+        """Perform events. After each, the controller handles all ISR changes, and brokers read all metadata."""
         for event in steps:
             self.cluster.perform(event, self.now)
             for number in BROKERS:
@@ -200,8 +202,8 @@ class ReplicasDriver:
         leader = self.leader
         for _ in range(self.choices.between(1, 3, "batches")):
             producers = self.producers_of(self.history)
-            number = self.choices.pick([*PRODUCERS, *producers.open, *producers.open], "producer")
-            batch = EncodedBatch.of(encode(self.next_batch(number, producers)))
+            producer_id = self.choices.pick([*PRODUCERS, *producers.open, *producers.open], "producer")
+            batch = EncodedBatch.of(encode(self.next_batch(producer_id, producers)))
             if not batch.header.is_control and self.received[leader.number] == self.history:
                 error = leader.producers.check(batch.header, self.settings.first_sequence)
                 RETRIES.require(error is Error.NONE, f"the leader refuses the next batch with {error.name}")
@@ -233,9 +235,11 @@ class ReplicasDriver:
         if isinstance(response, FetchResponse):
             offsets = {batch.header.base_offset for batch in response.batches}
             self.received[number] += (batch for batch in self.history if batch.header.base_offset in offsets)
-            due = min(response.log_start_offset, follower.high_watermark)
-            if due and self.partition.state.leader_epoch == follower.state.leader_epoch:
-                RETAINED.require(log.start_offset >= due, f"the log starts at {log.start_offset}, not at {due}")
+            new_start = min(response.log_start_offset, follower.high_watermark)
+            if new_start and self.partition.state.leader_epoch == follower.state.leader_epoch:
+                RETAINED.require(
+                    log.start_offset >= new_start, f"the log starts at {log.start_offset}, not at {new_start}"
+                )
         if (log.end_offset, follower.high_watermark) != (old_end, old_high_watermark):
             self.compare(follower)
 
@@ -274,14 +278,14 @@ class ReplicasDriver:
         for replica in self.leader, *self.running_followers:
             if not self.choices.flag("a replica is cleaned"):
                 continue
-            needed = last_batches(replica.log)
+            last_batches_before = last_batches(replica.log)
             self.announce(f"{self.now} ms: broker {replica.number} applies retention and compaction")
             self.perform(
                 self.choices.one_of(events.CleanLog(replica.number, PARTITION), events.CheckLogs(replica.number))
             )
             if self.topic.is_compacted:
                 FENCING.require_equal(
-                    "the last batches that a new replica would get", last_batches(replica.log), needed
+                    "the last batches that a new replica would get", last_batches(replica.log), last_batches_before
                 )
             if replica.log.files is None or self.is_all_cleanable(replica):
                 self.check_removal(replica)
@@ -306,15 +310,18 @@ class ReplicasDriver:
         return is_old and replica.last_stable_offset == replica.log.end_offset
 
     def check_removal(self, replica: Replica) -> None:
+        """After a cleaning, no committed batch is beyond its retention time, or no old key is there twice."""
         committed = batches_before(replica.high_watermark, replica.log.batches)
         if self.topic.retention_ms is not None:
             age_ms = max((self.now - batch.header.max_timestamp for batch in committed), default=0)
             RETAINED.require(age_ms <= self.topic.retention_ms, f"a batch of {age_ms} ms is left")
         else:
             lag_ms = self.topic.min_compaction_lag_ms
-            old = list(
-                takewhile(lambda batch: not lag_ms or self.now - batch.header.max_timestamp >= lag_ms, committed)
-            )
+
+            def is_old(batch: EncodedBatch) -> bool:
+                return not lag_ms or self.now - batch.header.max_timestamp >= lag_ms
+
+            old = list(takewhile(is_old, committed))
             end = replica.log.last_stable_offset(old[-1].header.next_offset if old else 0)
             keys = [record.key for record in contents(batches_before(end, old))]
             COMPACTED.require_equal("the keys that are left", keys, list(dict.fromkeys(keys)))
@@ -340,21 +347,23 @@ class ReplicasDriver:
 
     def compare_producers(self, replica: Replica, expected: Producers) -> None:
         """A replica would recognise each retry, and knows the epochs and the open transactions."""
-        known = replica.producers
+        actual = replica.producers
         for number, latest in expected.latest.items():
-            entry = known.states.entries.get(number)
+            entry = actual.states.entries.get(number)
             epoch = None if entry is None else entry.epoch
             FENCING.require_equal(f"the epoch of producer {number}", epoch, latest[-1].producer_epoch)
             for header in latest:
                 if not header.is_control:
-                    duplicate = known.find_duplicate(header)
+                    duplicate = actual.find_duplicate(header)
                     offset = None if duplicate is None else duplicate.first_offset
                     RETRIES.require_equal(f"the offset for a retry of producer {number}", offset, header.base_offset)
-        ongoing = {number: first_offset for first_offset, number in known.states.ongoing.items()}
+        ongoing = {number: first_offset for first_offset, number in actual.states.ongoing.items()}
         READS.require_equal("where the open transactions begin", ongoing, expected.open)
-        if isinstance(known, MemoryProducers):
-            last = max(known.snapshots)
-            RETRIES.require(last <= replica.log.end_offset, f"a snapshot at offset {last} is beyond the log")
+        if isinstance(actual, MemoryProducers):
+            last_snapshot = max(actual.snapshots)
+            RETRIES.require(
+                last_snapshot <= replica.log.end_offset, f"a snapshot at offset {last_snapshot} is beyond the log"
+            )
 
     def compare_reads(self, replica: Replica, committed: Producers) -> None:
         """A reader of committed records gets the same, however far it reads at once."""
@@ -363,17 +372,23 @@ class ReplicasDriver:
         first_open = min((replica.high_watermark, *committed.open.values()))
         if log.intact_offset <= first_open:
             READS.require_equal("the last stable offset", end, max(first_open, log.start_offset))
+
+        # One long read and many short ones show the same records, and no marker.
         stable = log.read(log.start_offset, len(log.batches), end)
         visible = log.committed_only(stable)
         READS.require(not any(batch.header.is_control for batch in visible), "a marker is shown")
         shown = contents(visible)
         one_by_one = contents(batch for single in stable for batch in log.committed_only([single]))
         READS.require_equal("what short reads show", one_by_one, shown)
+
+        # These are the records that the leader has appended and no marker has aborted, unless they were cleaned.
         outcomes = self.producers_of(batches_before(replica.high_watermark, self.history))
-        due = contents(batch for batch in batches_before(end, self.history) if not outcomes.is_aborted(batch.header))
-        READS.require_equal("what is shown, and not committed", sorted(set(shown).difference(due)), [])
+        expected = contents(
+            batch for batch in batches_before(end, self.history) if not outcomes.is_aborted(batch.header)
+        )
+        READS.require_equal("what is shown, and not committed", sorted(set(shown).difference(expected)), [])
         if not self.topic.is_compacted:
-            retained = [record for record in due if record.offset >= log.start_offset]
+            retained = [record for record in expected if record.offset >= log.start_offset]
             RETAINED.require_equal("the records", shown, retained)
         elif replica.high_watermark >= self.partition.committed_offset and end >= self.compacted_to:
-            COMPACTED.require_equal("the last values", last_values(shown), last_values(due))
+            COMPACTED.require_equal("the last values", last_values(shown), last_values(expected))

@@ -67,7 +67,7 @@ class TransactionalProducerDriver:
         self.transaction = Transaction((), None)
         self.confirmed = set[object]()
         """The partitions, the group, the records and the offsets that brokers have confirmed for the transaction."""
-        self.ends: list[tuple[bool, Error | None]] = []
+        self.end_results: list[tuple[bool, Error | None]] = []
         """For each of its EndTxn requests, whether that commits, and its error."""
 
     def start_producer(self) -> TransactionalProducer:
@@ -120,19 +120,19 @@ class TransactionalProducerDriver:
         values = tuple((one_of(*PARTITIONS), b"%d %d" % (self.now, number)) for number in range(one_of(1, 3)))
         self.transaction = Transaction(values, one_of(None, offsets, offsets))
         self.confirmed = set()
-        self.ends = []
+        self.end_results = []
         self.announce(f"a transaction begins, with the partitions and records {values}")
         self.producer.begin(self.transaction, self.now)
 
     def known_outcome(self) -> SendOutcome:
-        errors = [error for commits, error in self.ends if commits]
+        errors = [error for commits, error in self.end_results if commits]
         if Error.NONE in errors:
             return SendOutcome.ACKNOWLEDGED
         return SendOutcome.UNKNOWN if any(error in UNCLEAR_RESULTS for error in errors) else SendOutcome.FAILED
 
     def respond_to_oldest(self) -> None:
-        number = next(iter(self.client.exchanges))
-        exchange = self.client.exchanges.pop(number)
+        correlation_id = next(iter(self.client.exchanges))
+        exchange = self.client.exchanges.pop(correlation_id)
         request = exchange.request
         is_batch = isinstance(request, protocol.TransactionalProduceRequest)
         phase = self.producer.phase
@@ -140,12 +140,12 @@ class TransactionalProducerDriver:
             return
         if is_batch and phase is not Phase.WRITING:
             self.announce("a batch of an aborted transaction gets its response")
-            exchange.done(number, self.response_to(request, Error.INVALID_PRODUCER_ID_MAPPING), self.now)
+            exchange.done(correlation_id, self.response_to(request, Error.INVALID_PRODUCER_ID_MAPPING), self.now)
             REACTS.require_equal("its phase after that", self.producer.phase, phase)
             return
         if isinstance(request, protocol.FindCoordinatorRequest | protocol.FindTransactionCoordinatorRequest):
-            self.coordinators[type(request)] = number  # the correlation id serves as the id of a new broker
-            exchange.done(number, protocol.FindCoordinatorResponse(Error.NONE, number), self.now)
+            self.coordinators[type(request)] = correlation_id  # it serves as the id of a new broker
+            exchange.done(correlation_id, protocol.FindCoordinatorResponse(Error.NONE, correlation_id), self.now)
             return
         self.check_epoch(request)
         self.check_order(request)
@@ -157,11 +157,11 @@ class TransactionalProducerDriver:
         if not is_batch:
             self.check_coordinator(exchange.broker, request, error)
         if isinstance(request, protocol.EndTxnRequest):
-            self.ends.append((request.committed, error))
+            self.end_results.append((request.committed, error))
         if error is Error.NONE:
             self.confirm(request)
         self.announce(f"{api_of(request)} gets {'no response' if error is None else error.name}")
-        exchange.done(number, None if error is None else self.response_to(request, error), self.now)
+        exchange.done(correlation_id, None if error is None else self.response_to(request, error), self.now)
         if error is not Error.NONE:
             self.check_reaction(phase, error)
 
@@ -199,8 +199,10 @@ class TransactionalProducerDriver:
             if request.batch not in self.confirmed_batches:
                 sequence = self.next_sequences[header.producer_epoch, request.partition]
                 SEQUENCES.require_equal("the sequence number of a batch", header.base_sequence, sequence)
-            own = {value for _, value in self.transaction.records}
-            WHOLE.require(all(record.value in own for record in records(request.batch)), "it sends an aborted record")
+            own_values = {value for _, value in self.transaction.records}
+            WHOLE.require(
+                all(record.value in own_values for record in records(request.batch)), "it sends an aborted record"
+            )
         elif not isinstance(request, protocol.InitTransactionsRequest):
             assert isinstance(request, protocol.TransactionRequest | protocol.TxnOffsetCommitRequest)
             EPOCH.require_equal(f"the sender of {api_of(request)}", request.producer, self.id_and_epoch)
@@ -213,10 +215,12 @@ class TransactionalProducerDriver:
         elif isinstance(request, protocol.AddPartitionsToTxnRequest | protocol.AddOffsetsToTxnRequest):
             ADDED.require(self.version == 1, f"it sends {api_of(request)} with version 2")
         elif isinstance(request, protocol.EndTxnRequest):
-            parts = *self.transaction.records, self.transaction.offsets
-            missing = [part for part in parts if part is not None and part not in self.confirmed]
+            writes = *self.transaction.records, self.transaction.offsets
+            missing = [write for write in writes if write is not None and write not in self.confirmed]
             WHOLE.require(not (request.committed and missing), f"it commits without {missing}")
-            WHOLE.require(all(commits == request.committed for commits, _ in self.ends), "it asks for both outcomes")
+            WHOLE.require(
+                all(commits == request.committed for commits, _ in self.end_results), "it asks for both outcomes"
+            )
 
     def confirm(self, request: Request) -> None:
         """Note the effect of a successful request."""

@@ -83,7 +83,7 @@ class ClassicGroupDriver:
         self.announce(request)
         self.past.append(request)
         expected = self.expected
-        request_id = RequestId(0, len(self.past))
+        request_id = RequestId(client=0, correlation_id=len(self.past))
         if isinstance(request, protocol.OffsetCommitRequest):
             error = self.group.commit_error(request, expected.now) or Error.NONE
             COMMITS.require_equal("the error of the commit", error.name, expected.commit_error(request).name)
@@ -94,19 +94,19 @@ class ClassicGroupDriver:
         elif isinstance(request, protocol.SyncGroupRequest):
             expected.sync(request_id, request)
         elif isinstance(request, protocol.HeartbeatRequest):
-            error = expected.hear(request, State.PREPARING_REBALANCE)
+            error = expected.hear(request, refused_in=State.PREPARING_REBALANCE)
             expected.responses[request_id] = protocol.HeartbeatResponse(error)
         elif isinstance(request, protocol.LeaveGroupRequest):
             expected.remove(request.member_id)
             expected.responses[request_id] = protocol.LeaveGroupResponse(Error.NONE)
 
-    def join_request(self, number: int, instance: int | None, generation: int) -> JoinGroupRequest:
+    def join_request(self, member_id: int, instance: int | None, generation: int) -> JoinGroupRequest:
         one_of = self.choices.one_of
         return JoinGroupRequest(
-            number,
-            next(self.numbers) if number == NO_MEMBER else number,
-            instance,
-            generation,
+            member_id,
+            spare=next(self.numbers) if member_id == NO_MEMBER else member_id,
+            instance_id=instance,
+            generation=generation,
             owned=one_of(0, 0, 1),
             user_data=protocol.UserData(generation, one_of(0, 1)),
             timeouts_ms=one_of(None, None, (30, 6), (8, 16)),
@@ -122,14 +122,14 @@ class ClassicGroupDriver:
     def continue_member(self) -> None:
         """Most members send what the state of the group asks for."""
         expected = self.expected
-        numbers = [*expected.members, *expected.promised_ids]
-        if not numbers:
+        member_ids = [*expected.members, *expected.promised_ids]
+        if not member_ids:
             self.start_member()
             return
-        number = self.choices.pick(numbers, "member")
-        member = expected.members.get(number)
+        member_id = self.choices.pick(member_ids, "member")
+        member = expected.members.get(member_id)
         instance = None if member is None else member.claim.instance
-        identity = number, instance, expected.generation
+        identity = member_id, instance, expected.generation
         kind = "join" if member is None or expected.state is State.PREPARING_REBALANCE else "sync"
         if expected.state is State.STABLE or self.choices.happens("a request out of turn", once_in=4):
             kind = self.choices.pick(("heartbeat", "heartbeat", "commit", "sync", "sync", "join", "leave"), "request")
@@ -141,8 +141,10 @@ class ClassicGroupDriver:
         elif kind == "commit":
             sender = self.choices.one_of(identity, (NO_MEMBER, None, NO_GENERATION))
             self.send(protocol.OffsetCommitRequest(*sender, offsets=()))
+        elif kind == "leave":
+            self.send(protocol.LeaveGroupRequest(member_id))
         else:
-            self.send(protocol.LeaveGroupRequest(number) if kind == "leave" else protocol.HeartbeatRequest(*identity))
+            self.send(protocol.HeartbeatRequest(*identity))
 
     def repeat(self) -> None:
         if self.past:

@@ -91,6 +91,7 @@ class ConsumerGroupDriver:
         self.empty_since_ms = 0
         self.records: list[Record] = []
         self.latest: dict[Key, object] = {}
+        """The value of the last record of each key."""
         self.past: list[Heartbeat] = []
         self.numbers = count()
 
@@ -140,7 +141,7 @@ class ConsumerGroupDriver:
             self.check_target(old_target)
 
     def holder_of(self, instance: int | None) -> int | None:
-        holders = {member.instance: number for number, member in self.members.items()}
+        holders = {member.instance: member_id for member_id, member in self.members.items()}
         return None if instance is None else holders.get(instance)
 
     def join_error(self, request: Heartbeat) -> Error:
@@ -161,6 +162,7 @@ class ConsumerGroupDriver:
         return Error.NONE if has_missed_response and not owns_too_much else Error.FENCED_MEMBER_EPOCH
 
     def admit(self, request: Heartbeat) -> ExpectedMember:
+        """Note an accepted heartbeat. A new member with a known instance id takes over from its holder."""
         holder = self.holder_of(request.instance_id)
         if request.member_id in self.members:
             member = self.members[request.member_id]
@@ -197,9 +199,11 @@ class ConsumerGroupDriver:
         subscribed = 0
         for number, member in self.members.items():
             topics = member.topics or ("t",)
-            own = set_of(partition for name in topics for partition in self.topics.get(name, ()))
-            TARGET.require(not self.group.target[number] & ~own, f"member {number} is to get a topic that it lacks")
-            subscribed |= own
+            readable = set_of(partition for name in topics for partition in self.topics.get(name, ()))
+            TARGET.require(
+                not self.group.target[number] & ~readable, f"member {number} is to get a topic that it lacks"
+            )
+            subscribed |= readable
         TARGET.require_equal("the partitions of all targets", sum(self.group.target.values()), subscribed)
         self.has_changed |= old_target not in (None, subscribed)
 
@@ -212,8 +216,8 @@ class ConsumerGroupDriver:
         member.revoking = 0
         member.assigned_in = dict.fromkeys(member.assigned_in, 0)
 
-    def remove(self, number: int) -> None:
-        del self.members[number]
+    def remove(self, member_id: int) -> None:
+        del self.members[member_id]
         self.has_changed = True
         self.empty_since_ms = self.now
 
@@ -224,49 +228,52 @@ class ConsumerGroupDriver:
 
     def start_member(self) -> None:
         instance = self.choices.pick((None, 0, 1), "instance id")
-        number = next(self.numbers)
+        member_id = next(self.numbers)
         topics = self.choose_topics()
         timeout_ms = self.choices.one_of(None, 5)
-        self.send(Heartbeat(number, instance, JOINS, owned=0, topics=topics, rebalance_timeout_ms=timeout_ms))
+        self.send(Heartbeat(member_id, instance, JOINS, owned=0, topics=topics, rebalance_timeout_ms=timeout_ms))
 
     def continue_member(self) -> None:
         if not self.members:
             self.start_member()
             return
         one_of = self.choices.one_of
-        number, member = self.choices.pick(list(self.members.items()), "member")
+        member_id, member = self.choices.pick(list(self.members.items()), "member")
         epoch = member.epoch
         if self.choices.happens("another epoch", once_in=4):
             leaves = LEAVES if member.instance is None else LEAVES_FOR_A_WHILE
-            epoch = one_of(member.previous_epoch, member.previous_epoch, leaves, leaves, JOINS, epoch + 1)
+            other_epochs = member.previous_epoch, member.previous_epoch, leaves, leaves, JOINS, epoch + 1
+            epoch = one_of(*other_epochs)
         owned = one_of(member.assigned, member.assigned, member.assigned | member.revoking, 0, 0b111)
         topics = self.choose_topics() if self.choices.happens("another subscription", once_in=12) else member.topics
         rebalance_timeout_ms = one_of(None, None, None, 7)
-        self.send(Heartbeat(number, member.instance, epoch, owned, topics, rebalance_timeout_ms))
+        self.send(Heartbeat(member_id, member.instance, epoch, owned, topics, rebalance_timeout_ms))
 
     def repeat(self) -> None:
         if self.past:
             self.send(self.choices.pick(self.past[-REMEMBERED_REQUESTS:], "earlier request"))
 
     def use_offsets(self) -> None:
-        number = self.choices.pick([*self.members, NO_MEMBER], "member")
-        member = self.members.get(number)
+        member_id = self.choices.pick([*self.members, NO_MEMBER], "member")
+        member = self.members.get(member_id)
         epoch = self.choices.one_of(NO_GENERATION, 0)
         if member is not None:
             epoch = self.choices.one_of(member.epoch, member.epoch - 1, member.previous_epoch, member.epoch + 1, epoch)
         partitions = self.choices.one_of((0,), (1,), (2,), (0, 1))
         instance = None if member is None or self.choices.happens("no instance id", once_in=8) else member.instance
         offsets = tuple(protocol.PartitionOffset(partition, offset=0) for partition in partitions)
-        commit = protocol.OffsetCommitRequest(number, instance, epoch, offsets)
+        commit = protocol.OffsetCommitRequest(member_id, instance, epoch, offsets)
         self.announce(commit)
         if member is None:
             may_commit = epoch < 0 and not self.members
             may_fetch = epoch < 0
         else:
-            may_commit = instance == member.instance and all(member.may_commit(own, epoch) for own in partitions)
+            may_commit = instance == member.instance and all(
+                member.may_commit(partition, epoch) for partition in partitions
+            )
             may_fetch = epoch == member.epoch
         COMMITS.require_equal("whether it may commit", self.group.commit_error(commit, self.now) is None, may_commit)
-        fetch = protocol.OffsetFetchRequest(number, epoch, partitions=0b1)
+        fetch = protocol.OffsetFetchRequest(member_id, epoch, partitions=0b1)
         COMMITS.require_equal("whether it may fetch offsets", self.group.fetch_error(fetch) is None, may_fetch)
 
     def wait(self) -> None:
@@ -274,8 +281,8 @@ class ConsumerGroupDriver:
         self.now = min(self.now + self.choices.pick((1, 3, 30), "time in ms"), self.next_deadline_ms())
         self.announce(f"the time is {self.now} ms")
         self.group.check_time(self.now)
-        for number in [number for number, member in self.members.items() if member.deadline_ms <= self.now]:
-            self.remove(number)
+        for member_id in [member_id for member_id, member in self.members.items() if member.deadline_ms <= self.now]:
+            self.remove(member_id)
 
     def change_topics(self) -> None:
         self.topics["u"] = self.choices.one_of((3,), (3, 4), (5,))

@@ -68,11 +68,11 @@ class ExpectedClassicGroup:
     responses: dict[RequestId, Response] = field(default_factory=dict)
 
     def holder_of(self, instance: int | None) -> int | None:
-        holders = {member.claim.instance: number for number, member in self.members.items()}
+        holders = {member.claim.instance: member_id for member_id, member in self.members.items()}
         return None if instance is None else holders.get(instance)
 
     def joined(self) -> list[int]:
-        return [number for number, member in self.members.items() if member.parked is not None]
+        return [member_id for member_id, member in self.members.items() if member.parked is not None]
 
     def rebalance_end_ms(self) -> int:
         timeouts = (member.rebalance_timeout_ms for member in self.members.values())
@@ -84,11 +84,11 @@ class ExpectedClassicGroup:
             self.responses[member.parked] = kind(error)
         member.parked = None
 
-    def identity_error(self, number: int, instance: int | None) -> Error:
+    def identity_error(self, member_id: int, instance: int | None) -> Error:
         holder = self.holder_of(instance)
-        if holder is not None and holder > number:  # a later process has a higher member id
+        if holder is not None and holder > member_id:  # a later process has a higher member id
             return Error.FENCED_INSTANCE_ID
-        return Error.NONE if number in self.members and holder in (None, number) else Error.UNKNOWN_MEMBER_ID
+        return Error.NONE if member_id in self.members and holder in (None, member_id) else Error.UNKNOWN_MEMBER_ID
 
     # -- JoinGroup
 
@@ -96,23 +96,28 @@ class ExpectedClassicGroup:
         if error := self.join_error(request):
             self.refuse_join(request_id, request, error)
             return
-        number = request.spare if request.member_id == NO_MEMBER else request.member_id
+        member_id = request.spare if request.member_id == NO_MEMBER else request.member_id
         claim = ClaimingMember(
-            number, request.instance_id, request.generation, request.owned, request.user_data, request.topics
+            member=member_id,
+            instance=request.instance_id,
+            generation=request.generation,
+            owned=request.owned,
+            user_data=request.user_data,
+            topics=request.topics,
         )
         holder = self.holder_of(request.instance_id)
-        is_replacement = holder not in (None, number)
-        if number in self.members:
-            known = self.members[number].claim
-            has_news = is_cooperative and (known.generation, known.owned) != (request.generation, request.owned)
-            rebalances = has_news or (self.is_assigned and number == self.leader)
+        is_replacement = holder not in (None, member_id)
+        if member_id in self.members:
+            old_claim = self.members[member_id].claim
+            has_news = is_cooperative and (old_claim.generation, old_claim.owned) != (request.generation, request.owned)
+            rebalances = has_news or (self.is_assigned and member_id == self.leader)
         elif holder is not None:
             self.replace_member(holder, claim)
             rebalances = request.changes_protocol or not self.is_assigned
         else:
             self.add_member(claim)
             rebalances = True
-        member = self.members[number]
+        member = self.members[member_id]
         member.session_timeout_ms, member.rebalance_timeout_ms = request.timeouts_ms or self.settings.timeouts_ms
         member.heard_ms = self.now
         if rebalances or self.state is State.PREPARING_REBALANCE:
@@ -123,7 +128,7 @@ class ExpectedClassicGroup:
             return
         if is_replacement:
             self.store()
-        self.confirm_join(request_id, number)
+        self.confirm_join(request_id, member_id)
 
     def join_error(self, request: JoinGroupRequest) -> Error:
         holder = self.holder_of(request.instance_id)
@@ -148,9 +153,11 @@ class ExpectedClassicGroup:
             self.promised_ids[request.spare] = self.now + session_timeout_ms
             self.responses[request_id] = JoinGroupResponse(error, request.spare)
 
-    def confirm_join(self, request_id: RequestId, number: int) -> None:
-        claims = tuple(self.members[other].claim for other in sorted(self.members)) if number == self.leader else None
-        self.responses[request_id] = JoinGroupResponse(Error.NONE, number, self.generation, claims)
+    def confirm_join(self, request_id: RequestId, member_id: int) -> None:
+        claims = (
+            tuple(self.members[other].claim for other in sorted(self.members)) if member_id == self.leader else None
+        )
+        self.responses[request_id] = JoinGroupResponse(Error.NONE, member_id, self.generation, claims)
 
     def add_member(self, claim: ClaimingMember) -> None:
         self.promised_ids.pop(claim.member, None)
@@ -180,10 +187,10 @@ class ExpectedClassicGroup:
     def commit_error(self, request: protocol.OffsetCommitRequest) -> Error:
         if request.generation == NO_GENERATION and self.state is State.EMPTY:
             return Error.NONE
-        return self.hear(request, State.COMPLETING_REBALANCE)
+        return self.hear(request, refused_in=State.COMPLETING_REBALANCE)
 
     def sync(self, request_id: RequestId, request: protocol.SyncGroupRequest) -> None:
-        if error := self.hear(request, State.PREPARING_REBALANCE):
+        if error := self.hear(request, refused_in=State.PREPARING_REBALANCE):
             self.responses[request_id] = SyncGroupResponse(error)
             return
         member = self.members[request.member_id]
@@ -192,8 +199,8 @@ class ExpectedClassicGroup:
         if self.state is State.STABLE:
             self.send_assignments()
         elif request.member_id == self.leader and request.assignments is not None and not self.is_assigned:
-            for number, other in self.members.items():
-                other.assignment = request.assignments.get(number, 0)
+            for member_id, other in self.members.items():
+                other.assignment = request.assignments.get(member_id, 0)
             self.is_assigned = True
             self.store()
 
@@ -205,10 +212,10 @@ class ExpectedClassicGroup:
                 member.parked = None
                 member.heard_ms = self.now
 
-    def remove(self, number: int) -> None:
-        self.promised_ids.pop(number, None)
-        if number in self.members:
-            self.refuse_parked(self.members.pop(number), Error.UNKNOWN_MEMBER_ID)
+    def remove(self, member_id: int) -> None:
+        self.promised_ids.pop(member_id, None)
+        if member_id in self.members:
+            self.refuse_parked(self.members.pop(member_id), Error.UNKNOWN_MEMBER_ID)
             self.prepare_rebalance()
             self.end_join_if_complete()
 
@@ -237,9 +244,9 @@ class ExpectedClassicGroup:
     def end_join(self) -> None:
         """Static members stay without joining, but somebody must have joined to be the leader."""
         joined = self.joined()
-        for number, member in tuple(self.members.items()):
-            if number not in joined and member.claim.instance is None:
-                del self.members[number]
+        for member_id, member in tuple(self.members.items()):
+            if member_id not in joined and member.claim.instance is None:
+                del self.members[member_id]
         self.phase_end_ms = self.rebalance_end_ms()
         if self.members and not joined:
             return
@@ -249,10 +256,10 @@ class ExpectedClassicGroup:
         self.state = State.COMPLETING_REBALANCE if joined else State.EMPTY
         if self.leader not in joined:
             self.leader = next(iter(joined), None)
-        for number, member in self.members.items():
+        for member_id, member in self.members.items():
             if member.parked is not None:
-                self.confirm_join(member.parked, number)
-                self.members[number] = replace(member, parked=None, owes_sync=True, heard_ms=self.now)
+                self.confirm_join(member.parked, member_id)
+                self.members[member_id] = replace(member, parked=None, owes_sync=True, heard_ms=self.now)
         if not joined:
             self.phase_end_ms = NEVER
             self.empty_since_ms = self.now
@@ -266,22 +273,24 @@ class ExpectedClassicGroup:
 
     def expire(self) -> None:
         if any(end_ms <= self.now for end_ms in self.promised_ids.values()):
-            self.promised_ids = {number: end_ms for number, end_ms in self.promised_ids.items() if end_ms > self.now}
+            self.promised_ids = {
+                member_id: end_ms for member_id, end_ms in self.promised_ids.items() if end_ms > self.now
+            }
             self.end_join_if_complete()
-        for number in tuple(self.members):
-            if self.members[number].session_end_ms <= self.now:
-                self.remove(number)
+        for member_id in tuple(self.members):
+            if self.members[member_id].session_end_ms <= self.now:
+                self.remove(member_id)
         if self.phase_end_ms > self.now:
             return
         self.phase_end_ms = NEVER
         if self.state is State.PREPARING_REBALANCE:
             self.end_join()
             return
-        for number in [number for number, member in self.members.items() if member.owes_sync]:
-            self.remove(number)
+        for member_id in [member_id for member_id, member in self.members.items() if member.owes_sync]:
+            self.remove(member_id)
 
     def store(self) -> None:
-        members = {number: replace(member) for number, member in self.members.items()}
+        members = {member_id: replace(member) for member_id, member in self.members.items()}
         self.stored = replace(self, members=members, stored=None)
 
     def after_failover(self) -> ExpectedClassicGroup:
@@ -293,9 +302,9 @@ class ExpectedClassicGroup:
         loaded.generation = self.stored.generation
         loaded.leader = self.stored.leader
         loaded.empty_since_ms = self.stored.empty_since_ms
-        for number, member in sorted(self.stored.members.items()):
+        for member_id, member in sorted(self.stored.members.items()):
             claim = member.claim._replace(user_data=NO_USER_DATA)
-            loaded.members[number] = replace(member, claim=claim, heard_ms=self.now, parked=None, owes_sync=False)
+            loaded.members[member_id] = replace(member, claim=claim, heard_ms=self.now, parked=None, owes_sync=False)
             loaded.state = State.STABLE
             loaded.is_assigned = True
         return loaded

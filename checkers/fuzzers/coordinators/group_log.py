@@ -2,14 +2,24 @@
 
 from __future__ import annotations
 
+from typing import NamedTuple
+
 from logproof.checkers.fuzzers.coordinators.leader_log import LeaderLog
 from logproof.checkers.refinement.services.groups import Groups, Values, of_kind
 from logproof.model.group.coordinator.log import decode_batch
 from logproof.model.group.coordinator.records import CommittedOffset, Kind
 from logproof.model.log.records.encoded_batch import EncodedBatch
 
-Staged = frozenset[tuple[int, str, int]]
-"""The producer, the group and the partition of each offset in an open transaction, even if it is replaced."""
+
+class StagedOffset(NamedTuple):
+    """Says that an open transaction has an offset of a group for a partition, even if a later commit replaces it."""
+
+    producer_id: int
+    group_id: str
+    partition: int
+
+
+Staged = frozenset[StagedOffset]
 
 
 class GroupLog:
@@ -40,8 +50,8 @@ class GroupLog:
     def staged_since(self, group_id: str, offset: int) -> set[int]:
         """The partitions that have been in an open transaction at any point from an offset on."""
         self.catch_up()
-        since = (staged for end, staged in self.staged.items() if end >= offset)
-        return {partition for staged in since for _, name, partition in staged if name == group_id}
+        later_states = (staged for end, staged in self.staged.items() if end >= offset)
+        return {entry.partition for staged in later_states for entry in staged if entry.group_id == group_id}
 
     def yet_to_commit(self, group_id: str) -> dict[int, CommittedOffset]:
         """The offsets that would count if all open transactions committed."""
@@ -53,6 +63,6 @@ def staged_after(staged: Staged, batch: EncodedBatch) -> Staged:
     group_id, records, producer_id, commits = decode_batch(batch.data)
     if producer_id is None:
         return staged
-    if commits is None:
-        return staged | {(producer_id, group_id, record.key.item) for record in records}
-    return frozenset((owner, name, partition) for owner, name, partition in staged if owner != producer_id)
+    if commits is None:  # no marker
+        return staged | {StagedOffset(producer_id, group_id, record.key.item) for record in records}
+    return frozenset(entry for entry in staged if entry.producer_id != producer_id)

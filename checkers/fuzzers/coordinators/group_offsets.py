@@ -24,6 +24,7 @@ from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.coordinator import RETRY_MS, Coordinator, Group, GroupCoordinatorObserver
 from logproof.model.group.coordinator.records import CONSUMER_GROUP_KINDS, Kind
 from logproof.model.group.coordinator.staged_offsets import StagingSwitches
+from logproof.model.group.partitions import set_of
 from logproof.model.group.settings import Protocol, Settings
 from logproof.model.log.records.batch import Batch, Producer, encode
 from logproof.model.log.records.control import ControlType, EndTransaction, encode_control
@@ -59,7 +60,7 @@ class GroupOffsetsDriver:
         self.choices = harness.choices
         self.announce = harness.announce
         self.bugs = bugs_of(harness.bug)
-        self.name = self.choices.pick(GROUPS, "group")
+        self.group_id = self.choices.pick(GROUPS, "group")
         self.defaults = Settings(
             session_timeout_ms=1000,
             max_poll_interval_ms=1000,
@@ -71,7 +72,7 @@ class GroupOffsetsDriver:
         self.settings = replace(self.defaults, is_removed_when_empty=self.choices.flag("it is removed when empty"))
         if self.choices.flag("the protocol of KIP-848"):
             self.settings = replace(self.settings, protocol=Protocol.CONSUMER, assignor="server-uniform")
-        self.metadata = Metadata([0])
+        self.metadata = Metadata(broker_epochs=[0])
         self.create_topic("t")
         self.create_topic("unread")
         self.log = LeaderLog()
@@ -85,7 +86,7 @@ class GroupOffsetsDriver:
 
     @property
     def group(self) -> Group | None:
-        hosted = self.coordinator.groups.get(self.name)
+        hosted = self.coordinator.groups.get(self.group_id)
         return None if hosted is None else hosted.group
 
     def run(self) -> None:
@@ -94,7 +95,7 @@ class GroupOffsetsDriver:
         weights |= {self.replicate: 7, self.wait: 7, self.change_isr: 1, self.recreate_topic: 1, self.fail_over: 2}
         for _ in range(STEPS):
             if self.choices.happens("another group", once_in=15):
-                self.name = self.choices.pick(GROUPS, "group")
+                self.group_id = self.choices.pick(GROUPS, "group")
             self.choices.pick_by_weight(weights, "step")()
             self.check_responses()
             self.compare_memory()
@@ -115,29 +116,29 @@ class GroupOffsetsDriver:
             TIMELY.require(waits_for_members or last_offset > self.log.high_watermark, f"{request} has no response")
 
     def compare_memory(self) -> None:
-        hosted = self.coordinator.groups.get(self.name)
-        values = self.stored.values(self.name)
+        hosted = self.coordinator.groups.get(self.group_id)
+        values = self.stored.values(self.group_id)
         if hosted is None:
             GROUP_IN_LOG.require(
-                not values and self.name != CONFIGURED_GROUP, "the coordinator has forgotten the group"
+                not values and self.group_id != CONFIGURED_GROUP, "the coordinator has forgotten the group"
             )
             return
-        OFFSETS_IN_LOG.require_equal("the offsets in memory", hosted.offsets.latest, self.stored.offsets(self.name))
+        OFFSETS_IN_LOG.require_equal("the offsets in memory", hosted.offsets.latest, self.stored.offsets(self.group_id))
         is_consumer_group = isinstance(hosted.group, ConsumerGroup)
         kinds = {key.kind for key in values} - {Kind.OFFSET}
         has_one_protocol = all((kind in CONSUMER_GROUP_KINDS) == is_consumer_group for kind in kinds)
         GROUP_IN_LOG.require(has_one_protocol, "the log has records of the other protocol")
         GROUP_IN_LOG.require(is_in_log(hosted.group, values), "the group in memory is not that of the log")
-        if self.name == CONFIGURED_GROUP:
+        if self.group_id == CONFIGURED_GROUP:
             GROUP_IN_LOG.require_equal("the settings of the group", hosted.settings, self.settings)
         EXPIRED.require(hosted.expiry_check_ms <= self.now + CHECK_INTERVAL_MS, "the next check for expiry is late")
         SESSIONS.require(self.coordinator.next_deadline() <= hosted.next_deadline(), "it sleeps through a timeout")
 
     def send(self, request: GroupRequest, *, is_accepted: bool | None = None) -> None:
-        request = structs.replace(request, group_id=self.name)
+        request = structs.replace(request, group_id=self.group_id)
         self.announce(request)
-        request_id = RequestId(0, next(self.numbers))
-        unchanged = no_effect(self.stored, self.name)
+        request_id = RequestId(client=0, correlation_id=next(self.numbers))
+        unchanged = no_effect(self.stored, self.group_id)
         effect = effect_of(request, self.group, self.stored, self.metadata, self.now)
         if is_accepted is None:
             is_accepted = effect.is_accepted
@@ -147,12 +148,13 @@ class GroupOffsetsDriver:
         errors = [response.error for _, response in self.coordinator.sent]
         if not self.log.is_writable and Error.COORDINATOR_NOT_AVAILABLE in errors:
             self.awaited[request_id] = Awaited(request, due_offset=0, is_accepted=False)
-            unchanged.compare(self.stored, self.name)
+            unchanged.compare(self.stored, self.group_id)
             return
         is_refused_at_once = isinstance(request, protocol.TxnOffsetCommitRequest) and not is_accepted
         is_immediate = is_refused_at_once or isinstance(request, protocol.OffsetFetchRequest)
-        self.awaited[request_id] = Awaited(request, 0 if is_immediate else self.written_offset, is_accepted)
-        effect.compare(self.stored, self.name)
+        due_offset = 0 if is_immediate else self.written_offset
+        self.awaited[request_id] = Awaited(request, due_offset, is_accepted)
+        effect.compare(self.stored, self.group_id)
 
     def note_writes(self, end_before: int) -> None:
         """Responses wait for what the coordinator has written, and not for markers."""
@@ -164,56 +166,63 @@ class GroupOffsetsDriver:
     def choose_member(self) -> tuple[int, int]:
         """A member id and its generation or epoch. Either may be missing."""
         group = self.group
-        number = 0
+        member_id = 0
         generation = 0
         if group is not None and group.members:
-            number = min(group.members)
-            generation = group.members[number].epoch if isinstance(group, ConsumerGroup) else group.generation
+            member_id = min(group.members)
+            generation = group.members[member_id].epoch if isinstance(group, ConsumerGroup) else group.generation
         elif not self.choices.happens("an unknown member", once_in=6):
             return NO_MEMBER, NO_GENERATION
         one_of = self.choices.one_of
-        return one_of(number, number, NO_MEMBER), one_of(generation, generation, NO_GENERATION)
+        return one_of(member_id, member_id, NO_MEMBER), one_of(generation, generation, NO_GENERATION)
 
     def choose_partitions(self) -> tuple[int, ...]:
         read, unread = self.metadata.partitions
         return self.choices.one_of((read,), (unread,), (read, unread))
 
     def commit(self) -> None:
-        number, generation = self.choose_member()
+        member_id, generation = self.choose_member()
         partitions = self.choose_partitions()
         offsets = tuple(
             protocol.PartitionOffset(partition, next(self.numbers), LEADER_EPOCH) for partition in partitions
         )
         texts = tuple(self.choices.one_of("", "text") for _ in offsets)
         if self.choices.happens("a transaction", once_in=3):
-            producer = self.choices.one_of(0, 1), 0
+            producer_id = self.choices.one_of(0, 1)
+            producer_epoch = 0
             self.send(
                 protocol.TxnOffsetCommitRequest(
-                    number, INSTANCE_ID, generation, offsets, "app", producer, metadata=texts
+                    member_id,
+                    INSTANCE_ID,
+                    generation,
+                    offsets,
+                    transactional_id="app",
+                    producer=(producer_id, producer_epoch),
+                    metadata=texts,
                 )
             )
         else:
-            self.send(protocol.OffsetCommitRequest(number, INSTANCE_ID, generation, offsets, metadata=texts))
+            self.send(protocol.OffsetCommitRequest(member_id, INSTANCE_ID, generation, offsets, metadata=texts))
 
     def fetch(self) -> None:
-        partitions = sum(1 << partition for partition in self.choose_partitions())
+        partitions = set_of(self.choose_partitions())
         self.send(protocol.OffsetFetchRequest(*self.choose_member(), partitions, self.choices.flag("only stable ones")))
 
     def delete(self) -> None:
-        partitions = sum(1 << partition for partition in self.choose_partitions())
+        partitions = set_of(self.choose_partitions())
         request = self.choices.one_of(protocol.DeleteGroupRequest(), protocol.OffsetDeleteRequest(partitions))
         self.send(request)
         if isinstance(request, protocol.DeleteGroupRequest) and self.awaited[max(self.awaited)].is_accepted:
-            GROUP_IN_LOG.require_equal("what is left of the group", self.stored.values(self.name), {})
+            GROUP_IN_LOG.require_equal("what is left of the group", self.stored.values(self.group_id), {})
 
     def change_member(self) -> None:
         """A group without members takes either protocol, unless it is configured."""
         group = self.group
-        number = next(self.numbers)
+        member_id = next(self.numbers)
         topics = self.choices.one_of(None, None, ("unread",))
         if group is None or group.is_empty:
             is_new_protocol = self.choices.flag("a member of KIP-848")
-            fits = self.name != CONFIGURED_GROUP or is_new_protocol == isinstance(group, ConsumerGroup)
+            fits = self.group_id != CONFIGURED_GROUP or is_new_protocol == isinstance(group, ConsumerGroup)
         elif self.choices.happens("a member of the other protocol", once_in=6) or not group.members:
             is_new_protocol = not isinstance(group, ConsumerGroup)
             fits = False
@@ -222,22 +231,22 @@ class GroupOffsetsDriver:
             return
         if is_new_protocol:
             heartbeat = protocol.ConsumerGroupHeartbeatRequest(
-                number, INSTANCE_ID, protocol.JOINS, owned=0, topics=topics
+                member_id, INSTANCE_ID, protocol.JOINS, owned=0, topics=topics
             )
             self.send(heartbeat, is_accepted=fits)
         else:
-            join = protocol.JoinGroupRequest(NO_MEMBER, number, INSTANCE_ID, NO_GENERATION, owned=0, topics=topics)
+            join = protocol.JoinGroupRequest(NO_MEMBER, member_id, INSTANCE_ID, NO_GENERATION, owned=0, topics=topics)
             self.send(join, is_accepted=None if fits else False)
             self.check_time()
 
-    def continue_member(self, group: Group, number: int) -> None:
+    def continue_member(self, group: Group, member_id: int) -> None:
         if isinstance(group, ConsumerGroup):
-            leave = protocol.ConsumerGroupHeartbeatRequest(number, INSTANCE_ID, protocol.LEAVES, owned=0)
+            leave = protocol.ConsumerGroupHeartbeatRequest(member_id, INSTANCE_ID, protocol.LEAVES, owned=0)
             self.send(leave, is_accepted=True)
-        elif group.members[number].must_sync:
-            self.send(protocol.SyncGroupRequest(number, INSTANCE_ID, group.generation, {number: 0b1}))
+        elif group.members[member_id].must_sync:
+            self.send(protocol.SyncGroupRequest(member_id, INSTANCE_ID, group.generation, {member_id: 0b1}))
         else:
-            self.send(protocol.LeaveGroupRequest(number), is_accepted=True)
+            self.send(protocol.LeaveGroupRequest(member_id), is_accepted=True)
 
     # -- time
 
@@ -247,34 +256,35 @@ class GroupOffsetsDriver:
         self.check_time()
 
     def check_time(self) -> None:
+        """Let the coordinator look at the time. It must expire just the offsets and the group that it may."""
         self.announce(f"the time is {self.now} ms")
-        hosted = self.coordinator.groups.get(self.name)
-        effect = no_effect(self.stored, self.name)
-        had_records = bool(self.stored.values(self.name))
-        is_due = hosted is not None and max(hosted.expiry_check_ms, hosted.retry_ms) <= self.now
+        hosted = self.coordinator.groups.get(self.group_id)
+        effect = no_effect(self.stored, self.group_id)
+        had_records = bool(self.stored.values(self.group_id))
+        is_expiry_due = hosted is not None and max(hosted.expiry_check_ms, hosted.retry_ms) <= self.now
         is_settled = hosted is not None and not effect.offsets and not hosted.offsets.is_replicating
         end_before = self.log.end_offset
         self.coordinator.check_time(self.now)
         self.note_writes(end_before)
-        if hosted is not None and is_due and self.log.is_writable:
+        if hosted is not None and is_expiry_due and self.log.is_writable:
             self.expire(effect, hosted.group)
             if had_records and not hosted.group.is_unknown:
                 must_go = is_settled and self.is_unused(hosted.group)
-                EXPIRED.require_equal("whether the group is removed", not self.stored.values(self.name), must_go)
-        effect.compare(self.stored, self.name, EXPIRED)
+                EXPIRED.require_equal("whether the group is removed", not self.stored.values(self.group_id), must_go)
+        effect.compare(self.stored, self.group_id, EXPIRED)
         wait_ms = self.coordinator.next_deadline() - self.now
         EXPIRED.require(0 < wait_ms <= RETRY_MS, f"the coordinator looks at the time again after {wait_ms} ms")
 
     def expire(self, effect: Effect, group: Group) -> None:
-        staged = self.stored.staged_since(self.name, self.log.end_offset)
+        staged = self.stored.staged_since(self.group_id, self.log.end_offset)
         for partition, offset in tuple(effect.offsets.items()):
             is_old = group.is_empty and self.now - max(group.empty_ms, offset.committed_ms) > RETENTION_MS
             if partition not in self.metadata.partitions or (is_old and partition not in staged):
                 effect.delete(1 << partition)
 
     def is_unused(self, group: Group) -> bool:
-        is_kept = self.name == CONFIGURED_GROUP and not self.settings.is_removed_when_empty
-        has_staged = self.stored.staged_since(self.name, self.log.end_offset)
+        is_kept = self.group_id == CONFIGURED_GROUP and not self.settings.is_removed_when_empty
+        has_staged = self.stored.staged_since(self.group_id, self.log.end_offset)
         return group.is_empty and self.now - group.empty_ms >= CHECK_INTERVAL_MS and not is_kept and not has_staged
 
     def recreate_topic(self) -> None:
@@ -324,7 +334,11 @@ class GroupOffsetsDriver:
         self.stored = GroupLog(self.log)
         self.written_offset = self.log.end_offset
         self.coordinator = Coordinator(
-            0, self.log, self.metadata, [self.settings], lambda _: GroupCoordinatorObserver()
+            epoch=0,
+            log=self.log,
+            metadata=self.metadata,
+            groups=[self.settings],
+            observe=lambda _: GroupCoordinatorObserver(),
         )
         self.coordinator.defaults = self.defaults
         bugs = self.bugs.transactions
@@ -343,7 +357,7 @@ class GroupOffsetsDriver:
                 SESSIONS.require_equal("the end of the first session", hosted.group.next_deadline(), session_end_ms)
 
     def expect_loading(self) -> None:
-        request = protocol.OffsetFetchRequest(NO_MEMBER, NO_GENERATION, partitions=0b1, group_id=self.name)
+        request = protocol.OffsetFetchRequest(NO_MEMBER, NO_GENERATION, partitions=0b1, group_id=self.group_id)
         self.coordinator.handle(RequestId(client=1, correlation_id=0), request, self.now)
         errors = [response.error for _, response in self.coordinator.take_responses()]
         TIMELY.require_equal("the errors while it loads", errors, [Error.COORDINATOR_LOAD_IN_PROGRESS])

@@ -45,8 +45,8 @@ def no_effect(stored: GroupLog, group_id: str) -> Effect:
 
 def effect_of(request: GroupRequest, group: Group | None, stored: GroupLog, metadata: Metadata, now: int) -> Effect:
     """The effect on a log that accepts writes."""
-    name = request.group_id
-    effect = no_effect(stored, name)
+    group_id = request.group_id
+    effect = no_effect(stored, group_id)
     deleted = 0
     if isinstance(request, protocol.OffsetCommitRequest):
         commit(effect, request, group, now)
@@ -54,7 +54,7 @@ def effect_of(request: GroupRequest, group: Group | None, stored: GroupLog, meta
         effect.is_accepted = group is None or not is_subscribed(group, request.partitions, metadata)
         deleted = request.partitions
     elif isinstance(request, protocol.DeleteGroupRequest):
-        exists = bool(stored.values(name) or stored.staged_since(name, stored.position))
+        exists = bool(stored.values(group_id) or stored.staged_since(group_id, stored.position))
         effect.is_accepted = exists and (group is None or group.is_empty)
         deleted = (1 << metadata.next_partition) - 1  # the bit set of all partitions
     if effect.is_accepted:

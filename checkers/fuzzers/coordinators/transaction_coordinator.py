@@ -69,6 +69,7 @@ class TransactionCoordinatorDriver:
         self.log = LeaderLog()
         self.decisions = Decisions()
         self.producers = [(NO_PRODUCER_ID, NO_EPOCH)]
+        """Each producer id and epoch that the transactional id has had."""
         self.responses: list[tuple[RequestId, TransactionResponse]] = []
         self.now = 0
         self.load()
@@ -78,10 +79,12 @@ class TransactionCoordinatorDriver:
         self.coordinator = TransactionCoordinator(next(self.numbers), self.log, self.rules, self.decisions, self.now)
         self.is_loading = True
         self.since_ms = self.now
+        """From when the timeout of the transaction, or the expiration of the id, counts."""
         self.retry_ms = 0
         self.adopt(records[-1] if records else DEAD)
 
     def adopt(self, record: TransactionMetadata) -> None:
+        """Make a committed record the expected state of the transactional id."""
         self.current = record
         self.write: Write | None = None
         self.unsent = set(partitions_of(record.partitions)) if record.is_ending else set()
@@ -121,8 +124,10 @@ class TransactionCoordinatorDriver:
     # -- what the coordinator does by itself
 
     def due_ms(self) -> int:
+        """When the coordinator must next send markers, or decide something without a request."""
         current = self.current
-        if self.is_loading or self.write or current.state is State.DEAD or (self.unconfirmed and not self.unsent):
+        awaits_only_markers = self.unconfirmed and not self.unsent
+        if self.is_loading or self.write or current.state is State.DEAD or awaits_only_markers:
             return NEVER
         limit_ms = 0 if current.is_ending else self.settings.transactional_id_expiration_ms
         if current.state is State.ONGOING:
@@ -142,7 +147,7 @@ class TransactionCoordinatorDriver:
             self.unconfirmed += partitions
             self.unsent.clear()
         elif is_due:
-            self.take_decision(None, end_before)
+            self.take_decision(request_id=None, end_before=end_before)
         TIMERS.require_equal("what it decides before its time", self.decisions.changes, [])
 
     def marker_for(self, partition: int) -> tuple[str, protocol.WriteTxnMarkerRequest]:
@@ -180,7 +185,7 @@ class TransactionCoordinatorDriver:
     def send(self) -> None:
         request = self.choose_request()
         self.announce(request)
-        request_id = RequestId(0, next(self.numbers))
+        request_id = RequestId(client=0, correlation_id=next(self.numbers))
         end_before = self.log.end_offset
         self.coordinator.handle(request_id, request, self.now)
         only_verifies = isinstance(request, protocol.AddPartitionsToTxnRequest) and request.verify_only

@@ -74,11 +74,15 @@ class BatchesDriver:
         within = before + data + b"after"
         ROUND_TRIP.require(decode(within, len(before)) == batch, f"it is another one behind {len(before)} bytes")
         ROUND_TRIP.require_equal("its header", batches.check_batch(within, len(before)), batches.peek_header(data))
-        if not batch.records:
-            return
-        items = sum(1 + len(record.headers) for record in batch.records)
+        if batch.records:
+            self.try_limits(batch, data)
+
+    def try_limits(self, batch: Batch, data: bytes) -> None:
+        """Read the records of a batch with limits that are just enough, and with either of them one too low."""
+        items = sum(1 + len(record.headers) for record in batch.records)  # records and headers
         size = len(encode(replace(batch, compression=Compression.NONE))) - batches.HEADER_BYTES
-        for items_max, bytes_max in (items, size), (items - 1, size), (items, size - 1):
+        limits = (items, size), (items - 1, size), (items, size - 1)
+        for items_max, bytes_max in limits:
             read = partial(batches.records, items_max=items_max, uncompressed_bytes_max=bytes_max)
             is_beyond = items_max < items or (bytes_max < size and batch.compression is not Compression.NONE)
             is_refused = result_or_refusal(CorruptBatch, read, data) == REFUSED

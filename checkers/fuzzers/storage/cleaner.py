@@ -67,32 +67,37 @@ class CleanerDriver:
         self.compare_with_rebuilt()
 
     def next_batch(self) -> Batch:
-        one_of = self.choices.one_of
+        """An unknown control record, records without a producer, or the next batch or marker of a producer."""
         if self.choices.happens("an unknown control record", once_in=20):
             return Batch(0, [Record(0, self.now, OTHER_CONTROL_KEY, b"")], is_control=True)
-        new_records = [
-            Record(offset, self.now + one_of(0, 1), one_of(b"a", b"b", b"c", b"d", None), one_of(b"v", b"v", None))
-            for offset in range(one_of(1, 1, 3))
-        ]
-        producers = {producer.id: producer for producer in producers_of(self.appended)}
+        new_records = [self.next_record(offset) for offset in range(self.choices.one_of(1, 1, 3))]
         producer_id = self.choices.pick((None, 0, 0, 1), "producer")
         if producer_id is None:
             return Batch(0, new_records)
-        known = producers.get(producer_id, ExpectedProducer(producer_id, epoch=0))
-        is_open = known.transaction_start is not None
+        producers = {producer.id: producer for producer in producers_of(self.appended)}
+        producer = producers.get(producer_id, ExpectedProducer(producer_id, epoch=0))
+        is_open = producer.transaction_start is not None
         # An open transaction usually gets its marker. Out of turn it goes on, or a marker comes without one.
         if self.choices.happens("out of turn", once_in=4) != is_open:
-            end = EndTransaction(one_of(ControlType.COMMIT, ControlType.ABORT), coordinator_epoch=0)
-            sender = Producer(producer_id, known.epoch + one_of(0, 1), NO_SEQUENCE)
-            marker = Record(0, self.now, *encode_control(end))
-            return Batch(0, [marker], leader_epoch=0, producer=sender, is_transactional=True, is_control=True)
-        sequence = 0
-        if known.batches:
-            last_sequence, _ = known.batches[-1]
-            sequence = last_sequence + 1
+            return self.marker_of(producer)
         is_transactional = is_open or not self.choices.happens("no transaction", once_in=4)
-        sender = Producer(producer_id, known.epoch, sequence)
+        sender = Producer(producer_id, producer.epoch, producer.next_sequence)
         return Batch(0, new_records, leader_epoch=0, producer=sender, is_transactional=is_transactional)
+
+    def next_record(self, offset: int) -> Record:
+        """A record with one of a few keys or none. It may be a tombstone."""
+        one_of = self.choices.one_of
+        timestamp = self.now + one_of(0, 1)
+        key = one_of(b"a", b"b", b"c", b"d", None)
+        value = one_of(b"v", b"v", None)
+        return Record(offset, timestamp, key, value)
+
+    def marker_of(self, producer: ExpectedProducer) -> Batch:
+        """A marker of either kind, with the producer's epoch or the next one."""
+        end = EndTransaction(self.choices.one_of(ControlType.COMMIT, ControlType.ABORT), coordinator_epoch=0)
+        sender = Producer(producer.id, producer.epoch + self.choices.one_of(0, 1), NO_SEQUENCE)
+        marker = Record(0, self.now, *encode_control(end))
+        return Batch(0, [marker], leader_epoch=0, producer=sender, is_transactional=True, is_control=True)
 
     def append(self, batch: Batch) -> None:
         if self.choices.happens("the leader has set a horizon", once_in=4):
@@ -108,6 +113,7 @@ class CleanerDriver:
         self.appended.append(data)
 
     def aborted_batches(self) -> set[int]:
+        """The base offsets of the batches of aborted transactions."""
         headers = list(map(peek_header, self.appended))
         return {
             header.base_offset
@@ -121,9 +127,10 @@ class CleanerDriver:
         headers = list(map(peek_header, self.appended))
         needed = set[int]()
         for producer in producers_of(self.appended):
-            own = [head for head in headers if (head.producer_id, head.producer_epoch) == (producer.id, producer.epoch)]
-            with_records = [header for header in own if not header.is_control]
-            needed.update(header.base_offset for header in with_records[-1:] or own)
+            sender = producer.id, producer.epoch
+            of_last_epoch = [header for header in headers if (header.producer_id, header.producer_epoch) == sender]
+            with_records = [header for header in of_last_epoch if not header.is_control]
+            needed.update(header.base_offset for header in with_records[-1:] or of_last_epoch)
         return needed
 
     def clean(self, now: int) -> None:
@@ -149,10 +156,10 @@ class CleanerDriver:
         EXACT.require_equal("what is left", list(map(remains_of, contents(log).batches)), list(expected.result()))
         self.check_segments(bases)
 
-    def check_segments(self, former_bases: list[int]) -> None:
+    def check_segments(self, bases_before: list[int]) -> None:
         """One segment may grow beyond the limit by itself."""
         for segment in self.log.segments:
-            if any(segment.base_offset < base < segment.end_offset() for base in former_bases):
+            if any(segment.base_offset < base < segment.end_offset() for base in bases_before):
                 SIZES.require(segment.size_bytes <= self.config.segment_bytes, f"one has {segment.size_bytes} bytes")
             for stored in segment.batches():
                 if times := [record.timestamp for record in records(stored.data)]:

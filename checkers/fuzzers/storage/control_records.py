@@ -56,10 +56,12 @@ def read_plainly(key: bytes, value: bytes) -> Control:
         raise Malformed
     if kind != ControlType.LEADER_CHANGE:
         return EndTransaction(ControlType(kind), reader.integer(4))
-    change = LeaderChange(reader.integer(4), read_voters(reader, version), read_voters(reader, version), version)
+    leader = reader.integer(4)
+    voters = read_voters(reader, version)
+    granting_voters = read_voters(reader, version)
     if version > 1 or reader.unsigned() or reader.data:  # an unknown version, tagged fields, or bytes left over
         raise Malformed
-    return change
+    return LeaderChange(leader, voters, granting_voters, version)
 
 
 class ControlRecordsDriver:

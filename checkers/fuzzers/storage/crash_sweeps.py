@@ -97,8 +97,9 @@ class CrashSweepDriver:
         operation = self.choices.pick_by_weight(weights, "operation that is cut short")
         self.announce(operation.__name__.replace("_", " "))
         crashes = self.crashes_in(self.subject.disk, operation)
-        first, allowed = crashes.pop(self.choices.choose(len(crashes), "recovery that is cut short"))
-        crashes += [(disk, allowed) for disk, _ in self.crashes_in(first, partial(self.subject.recovery.open, first))]
+        crashed, allowed = crashes.pop(self.choices.choose(len(crashes), "recovery that is cut short"))
+        crashes_in_recovery = self.crashes_in(crashed, partial(self.subject.recovery.open, crashed))
+        crashes += [(disk, allowed) for disk, _ in crashes_in_recovery]
         for disk, allowed in crashes:
             problem = problem_of(self.recover(disk), allowed)
             PREFIX.require(problem is None, f"after a recovery, {problem}")

@@ -45,6 +45,9 @@ FIELD_ENDS: Final = {OFFSET_INDEX: (4, 8), TIME_INDEX: (8, 12), TRANSACTION_INDE
 BATCHES: Final = 14
 DAMAGES: Final = 12
 OFFSET_BYTES: Final = 8
+EARLIER_BATCH: Final = encode(Batch(0, [Record(0, 0, None, None)]))
+WITHIN_VALUE: Final = 80
+"""A position within the value of `large_batch`."""
 Files = dict[str, bytes | None]
 
 
@@ -67,35 +70,65 @@ def old_message(offset: int, magic: int) -> bytes:
 
 
 def tails_at(offset: int, epoch: int, kept_bytes: int) -> Iterator[Tail]:
-    batch = encode(Batch(offset, [Record(offset, 0, b"k", b"v" * 200)], leader_epoch=epoch))
-    small = encode(Batch(offset, [Record(offset, 0, None, None)], leader_epoch=epoch))
-    earlier = encode(Batch(0, [Record(0, 0, None, None)]))
-    damaged_message = old_message(offset, magic=0)[:-1] + b"?"
-    incomplete = {
+    """All tails for a log that ends at an offset and in a leader epoch. Some of them have `kept_bytes` bytes."""
+    for name, data in incomplete_tails(offset, epoch, kept_bytes).items():
+        yield Tail(name, data, is_cut=True, is_cut_without_checkpoint=True)
+    for name, data in doubtful_tails(offset, epoch).items():
+        yield Tail(name, data, is_cut=True, is_cut_without_checkpoint=False)
+    for name, data in foreign_tails(offset, epoch).items():
+        yield Tail(name, data, is_cut=False, is_cut_without_checkpoint=False)
+    # The CRC does not cover the base offset and the leader epoch, so a batch stays valid if they are torn.
+    torn_headers = ("offset", offset + 1, epoch), ("offset", 0, epoch), ("epoch", offset, epoch + 1)
+    for field, torn_offset, torn_epoch in torn_headers:
+        data = set_offset_and_epoch(small_batch(offset, epoch), torn_offset, torn_epoch)
+        yield Tail(f"a batch whose {field} is torn", data, is_cut=True, is_cut_without_checkpoint=None)
+
+
+def large_batch(offset: int, epoch: int) -> bytes:
+    return encode(Batch(offset, [Record(offset, 0, b"k", b"v" * 200)], leader_epoch=epoch))
+
+
+def small_batch(offset: int, epoch: int) -> bytes:
+    return encode(Batch(offset, [Record(offset, 0, None, None)], leader_epoch=epoch))
+
+
+def damaged_old_message(offset: int) -> bytes:
+    return old_message(offset, magic=0)[:-1] + b"?"
+
+
+def incomplete_tails(offset: int, epoch: int, kept_bytes: int) -> dict[str, bytes]:
+    """What an append that was cut short leaves, by description."""
+    batch = large_batch(offset, epoch)
+    return {
         "zeros": bytes(kept_bytes),
         "a part of a batch": batch[:kept_bytes],
-        "a part of a batch whose value is an earlier one": batch[:80] + earlier,
+        "a part of a batch whose value is an earlier one": batch[:WITHIN_VALUE] + EARLIER_BATCH,
     }
-    doubtful = {
+
+
+def doubtful_tails(offset: int, epoch: int) -> dict[str, bytes]:
+    """What a crash can leave, but damage to flushed batches too. Only the recovery point tells them apart."""
+    batch = large_batch(offset, epoch)
+    return {
         "a batch with a wrong CRC": batch[:-2] + b"??",
-        "a part of a batch, and a whole one": batch[:80] + small,
-        "a part of an earlier batch": earlier[:-1],
-        "a damaged message of format 0, and zeros": damaged_message + bytes(60),
+        "a part of a batch, and a whole one": batch[:WITHIN_VALUE] + small_batch(offset, epoch),
+        "a part of an earlier batch": EARLIER_BATCH[:-1],
+        "a damaged message of format 0, and zeros": damaged_old_message(offset) + bytes(60),
     }
-    no_marker = Batch(offset, [Record(offset, 0, None, None)], epoch, Producer(0, 0, NO_SEQUENCE), is_control=True)
-    foreign = {
-        "a marker without a key, whose CRC is right": encode(no_marker),
+
+
+def foreign_tails(offset: int, epoch: int) -> dict[str, bytes]:
+    """What no crash can leave, since other software must have written it."""
+    batch = large_batch(offset, epoch)
+    producer = Producer(id=0, epoch=0, base_sequence=NO_SEQUENCE)
+    keyless_marker = Batch(offset, [Record(offset, 0, None, None)], epoch, producer, is_control=True)
+    return {
+        "a marker without a key, whose CRC is right": encode(keyless_marker),
         "a message of format 0": old_message(offset, magic=0),
-        "a damaged and a whole message of format 0": damaged_message + old_message(offset + 1, magic=0),
+        "a damaged and a whole message of format 0": damaged_old_message(offset) + old_message(offset + 1, magic=0),
         "a message of format 1": old_message(offset, magic=1),
         "a batch of format 3": batch[:MAGIC_AT] + b"\3" + batch[MAGIC_AT + 1 :],
     }
-    for name, data in (incomplete | doubtful | foreign).items():
-        yield Tail(name, data, is_cut=name not in foreign, is_cut_without_checkpoint=name in incomplete)
-    torn_headers = ("offset", offset + 1, epoch), ("offset", 0, epoch), ("epoch", offset, epoch + 1)
-    for field, torn_offset, torn_epoch in torn_headers:
-        data = set_offset_and_epoch(small, torn_offset, torn_epoch)
-        yield Tail(f"a batch whose {field} is torn", data, is_cut=True, is_cut_without_checkpoint=None)
 
 
 def responses_of(log: PartitionLog) -> dict[str, object]:
@@ -135,8 +168,10 @@ class DamagedLogDriver:
         if self.was_closed:
             self.log.close()
         for _ in range(DAMAGES):
-            self.repair(SimulatedDisk.from_image(tuple(self.damage_an_index().items())), expected)
-        tails = list(tails_at(self.log.log_end_offset, epoch, self.choices.between(1, 120, "bytes of a torn tail")))
+            files = self.damage_an_index()
+            self.repair(SimulatedDisk.from_image(tuple(files.items())), expected)
+        kept_bytes = self.choices.between(1, 120, "bytes of a torn tail")
+        tails = list(tails_at(self.log.log_end_offset, epoch, kept_bytes))
         for _ in range(DAMAGES):
             self.add_tail(self.choices.pick(tails, "tail"))
         for damage in self.lose_a_segment, self.lose_last_batches, self.damage_a_replacement, self.raise_an_offset:
@@ -177,7 +212,9 @@ class DamagedLogDriver:
         entry = self.log.producers.entries.get(producer_id)
         if entry is None or entry.transaction_start is None or self.choices.happens("more records", once_in=3):
             sequence = 0 if entry is None else entry.last_sequence + 1
-            return Batch(0, records, producer=Producer(producer_id, 0, sequence), is_transactional=True)
+            return Batch(
+                0, records, producer=Producer(producer_id, epoch=0, base_sequence=sequence), is_transactional=True
+            )
         outcome = self.choices.one_of(ControlType.ABORT, ControlType.ABORT, ControlType.COMMIT)
         marker = Record(0, timestamp, *encode_control(EndTransaction(outcome, coordinator_epoch=0)))
         producer = Producer(producer_id, epoch=0, base_sequence=NO_SEQUENCE)
@@ -212,7 +249,8 @@ class DamagedLogDriver:
     def leftovers(self) -> Files:
         """An index of a segment that was merged into the one before it."""
         offset = self.choices.pick(self.log.segments, "segment").base_offset + 1
-        names = [LogFile(offset, OFFSET_INDEX).name, *self.choices.subset([LogFile(offset, LOG, DELETED).name], "log")]
+        names = [LogFile(offset, OFFSET_INDEX).name]
+        names += self.choices.subset([LogFile(offset, LOG, DELETED).name], "log")
         self.announce(f"open a copy that also has {' and '.join(names)}")
         return {f"{DIRECTORY}/{name}": b"" for name in names}
 

@@ -54,6 +54,7 @@ FAILURES: Final = (
     (Call("flush", ("g",)), errno.ENOSPC, FlushFailed),
     (Call("flush_directory", ("",)), errno.EIO, FlushFailed),
 )
+"""A call, the errno with which the system fails in it, and the error that the disk must raise."""
 
 
 class ShortCalls:
@@ -61,6 +62,7 @@ class ShortCalls:
 
     def __init__(self) -> None:
         self.error = 0
+        """The errno with which each call fails, or 0."""
         self.synced_inodes: list[int] = []
 
     def pread(self, descriptor: int, length: int, position: int, /) -> bytes:
@@ -89,7 +91,7 @@ def call_on_a_file(choices: Choices, disk: Disk) -> Call:
     position = choices.between(0, size, "position")
     write = Call("write", (path, position, choices.some_bytes(9, "data")))
     other = choices.pick([name for name in FILES if name != path], "new name")
-    return choices.one_of(
+    calls = (
         write,
         write,
         Call("read", (path, position, choices.between(0, 5, "length"))),
@@ -97,12 +99,14 @@ def call_on_a_file(choices: Choices, disk: Disk) -> Call:
         Call("rename", (path, other)),
         Call(choices.one_of("create", "remove", "flush"), (path,)),
     )
+    return choices.one_of(*calls)
 
 
 def any_call(choices: Choices) -> Call:
+    """A call that may be wrong in its path, its position or its length."""
     path = choices.pick(ANY_PATHS, "path")
     position = choices.between(-1, 6, "position")
-    return choices.one_of(
+    calls = (
         Call(choices.one_of("make_directory", "create", "remove", "flush", "flush_directory"), (path,)),
         Call(choices.one_of("names", "exists", "size"), (path,)),
         Call("rename", (path, choices.pick(ANY_PATHS, "new name"))),
@@ -110,6 +114,7 @@ def any_call(choices: Choices) -> Call:
         Call("read", (path, position, choices.between(-1, 2, "length"))),
         Call("write", (path, position, b"x")),
     )
+    return choices.one_of(*calls)
 
 
 def reading_calls() -> Iterator[Call]:
@@ -173,7 +178,8 @@ class DisksDriver:
                 SYNCED.require(self.system.synced_inodes == [inode], f"{call} has not called fsync once for that")
         (root / "link").symlink_to(root)
         FAILS.require_equal("a symbolic link", Call("names", ("link",)).result_on(real), (OSError, errno.ELOOP))
-        for call in Call("remove", ("",)), *(Call("exists", (path,)) for path in INVALID_PATHS):
+        invalid_calls = [Call("remove", ("",)), *(Call("exists", (path,)) for path in INVALID_PATHS)]
+        for call in invalid_calls:
             FAILS.require_equal(str(call), call.result_on(real), (ValueError, None))
 
     def fail(self, real: FileDisk) -> None:

@@ -56,14 +56,15 @@ class ExpectedCleaning:
             if header.last_offset not in self.dirty:
                 continue
             counted = () if header.is_control or header.base_offset in self.aborted else records(data)
-            more = latest | {record.key: record.offset for record in counted if record.key is not None}
-            if latest and len(more) > self.keys_max:
+            with_batch = latest | {record.key: record.offset for record in counted if record.key is not None}
+            if latest and len(with_batch) > self.keys_max:
                 break
-            latest = more
+            latest = with_batch
             end = header.next_offset
         return latest, end
 
     def result(self) -> Iterator[Remains]:
+        """What is left of each batch that stays. An empty one stays if it is needed, or the last one cleaned."""
         latest, end = self.read_keys()
         producers_with_data = set[int]()
         for data in self.batches:

@@ -112,7 +112,7 @@ class GroupLogWriter:
         """Partitions by the names of their topics."""
         return [{"topic": topic, "partitions": numbers} for topic, numbers in self.names.by_topic(partitions).items()]
 
-    def by_topic_id(self, partitions: PartitionSet, since: dict[int, int] | None = None) -> list[Message]:
+    def by_topic_id(self, partitions: PartitionSet, assignment_epochs: dict[int, int] | None = None) -> list[Message]:
         """Partitions by the ids of their topics, and since which epochs a member has them."""
         topics: dict[str, Message] = {}
         for partition in partitions_of(partitions):
@@ -120,20 +120,20 @@ class GroupLogWriter:
             empty = {"topic_id": self.names.topic_id(topic), "partitions": [], "assignment_epochs": []}
             entry = topics.setdefault(topic, empty)
             entry["partitions"].append(number)
-            if since is not None:
-                entry["assignment_epochs"].append(since.get(partition, 0))
+            if assignment_epochs is not None:
+                entry["assignment_epochs"].append(assignment_epochs.get(partition, 0))
         return list(topics.values())
 
     def current_assignment(self, value: CurrentAssignment, target: PartitionSet) -> Message:
         """What a member of a KIP-848 group has, and what it waits for."""
         state = MemberState.STABLE if value.assigned == target else MemberState.UNRELEASED_PARTITIONS
-        since = dict(value.since)
+        assignment_epochs = dict(value.since)
         return {
             "member_epoch": value.epoch,
             "previous_member_epoch": value.previous_epoch,
             "state": MemberState.UNREVOKED_PARTITIONS if value.pending_revocation else state,
-            "assigned_partitions": self.by_topic_id(value.assigned, since),
-            "partitions_pending_revocation": self.by_topic_id(value.pending_revocation, since),
+            "assigned_partitions": self.by_topic_id(value.assigned, assignment_epochs),
+            "partitions_pending_revocation": self.by_topic_id(value.pending_revocation, assignment_epochs),
         }
 
 
@@ -141,8 +141,8 @@ def simulated_names(group: str, topic: str, topic_id: UUID, partitions: int, mem
     """Names for a simulated group, whose members all read one topic. There may be up to `members` member ids."""
     return GroupNames(
         group,
-        {topic_id: topic},
-        [(topic, number) for number in range(partitions)],
-        [f"member-{number}" for number in range(members)],
-        [f"instance-{number}" for number in range(members)],
+        topic_ids={topic_id: topic},
+        partitions=[(topic, number) for number in range(partitions)],
+        members=[f"member-{number}" for number in range(members)],
+        instances=[f"instance-{number}" for number in range(members)],
     )

@@ -32,6 +32,9 @@ DEFINITIONS: Final = *messages.VALUES.values(), messages.SUBSCRIPTION, messages.
 UNKNOWN_KIND: Final = 10
 UNKNOWN_TAG: Final = 7
 STEPS: Final = 30
+PARTITIONS: Final = 3
+NUMBERS: Final = 1 << PARTITIONS
+"""How many sets of partitions there are, and so how many members and epochs."""
 
 
 def generate(choices: Choices, kind: fields.Type, form: Format) -> Any:
@@ -129,7 +132,7 @@ class GroupRecordsDriver:
     def __init__(self, harness: Harness) -> None:
         self.choices = harness.choices
         self.announce = harness.announce
-        names = simulated_names("g", "t", UUID(int=1), partitions=3, members=8)
+        names = simulated_names("g", "t", UUID(int=1), partitions=PARTITIONS, members=NUMBERS)
         self.writer = GroupLogWriter(names, Settings())
         self.reader = GroupLogReader(names)
 
@@ -157,27 +160,46 @@ class GroupRecordsDriver:
             )
 
     def number(self) -> int:
-        """A member, an epoch or a set of three partitions."""
-        return self.choices.choose(8, "number")
+        """A member, an epoch, or a set of partitions."""
+        return self.choices.choose(NUMBERS, "number")
 
     def generate_record(self) -> Record:
+        """A record of any kind that the simulated coordinators write, or its tombstone."""
         number = self.number
-        instance = self.choices.one_of(None, number())
-        member = records.ClassicMemberMetadata(number(), instance, number(), number(), number())
-        group = records.ClassicGroupMetadata(number(), self.choices.one_of(None, member.member), (member,), number())
+        one_of = self.choices.one_of
+        instance = one_of(None, number())
+        member = records.ClassicMemberMetadata(
+            member=number(), instance=instance, generation=number(), owned=number(), assignment=number()
+        )
+        group = records.ClassicGroupMetadata(
+            generation=number(), leader=one_of(None, member.member), members=(member,), empty_ms=number()
+        )
         assigned = number()
         revoked = number() & ~assigned
-        since = tuple((partition, number()) for partition in (*partitions_of(assigned), *partitions_of(revoked)))
-        record = self.choices.one_of(
-            Record(Key(Kind.OFFSET, number() % 3), records.CommittedOffset(number(), number(), number())),
+        assignment_epochs = tuple(
+            (partition, number()) for partition in (*partitions_of(assigned), *partitions_of(revoked))
+        )
+        candidates = (
+            Record(
+                Key(Kind.OFFSET, number() % PARTITIONS),
+                records.CommittedOffset(offset=number(), committed_ms=number(), leader_epoch=number()),
+            ),
             Record(Key(Kind.CLASSIC_GROUP), group),
-            Record(Key(self.choices.one_of(Kind.GROUP_EPOCH, Kind.TARGET_EPOCH)), number()),
+            Record(Key(one_of(Kind.GROUP_EPOCH, Kind.TARGET_EPOCH)), number()),
             Record(Key(Kind.MEMBER, number()), records.MemberMetadata(instance)),
             Record(Key(Kind.TARGET, number()), assigned),
             Record(
-                Key(Kind.CURRENT, number()), records.CurrentAssignment(number(), number(), assigned, revoked, since)
+                Key(Kind.CURRENT, number()),
+                records.CurrentAssignment(
+                    epoch=number(),
+                    previous_epoch=number(),
+                    assigned=assigned,
+                    pending_revocation=revoked,
+                    since=assignment_epochs,
+                ),
             ),
         )
+        record = one_of(*candidates)
         return Record(record.key, None) if self.choices.happens("a tombstone", once_in=5) else record
 
     def translate(self, record: Record) -> None:

@@ -54,6 +54,7 @@ def rises(entries: list[Entry]) -> bool:
 
 
 def are_aborted_transactions(entries: list[Entry]) -> bool:
+    """Whether entries are a valid transaction index: markers rise, and last stable offsets don't fall."""
     last_marker = BASE_OFFSET - 1
     last_stable = 0
     for version, producer_id, first, marker, stable in entries:
@@ -120,6 +121,7 @@ class IndexFilesDriver:
         floor = -1, 0  # an offset must be at least 0, and a position above 0
         if not self.load(index, pack(OFFSET_ENTRY, entries), is_valid=rises([floor, *entries])):
             return
+        # Truncate and append twice. The new entries have offsets and positions from `first_new` on.
         for first_new in 10, 20:
             position = self.choices.between(0, first_new - 4, "position")
             entries = [(offset, start) for offset, start in entries if start < position]
@@ -170,7 +172,8 @@ class IndexFilesDriver:
         data = self.choices.one_of(written, variant_of(self.choices, written))
         self.announce(f"read the snapshot {data.hex()}")
         again = result_or_refusal(CorruptSnapshot, lambda: encode_snapshot(decode_snapshot(data, PATH)))
-        SNAPSHOTS.require_equal("what is read", again, data if data == written and count == len(entries) else REFUSED)
+        is_valid = data == written and count == len(entries)
+        SNAPSHOTS.require_equal("what is read", again, data if is_valid else REFUSED)
 
     def try_leader_epochs(self) -> None:
         """Apache Kafka before 2.1 has stored epochs without records, too."""
@@ -179,9 +182,10 @@ class IndexFilesDriver:
         self.announce(f"read the leader epochs {text!r}")
         disk = SimulatedDisk.from_image(((LEADER_EPOCH_CHECKPOINT, text.encode()),))
         epochs = result_or_refusal(CorruptCheckpoint, LeaderEpochs, disk, "")
+        floor = -1, 0  # an epoch and its start must be at least 0
         is_valid = all(
             epoch < next_epoch and start <= next_start
-            for (epoch, start), (next_epoch, next_start) in pairwise([(-1, 0), *entries])
+            for (epoch, start), (next_epoch, next_start) in pairwise([floor, *entries])
         )
         EPOCHS.require_equal("whether they are loaded", epochs != REFUSED, is_valid)
         if isinstance(epochs, LeaderEpochs):
@@ -192,15 +196,17 @@ class IndexFilesDriver:
 
     def begin_epoch(self, epochs: LeaderEpochs) -> None:
         starts = epochs_in(epochs)
-        new = self.choices.between(0, 4, "leader epoch")
+        new_epoch = self.choices.between(0, 4, "leader epoch")
         offset = self.choices.between(0, 4, "offset")
-        self.announce(f"epoch {new} begins at offset {offset}")
-        epochs.assign(new, offset)
-        if new != max(starts, default=None) or offset < starts[new]:
-            starts = {epoch: start for epoch, start in starts.items() if epoch < new and start < offset} | {new: offset}
+        self.announce(f"epoch {new_epoch} begins at offset {offset}")
+        epochs.assign(new_epoch, offset)
+        if new_epoch != max(starts, default=None) or offset < starts[new_epoch]:
+            starts = {epoch: start for epoch, start in starts.items() if epoch < new_epoch and start < offset} | {
+                new_epoch: offset
+            }
         EPOCHS.require_equal("the epochs", epochs_in(epochs), starts)
-        before = max((epoch for epoch, start in starts.items() if start < offset), default=-1)
-        EPOCHS.require_equal(f"the epoch before offset {offset}", epochs.last_before(offset), before)
+        epoch_before = max((epoch for epoch, start in starts.items() if start < offset), default=-1)
+        EPOCHS.require_equal(f"the epoch before offset {offset}", epochs.last_before(offset), epoch_before)
 
 
 def pack(layout: str, entries: list[Entry]) -> bytes:

@@ -46,7 +46,7 @@ class ExpectedProducer:
     epoch: int = NO_EPOCH
     batches: list[BatchHeader] = field(default_factory=list)
     coordinator_epoch: int = NO_EPOCH
-    open_since: int | None = None
+    transaction_start: int | None = None
     has_epoch_of_a_marker: bool = False
     ended: list[Transaction] = field(default_factory=list)
 
@@ -58,35 +58,51 @@ class ExpectedProducer:
         if header.producer_epoch > self.epoch:
             self.epoch = header.producer_epoch
             self.batches = []
-            self.has_epoch_of_a_marker = end is not None and self.open_since is not None
+            self.has_epoch_of_a_marker = end is not None and self.transaction_start is not None
         if end is not None:
-            if self.open_since is not None:
-                self.ended.append(Transaction(header.producer_id, self.open_since, header.base_offset, end.type))
-            self.open_since = None
+            if self.transaction_start is not None:
+                self.ended.append(Transaction(header.producer_id, self.transaction_start, header.base_offset, end.type))
+            self.transaction_start = None
             self.coordinator_epoch = end.coordinator_epoch
         elif not header.is_control:
             self.batches.append(header)
-            if header.is_transactional and self.open_since is None:
-                self.open_since = header.base_offset
+            if header.is_transactional and self.transaction_start is None:
+                self.transaction_start = header.base_offset
 
     def batch_error(self, header: BatchHeader) -> Error:
         if header.producer_epoch < self.epoch:
             return Error.INVALID_PRODUCER_EPOCH
         if header.base_sequence != (self.next_sequence if header.producer_epoch == self.epoch else 0):
             return Error.OUT_OF_ORDER_SEQUENCE_NUMBER
-        return Error.NONE if self.open_since is None or header.is_transactional else Error.INVALID_TXN_STATE
+        return Error.NONE if self.transaction_start is None or header.is_transactional else Error.INVALID_TXN_STATE
 
     def marker_error(self, epoch: int, coordinator_epoch: int, version: int) -> Error:
         if epoch < self.epoch:
             return Error.INVALID_PRODUCER_EPOCH
         if coordinator_epoch < self.coordinator_epoch:
             return Error.TRANSACTION_COORDINATOR_FENCED
-        is_late_copy = version == 2 and self.open_since is not None and epoch == self.epoch
+        is_late_copy = version == 2 and self.transaction_start is not None and epoch == self.epoch
         return Error.INVALID_PRODUCER_EPOCH if is_late_copy else Error.NONE
 
 
-def identity_of(header: BatchHeader) -> tuple[int, int, int]:
-    return header.producer_epoch, header.base_sequence, header.record_count
+class BatchIdentity(NamedTuple):
+    """What a retry has in common with the first copy of a producer's batch."""
+
+    epoch: int
+    base_sequence: int
+    record_count: int
+
+
+class Sender(NamedTuple):
+    """A producer, the epoch that it is going to use, and what the log says of it so far."""
+
+    producer_id: int
+    epoch: int
+    state: ExpectedProducer
+
+
+def identity_of(header: BatchHeader) -> BatchIdentity:
+    return BatchIdentity(header.producer_epoch, header.base_sequence, header.record_count)
 
 
 class ProducerStatesDriver:
@@ -114,29 +130,40 @@ class ProducerStatesDriver:
             self.compare_transactions()
 
     def compare_transactions(self) -> None:
-        high_watermark = self.choices.between(0, self.log.end_offset, "high watermark")
+        """Compare the last stable offset at any high watermark, and the aborted transactions of any fetch below it."""
         producers = self.expected(0), self.expected(1)
         ended = [transaction for producer in producers for transaction in producer.ended]
-        starts = [producer.open_since for producer in producers if producer.open_since is not None]
-        starts += [transaction.first_offset for transaction in ended if transaction.marker_offset >= high_watermark]
-        stable = min([high_watermark, *starts])
+
+        # A transaction is unstable while it is open, or while its marker is not replicated.
+        high_watermark = self.choices.between(0, self.log.end_offset, "high watermark")
+        unstable_starts = [
+            producer.transaction_start for producer in producers if producer.transaction_start is not None
+        ]
+        unstable_starts += [
+            transaction.first_offset for transaction in ended if transaction.marker_offset >= high_watermark
+        ]
+        stable = min([high_watermark, *unstable_starts])
         STABLE.require_equal(
             f"the stable offset at {high_watermark}", self.log.last_stable_offset(high_watermark), stable
         )
-        start = self.choices.between(0, stable, "fetch offset")
-        aborted = [
+        self.compare_aborted(ended, self.choices.between(0, stable, "fetch offset"), stable)
+
+    def compare_aborted(self, ended: list[Transaction], start: int, end: int) -> None:
+        """The log must name just the aborted transactions that overlap a range of offsets."""
+        expected = [
             (producer_id, first_offset)
             for producer_id, first_offset, marker_offset, outcome in ended
-            if outcome is ControlType.ABORT and first_offset < stable and marker_offset >= start
+            if outcome is ControlType.ABORT and first_offset < end and marker_offset >= start
         ]
-        named = sorted(self.log.producers.aborted_between(start, stable))
-        STABLE.require_equal(f"the aborted transactions from {start} to {stable}", named, aborted)
+        actual = sorted(self.log.producers.aborted_between(start, end))
+        STABLE.require_equal(f"the aborted transactions from {start} to {end}", actual, expected)
 
-    def choose_producer(self) -> tuple[int, int, ExpectedProducer]:
+    def choose_sender(self) -> Sender:
+        """One of the producers, mostly with its current epoch."""
         producer_id = self.choices.pick((0, 0, 1), "producer")
-        known = self.expected(producer_id)
-        epoch = known.epoch + self.choices.pick_by_weight({0: 8, 1: 1, -1: 1}, "epochs ahead")
-        return producer_id, max(epoch, 0), known
+        state = self.expected(producer_id)
+        epoch = state.epoch + self.choices.pick_by_weight({0: 8, 1: 1, -1: 1}, "epochs ahead")
+        return Sender(producer_id, max(epoch, 0), state)
 
     def at_end(self, batch: Batch) -> EncodedBatch:
         return EncodedBatch.of(encode(batch)).at(self.log.end_offset, leader_epoch=0)
@@ -152,41 +179,48 @@ class ProducerStatesDriver:
     # -- steps
 
     def send_batch(self) -> None:
-        producer_id, epoch, known = self.choose_producer()
-        sequence = known.next_sequence if epoch == known.epoch else 0
-        if self.choices.happens("another sequence number", once_in=3):
-            # The batches that the replica remembers, and the last one that it has forgotten.
-            earlier = [header.base_sequence for header in known.batches[-BATCHES_KEPT - 1 :]]
-            sequence = self.choices.pick([known.next_sequence + 1, known.next_sequence, *earlier], "sequence number")
+        """A producer sends a batch, which may be a retry or out of order."""
+        producer_id, epoch, state = self.choose_sender()
+        producer = Producer(producer_id, epoch, self.choose_sequence(state, epoch))
         records = [Record(offset, 0, None, None) for offset in range(self.choices.pick((1, 1, 2), "records"))]
         is_transactional = not self.choices.happens("no transaction", once_in=5)
-        producer = Producer(producer_id, epoch, sequence)
         self.announce(f"{producer} sends {len(records)} records, {'in a' if is_transactional else 'in no'} transaction")
-        batch = self.at_end(Batch(0, records, producer=producer, is_transactional=is_transactional))
-        remembered = {identity_of(header): header.base_offset for header in known.batches[-BATCHES_KEPT:]}
+        self.offer(self.at_end(Batch(0, records, producer=producer, is_transactional=is_transactional)), state)
+
+    def choose_sequence(self, state: ExpectedProducer, epoch: int) -> int:
+        """Mostly the next sequence number in an epoch. Otherwise one after a gap, or that of an earlier batch."""
+        if not self.choices.happens("another sequence number", once_in=3):
+            return state.next_sequence if epoch == state.epoch else 0
+        # The batches that the replica remembers, and the last one that it has forgotten.
+        earlier = [header.base_sequence for header in state.batches[-BATCHES_KEPT - 1 :]]
+        return self.choices.pick([state.next_sequence + 1, state.next_sequence, *earlier], "sequence number")
+
+    def offer(self, batch: EncodedBatch, state: ExpectedProducer) -> None:
+        """Check that the log recognises a retry, and refuses a wrong batch. Any other batch is appended."""
+        remembered = {identity_of(header): header.base_offset for header in state.batches[-BATCHES_KEPT:]}
         duplicate = self.log.producers.find_duplicate(batch.header)
         first_offset = None if duplicate is None else duplicate.first_offset
         SEQUENCES.require_equal("the offset of its first copy", first_offset, remembered.get(identity_of(batch.header)))
         if duplicate is None:
             error = self.log.producers.check(batch.header)
-            SEQUENCES.require_equal("the error", error.name, known.batch_error(batch.header).name)
+            SEQUENCES.require_equal("the error", error.name, state.batch_error(batch.header).name)
             if not error:
                 self.append(batch)
 
     def send_marker(self) -> None:
-        producer_id, epoch, known = self.choose_producer()
+        producer_id, epoch, state = self.choose_sender()
         version = self.choices.between(1, 2, "version of transactions")
         if version == 2 and self.choices.flag("the marker begins an epoch"):
             epoch += 1
-        coordinator_epoch = max(known.coordinator_epoch + self.choices.one_of(0, 0, 1, -1), 0)
+        coordinator_epoch = max(state.coordinator_epoch + self.choices.one_of(0, 0, 1, -1), 0)
         end = EndTransaction(self.choices.one_of(ControlType.COMMIT, ControlType.ABORT), coordinator_epoch)
         self.announce(f"a marker of version {version} for epoch {epoch} of producer {producer_id}: {end}")
         marker = self.control_batch(producer_id, epoch, [Record(0, 0, *encode_control(end))])
         error = self.log.producers.check_marker(marker.header, end, version)
-        FENCES.require_equal("the error", error.name, known.marker_error(epoch, coordinator_epoch, version).name)
+        FENCES.require_equal("the error", error.name, state.marker_error(epoch, coordinator_epoch, version).name)
         if not self.has_snapshots:  # they don't say how an epoch has begun
-            guessed_version = 2 if known.has_epoch_of_a_marker else 1
-            is_taken = not known.marker_error(epoch, coordinator_epoch, guessed_version)
+            guessed_version = 2 if state.has_epoch_of_a_marker else 1
+            is_taken = not state.marker_error(epoch, coordinator_epoch, guessed_version)
             FENCES.require_equal("whether it is taken without a version", self.accepts(marker.header, end), is_taken)
         if not error:
             self.append(marker, end)
@@ -200,10 +234,10 @@ class ProducerStatesDriver:
 
     def fetch_control_batch(self) -> None:
         """A marker that compaction has emptied still fences its producer. An unknown control record says nothing."""
-        producer_id, epoch, known = self.choose_producer()
+        producer_id, epoch, state = self.choose_sender()
         if epoch:
             epoch += self.choices.one_of(0, 1, -1)
-        if known.open_since is not None:
+        if state.transaction_start is not None:
             return
         if self.choices.flag("an unknown type"):
             self.announce(f"a control record of an unknown type arrives, with epoch {epoch} of producer {producer_id}")

@@ -40,8 +40,10 @@ def read_file_name(name: str) -> object:
 
 
 def read_directory_name(name: str) -> object:
-    match = DIRECTORY.fullmatch(name)
-    return REFUSED if match is None else TopicPartition(match[1], int(match[2]))
+    if (match := DIRECTORY.fullmatch(name)) is None:
+        return REFUSED
+    topic, index = match.groups()
+    return TopicPartition(topic, int(index))
 
 
 def read_checkpoint(data: bytes) -> object:
@@ -80,7 +82,7 @@ class TextFilesDriver:
         return self.choices.pick(NUMBERS, "number")
 
     def vary(self, name: str) -> str:
-        changed = variant_of(self.choices, name.encode(), b"0-.x").decode(errors="replace")
+        changed = variant_of(self.choices, name.encode(), alphabet=b"0-.x").decode(errors="replace")
         return self.choices.one_of(name, changed)
 
     def try_names(self) -> None:
@@ -94,7 +96,7 @@ class TextFilesDriver:
 
     def try_checkpoint(self) -> None:
         entries = [f"t {index} {self.number()}\n" for index in range(self.choices.between(0, 2, "entries"))]
-        data = variant_of(self.choices, f"0\n{len(entries)}\n{''.join(entries)}".encode(), b"01- \nx\xff")
+        data = variant_of(self.choices, f"0\n{len(entries)}\n{''.join(entries)}".encode(), alphabet=b"01- \nx\xff")
         self.announce(f"read the checkpoint {data!r}")
         offsets = result_or_refusal(CorruptCheckpoint, parse_offsets, data, "a checkpoint")
         CHECKPOINTS.require_equal(repr(data), offsets, read_checkpoint(data))

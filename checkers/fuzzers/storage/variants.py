@@ -24,4 +24,8 @@ def variant_of(choices: Choices, data: bytes, alphabet: bytes = b"\x00\x01\x02\x
     head = data[:position]
     tail = data[position:]
     byte = bytes([choices.pick(alphabet, "new byte")])
-    return choices.one_of(data, head, head + tail[1:], head + byte + tail, head + byte + tail[1:], data + byte)
+    left_out = head + tail[1:]
+    inserted = head + byte + tail
+    replaced = head + byte + tail[1:]
+    appended = data + byte
+    return choices.one_of(data, head, left_out, inserted, replaced, appended)
