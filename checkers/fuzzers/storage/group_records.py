@@ -65,7 +65,7 @@ def generate_struct(choices: Choices, struct: fields.Struct, form: Format) -> Me
     parts = [part for part in struct.plain if part.since <= form.version <= part.until]
     message = defaults_of(struct)
     if form.is_flexible:
-        parts += choices.subset(struct.tagged.values(), "tagged fields")
+        parts += [struct.tagged[tag] for tag in choices.subset(struct.tagged, "the field with the tag")]
         if choices.happens("a newer field", once_in=5):
             message[fields.UNKNOWN_TAGS] = {UNKNOWN_TAG: b"new"}
     return message | {part.name: generate(choices, part.type, form) for part in parts}
