@@ -15,8 +15,8 @@ from logproof.checkers.results.verdict import VerdictName
 from logproof.specs.guarantees import GUARANTEES
 from logproof.systems.blackbox.client import TIME_IS_UP
 from logproof.systems.blackbox.expected import NOT_CHECKED, PROTOCOL, RANDOM, Entry, Expected, missing_entries
+from logproof.systems.blackbox.played import Played
 from logproof.systems.blackbox.protocol import Comparison
-from logproof.systems.blackbox.runner import Played
 from logproof.systems.blackbox.steps import Script
 from logproof.systems.blackbox.suite import NOT_REPEATED, REPEATS, Failure, Verdict
 from logproof.systems.blackbox.targets import HAS_ENDED

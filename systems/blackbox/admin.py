@@ -26,7 +26,7 @@ class Admin:
 
     def commit(self, partition: int) -> str:
         """Commit an offset without being a member."""
-        return self.stage.commit(partition, {})
+        return self.stage.commit(partition, member={})
 
     def commit_both(self) -> str:
         """Commit offsets of both partitions in one request, with metadata, and fetch them in one, as consumers do."""
@@ -53,7 +53,7 @@ class Admin:
         other = stage.sibling(stage.topic)
         other.described = stage.described
         other.keys["group", GROUP] = stage.group_id("other-group")
-        return f"in another group, {other.commit(0, {})}"
+        return f"in another group, {other.commit(0, member={})}"
 
     def commit_other_topic(self) -> str:
         """Commit an offset of another topic for the script's group. That must not change the offset of t-0."""
@@ -61,7 +61,7 @@ class Admin:
         other = stage.sibling(f"{stage.topic}-other")
         other.create_topic(is_created=other.topic in stage.topics)
         other.keys["group", GROUP] = stage.group_id()
-        other.commit(0, {})
+        other.commit(0, member={})
         return "an offset of another topic is committed"
 
     def newest(self) -> str:
@@ -73,17 +73,17 @@ class Admin:
         """Let a replica of t-0 lead: make it the preferred one, and ask for an election."""
         stage = self.stage
         client = self.stage.client
-        ids = self.stage.replicas
-        if len(ids) < 3:
+        replicas = self.stage.replicas
+        if len(replicas) < 3:
             raise Skipped("the topic has fewer than three replicas")
-        order = [{"partition_index": 0, "replicas": ids[replica:] + ids[:replica]}]
+        reassignments = [{"partition_index": 0, "replicas": replicas[replica:] + replicas[:replica]}]
         client.require(
-            CONTROLLER, "AlterPartitionReassignments", {"topics": [{"name": stage.topic, "partitions": order}]}
+            CONTROLLER, "AlterPartitionReassignments", {"topics": [{"name": stage.topic, "partitions": reassignments}]}
         )
         stage.oracle.note_fault("elect")
         for _ in stage.cluster.attempts():
             topic, _ = client.describe(stage.topic)
-            if first(topic, "partitions")["leader_id"] == ids[replica]:
+            if first(topic, "partitions")["leader_id"] == replicas[replica]:
                 client.routes.clear()
                 self.reader.list_offset(0, EARLIEST)
                 return f"replica {replica} leads t-0"
@@ -103,7 +103,8 @@ class Admin:
             write.may_be_removed = True
         topic = {"name": stage.topic, "partitions": [{"partition_index": 0, "offset": offset}]}
         response = stage.client.require(stage.leader(0), "DeleteRecords", {"topics": [topic], "timeout": 5000})
-        start = stage.oracle.log_starts[0] = first(response, "topics", "partitions")["low_watermark"]
+        start = first(response, "topics", "partitions")["low_watermark"]
+        stage.oracle.log_starts[0] = start
         if start <= 0:
             raise Skipped("DeleteRecords has removed nothing")
         return f"t-0 starts at {start}"
@@ -129,9 +130,8 @@ class Admin:
         if stage.oracle.cleanup != cleanup or len(old_names) < 3:
             raise Skipped(f"there is nothing to be {participle}")
         self.now()
-        producer = Producer(stage, "plain")
-        producer.deliver(None, producer.build(None, 0, ({"key": b"last"},)))
-        seconds = CLEANUP_PATIENCES * stage.settle
+        Producer(stage, "plain").write_plain(0, [{"key": b"last"}])
+        seconds = CLEANUP_PATIENCES * stage.settle_seconds
         for _ in stage.cluster.attempts(seconds):
             fetched = stage.eventually(partial(self.reader.check_partition, 0))
             if removed_names := old_names - set(map(name_of, fetched.records)):
@@ -144,8 +144,8 @@ class Admin:
     def recreate(self) -> str:
         """Delete the topic, and create one of the same name."""
         stage = self.stage
-        old = self.stage.oracle
-        if old.writes or old.transactions:
+        old_oracle = self.stage.oracle
+        if old_oracle.writes or old_oracle.transactions:
             raise Skipped("producers know the topic")
         fields = deletion_of([stage.topic])
         unknown = ErrorCode.unknown_topic_or_partition
@@ -155,8 +155,8 @@ class Admin:
             raise Stuck(f"DeleteTopics is refused with {error_name(error)}", error)
         stage.create_topic()
         stage.client.routes.clear()
-        stage.oracle = Oracle(is_cluster=old.is_cluster, cleanup=old.cleanup)
-        stage.oracle.faults = old.faults
+        stage.oracle = Oracle(is_cluster=old_oracle.is_cluster, cleanup=old_oracle.cleanup)
+        stage.oracle.faults = old_oracle.faults
         for register in stage.oracle.registers:
             register.rule = "offset_outlives_topic"
         return "the topic is new"

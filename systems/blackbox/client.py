@@ -14,7 +14,7 @@ import socket
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from typing import Any, Final
+from typing import Any, Final, Literal, NamedTuple
 
 from logproof.checkers.host.clock import now, sleep
 from logproof.systems.blackbox.versions import choose_version
@@ -32,10 +32,20 @@ from logproof.systems.wire.codec import (
 )
 
 Address = tuple[str, int]
-Route = tuple[str, str, int]
-"""A recipient: ("leader", topic, partition), ("coordinator", key, type), ("broker", "", id), ANY, CONTROLLER."""
-ANY: Final[Route] = "any", "", 0
-CONTROLLER: Final[Route] = "controller", "", 0
+
+
+class Route(NamedTuple):
+    """The recipient of a request, by its role."""
+
+    kind: Literal["any", "controller", "broker", "leader", "coordinator"]
+    key: str = ""
+    """The topic of a leader, or the group id or transactional id of a coordinator."""
+    number: int = 0
+    """The id of a broker, the partition of a leader, or the key type of a coordinator."""
+
+
+ANY: Final = Route("any")
+CONTROLLER: Final = Route("controller")
 Strike = Callable[[Callable[[], object]], None]
 """A fault of a broker. It is given the function that sends the request at which it strikes."""
 
@@ -139,14 +149,14 @@ class Cluster:
 
     def attempts(self, seconds: float | None = None) -> Iterator[None]:
         """Yield with growing pauses until the patience is over. Raises Stuck at the deadline of the whole run."""
-        end = now() + (self.patience if seconds is None else seconds)
+        give_up_at = now() + (self.patience if seconds is None else seconds)
         pause = BACKOFF_SECONDS
         while now() < self.deadline:
-            is_last = now() > end
+            is_last = now() > give_up_at
             yield
             if is_last:
                 return
-            sleep(max(min(pause, end - now()), 0))
+            sleep(max(min(pause, give_up_at - now()), 0))
             pause = min(1.5 * pause, BACKOFF_SECONDS_MAX)
         raise Stuck(TIME_IS_UP)
 
@@ -158,7 +168,7 @@ def error_of(response: Any) -> int:
 
 def error_name(code: int) -> str:
     """The name of an error code, as in Apache Kafka."""
-    return next((known.name.upper() for known in ErrorCode if known == code), f"error {code}")
+    return next((error.name.upper() for error in ErrorCode if error == code), f"error {code}")
 
 
 def first(response: Fields, *path: str) -> Fields:
@@ -183,6 +193,7 @@ class Client:
         """How often the last request was sent."""
         self._connections: dict[Address, socket.socket] = {}
         self._failures = 0
+        """Each failed connection makes the route ANY lead to the next broker."""
 
     def close(self) -> None:
         """Close the connections. The next request opens a new one."""
@@ -208,7 +219,8 @@ class Client:
             raise WrongApiVersions(f"the response to ApiVersions has {len(offers)} APIs, and no version of Metadata")
         if self.cluster.offers("ApiVersions", 3):
             self._learn_features()
-        self.cluster.brokers = dict(sorted(addresses_in(self.send_request(ANY, "Metadata", {"topics": []})).items()))
+        metadata = self.send_request(ANY, "Metadata", {"topics": []})
+        self.cluster.brokers = dict(sorted(addresses_in(metadata).items()))
 
     def _learn_features(self) -> None:
         version = self.cluster.common_versions("ApiVersions")[-1]
@@ -294,8 +306,8 @@ class Client:
         """
         frames = bytearray()
         awaited = []
-        for number, (api, fields) in enumerate(requests, 1):
-            header = Header(API_KEYS[api], self.version(api), number)
+        for correlation_id, (api, fields) in enumerate(requests, 1):
+            header = Header(API_KEYS[api], self.version(api), correlation_id)
             frames += encode_request(header, "logproof", fields)
             if fields.get("acks") != 0:
                 awaited.append((api, header))
@@ -305,9 +317,9 @@ class Client:
             self.connection(address).sendall(frames)
             for api, header in awaited:
                 frame = read_frame(self._await(route, address, api))
-                number = int.from_bytes(frame[:4])  # a response begins with its correlation id
-                if number != header.correlation_id:
-                    raise OutOfOrder(f"request {number} gets a response when {header.correlation_id}, {api}, is due")
+                found_id = int.from_bytes(frame[:4])  # a response begins with its correlation id
+                if found_id != header.correlation_id:
+                    raise OutOfOrder(f"request {found_id} gets a response when {header.correlation_id}, {api}, is due")
                 responses.append(decode_response(header, frame))
         except OSError:
             self.routes.pop(route, None)
@@ -330,8 +342,10 @@ class Client:
             header = send(connection, api, version, fields)
             response = None
             if fault == "delay-response":
-                response = receive(self.connection(address), send(self.connection(address), api, version, fields))
-            receive(connection, header)
+                usual_connection = self.connection(address)
+                retry_header = send(usual_connection, api, version, fields)
+                response = receive(usual_connection, retry_header)
+            receive(connection, header)  # the client drops this response, but the broker is then done with the request
             return response
         self.close()
         if not callable(fault):
@@ -353,17 +367,18 @@ class Client:
 
     def _await(self, route: Route, address: Address, api: str) -> socket.socket:
         """Wait for a response. A broker that is cut off is given up when another one has taken its place."""
-        kind, _, _ = route
         connection = self._connections[address]
         seconds = self.cluster.response_seconds + self.extra_seconds
         poll = select.poll()
-        end = now() + seconds
+        give_up_at = now() + seconds
         poll.register(connection, select.POLLIN)
         while not poll.poll(1000 * min(BACKOFF_SECONDS_MAX, self.cluster.patience)):
-            if now() > min(end, self.cluster.deadline):
+            if now() > min(give_up_at, self.cluster.deadline):
                 self.close()
-                raise NoResponse(f"{api} gets no response in {seconds:.0f} s") if now() > end else Stuck(TIME_IS_UP)
-            if address == self.cluster.avoided and kind in ("leader", "coordinator"):
+                if now() > give_up_at:
+                    raise NoResponse(f"{api} gets no response in {seconds:.0f} s")
+                raise Stuck(TIME_IS_UP)
+            if address == self.cluster.avoided and route.kind in ("leader", "coordinator"):
                 del self.routes[route]
                 if self.locate(route) != address:
                     raise ConnectionError("its broker is cut off")

@@ -25,7 +25,10 @@ from logproof.systems.blackbox.steps import Script, Step, faults_of, parse_step,
 NOT_CHECKED: Final = "not checked"
 RANDOM = "random"
 PROTOCOL = "protocol"
+FIRST_WORDS: Final = (*VISIBLE, RANDOM, PROTOCOL)
 BYTES_MAX: Final = 1 << 20
+SHOWN_MAX: Final = 60
+"""How many characters of a wrong text an error shows."""
 
 
 class Entry(NamedTuple):
@@ -94,24 +97,40 @@ def words_of(text: str) -> list[str]:
 def read_entry(line: str, place: str) -> Entry:
     """The entry in a line without its comment. Raises UserError."""
     text = " ".join(line.lower().split()).strip(",;:\"' ")
-    all_words = words_of(text)
-    is_rare = len(all_words) > 1 and all_words[-1] == "sometimes"
-    head, _, steps = (text.removesuffix("sometimes") if is_rare else text).partition(" in ")
-    name, *words = words_of(head)
-    if name not in (RANDOM, PROTOCOL):
-        name = name.upper()
-    if name not in (*VISIBLE, RANDOM, PROTOCOL):
-        names = ", ".join((*VISIBLE, RANDOM, PROTOCOL))
-        raise UserError(f"{place}: {printable(line.strip()[:60])!r} must begin with one of {names}")
-    detail = " ".join(words)
-    details = [rule.name for rule in PROPERTIES.values() if rule.guarantee == name]
-    if detail not in ("", NOT_CHECKED, *details):
-        valid = ", ".join((*details, NOT_CHECKED))
-        raise UserError(f"{place}: {printable(detail[:60])!r}: after {name} comes one of {valid}, and then `in STEPS`")
-    script = []
-    for step in filter(None, map(str.strip, steps.split(";"))):
+    words = words_of(text)
+    is_rare = len(words) > 1 and words[-1] == "sometimes"
+    if is_rare:
+        text = text.removesuffix("sometimes")
+    head, _, steps = text.partition(" in ")
+
+    first_word, *detail_words = words_of(head)
+    guarantee = first_word if first_word in (RANDOM, PROTOCOL) else first_word.upper()
+    if guarantee not in FIRST_WORDS:
+        shown = printable(line.strip()[:SHOWN_MAX])
+        raise UserError(f"{place}: {shown!r} must begin with one of {', '.join(FIRST_WORDS)}")
+
+    detail = " ".join(detail_words)
+    require_detail(guarantee, detail, place)
+    if guarantee == RANDOM:
+        detail = NOT_CHECKED
+    return Entry(guarantee, detail, read_steps(steps, place), is_rare, place)
+
+
+def require_detail(guarantee: str, detail: str, place: str) -> None:
+    """Raise UserError unless the detail is empty, `NOT_CHECKED` or a property of the guarantee."""
+    properties = [rule.name for rule in PROPERTIES.values() if rule.guarantee == guarantee]
+    if detail not in ("", NOT_CHECKED, *properties):
+        shown = printable(detail[:SHOWN_MAX])
+        valid = ", ".join((*properties, NOT_CHECKED))
+        raise UserError(f"{place}: {shown!r}: after {guarantee} comes one of {valid}, and then `in STEPS`")
+
+
+def read_steps(text: str, place: str) -> Script:
+    """The steps between semicolons, of which there may be none. Raises UserError."""
+    steps = []
+    for step in filter(None, map(str.strip, text.split(";"))):
         try:
-            script.append(parse_step(step))
+            steps.append(parse_step(step))
         except ValueError as error:
-            raise UserError(f"{place}: the step {printable(step[:60])!r}: {error}") from None
-    return Entry(name, NOT_CHECKED if name == RANDOM else detail, tuple(script), is_rare, place)
+            raise UserError(f"{place}: the step {printable(step[:SHOWN_MAX])!r}: {error}") from None
+    return tuple(steps)

@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager, suppress
 from functools import partial
 from threading import Event
+from typing import NamedTuple
 
 from logproof.checkers.host.clock import now
 from logproof.checkers.results.violation import Place
@@ -17,7 +18,7 @@ from logproof.systems.blackbox.client import NoResponse, Stuck, error_name, erro
 from logproof.systems.blackbox.oracle import Violated
 from logproof.systems.blackbox.rebalances import (
     GONE,
-    GROUP,
+    GROUP_PLACE,
     SILENCE_SECONDS,
     ClassicProtocol,
     ConsumerProtocol,
@@ -31,14 +32,21 @@ from logproof.systems.wire.codec import (
 )
 
 
+class FormerOwner(NamedTuple):
+    """A partition that a member has lost, and the fields that identified the member when it owned it."""
+
+    partition: int
+    identity: Fields
+
+
 class Group:
     """A consumer group. Its members use the protocol of the first one."""
 
     def __init__(self, stage: Stage) -> None:
         self.stage = stage
         self.members: dict[str, Member] = {}
-        self.former: dict[str, tuple[int, Fields]] = {}
-        """A partition that each client has lost, and the client's member id and generation when it owned it."""
+        self.former_owners: dict[str, FormerOwner] = {}
+        """The latest loss of each client that has lost a partition."""
         self.protocol: ClassicProtocol | ConsumerProtocol | None = None
 
     def _protocol_of(self, name: str) -> ClassicProtocol | ConsumerProtocol:
@@ -61,12 +69,13 @@ class Group:
         errors = []
         for member in self.members.values():
             member.client.close()
-            error = self.stage.eventually(partial(self._beat, member), 2 * self.stage.settle)
+            error = self.stage.eventually(partial(self._beat, member), 2 * self.stage.settle_seconds)
             errors.append(error)
-            if error in GONE and now() - member.heard < SILENCE_SECONDS and oracle.is_disturbed(member.faults):
-                raise Violated("member_forgotten", f"{member.name} gets {error_name(error)}", GROUP)
-            member.heard = now()
-            member.faults = len(oracle.faults)
+            may_have_expired = now() - member.heartbeat_at >= SILENCE_SECONDS
+            if error in GONE and not may_have_expired and oracle.is_disturbed(member.faults_before):
+                raise Violated("member_forgotten", f"{member.name} gets {error_name(error)}", GROUP_PLACE)
+            member.heartbeat_at = now()
+            member.faults_before = len(oracle.faults)
         if any(errors):
             raise Stuck(f"a heartbeat in a stable group gets {error_name(max(errors))}")
         return "the group is as it was"
@@ -77,7 +86,7 @@ class Group:
         except Stuck as stuck:
             if stuck.code == ErrorCode.coordinator_load_in_progress:
                 raise Violated(
-                    "never_loaded", f"{member.name} gets {error_name(stuck.code)}", GROUP, may_pass=True
+                    "never_loaded", f"{member.name} gets {error_name(stuck.code)}", GROUP_PLACE, may_pass=True
                 ) from None
             raise
 
@@ -92,7 +101,7 @@ class Group:
                     with suppress(Stuck, Violated):
                         error = self.protocol.beat(member)
                         if not error:
-                            member.heard = now()
+                            member.heartbeat_at = now()
 
         with ThreadPoolExecutor(1) as pool:
             pool.submit(beat)
@@ -105,7 +114,7 @@ class Group:
         """Add, replace or remove a member, and wait until the group is stable."""
         protocol = self._protocol_of(name)
         group = self.stage.group_id()
-        before = {known.name: (known.owned, known.fields(group)) for known in self.members.values()}
+        before = {present.name: (present.owned, present.fields(group)) for present in self.members.values()}
         if old := self.members.pop(name, None):
             old.client.close()
         if member:
@@ -113,12 +122,13 @@ class Group:
         if self.members:
             protocol.settle()
         for present in self.members.values():
-            present.heard = now()
-            present.faults = len(self.stage.oracle.faults)
+            present.heartbeat_at = now()
+            present.faults_before = len(self.stage.oracle.faults)
         for other, (owned, fields) in before.items():
-            kept = self.members[other].owned if other in self.members and other != name else frozenset()
-            if lost := owned - kept:
-                self.former[other] = min(lost), fields
+            is_same_process = other in self.members and other != name
+            still_owned = self.members[other].owned if is_same_process else frozenset()
+            if lost := owned - still_owned:
+                self.former_owners[other] = FormerOwner(min(lost), fields)
         summary = "; ".join(f"{present.name} has {sorted(present.owned)}" for present in self.members.values())
         return summary or "the group is empty"
 
@@ -140,13 +150,13 @@ class Group:
         crashed.owned = frozenset()
         (survivor,) = (member for member in self.members.values() if member is not crashed)
         generation = survivor.generation
-        seconds = protocol.session_ms / 1000 + self.stage.settle
+        seconds = protocol.session_ms / 1000 + self.stage.settle_seconds
         for _ in self.stage.cluster.attempts(seconds):
             error = protocol.beat(survivor)
             if error or survivor.generation != generation:
-                return self._change(name, None)
+                return self._change(name, member=None)
         problem = f"{name} is still a member after {seconds:.0f} s, and its session was {protocol.session_ms // 1000} s"
-        raise Violated("never_expired", problem, GROUP)
+        raise Violated("never_expired", problem, GROUP_PLACE)
 
     def respawn(self, name: str) -> str:
         """A member crashes, and a new process joins at once. The rebalance must not wait for the old one forever."""
@@ -157,7 +167,9 @@ class Group:
         try:
             return self._change(name, new)
         except NoResponse as stuck:
-            raise Violated("never_expired", f"the rebalance waits for the former {name}: {stuck}", GROUP) from None
+            raise Violated(
+                "never_expired", f"the rebalance waits for the former {name}: {stuck}", GROUP_PLACE
+            ) from None
 
     def idle(self, name: str) -> str:
         """The members only send heartbeats: classic ones beyond a session, those of KIP-848 without their state."""
@@ -174,7 +186,7 @@ class Group:
         member.user_data += b"+"
         self._protocol_of(name).settle()
         if member.generation == generation:
-            raise Violated("subscription_ignored", f"the group stays in generation {generation}", GROUP)
+            raise Violated("subscription_ignored", f"the group stays in generation {generation}", GROUP_PLACE)
         return f"generation {member.generation} begins"
 
     def switch(self, name: str) -> str:
@@ -216,7 +228,7 @@ class Group:
         member = self._member(name)
         if (error := protocol.leave(member)) not in (0, *GONE):
             raise Stuck(f"leaving is refused with {error_name(error)}", error)
-        summary = self._change(name, None)
+        summary = self._change(name, member=None)
         self._expect_fenced(member)
         return summary
 
@@ -230,11 +242,11 @@ class Group:
             summary = self._change(name, new)
         except Stuck as stuck:
             if stuck.code == ErrorCode.group_max_size_reached:
-                raise Violated("static_member_rebalanced", f"in its own place, {stuck}", GROUP) from None
+                raise Violated("static_member_rebalanced", f"in its own place, {stuck}", GROUP_PLACE) from None
             raise
         if not may_rebalance and (new.generation, new.owned) != (old.generation, old.owned):
             problem = f"it had {sorted(old.owned)} in generation {old.generation}; in {new.generation}, {summary}"
-            raise Violated("static_member_rebalanced", problem, GROUP)
+            raise Violated("static_member_rebalanced", problem, GROUP_PLACE)
         self._expect_fenced(old)
         return summary
 
@@ -242,19 +254,19 @@ class Group:
         error = self._protocol_of(member.name).beat(member)
         member.client.close()
         if not error:
-            raise Violated("fenced_member_accepted", f"the heartbeat of the former {member.name} succeeds", GROUP)
+            raise Violated("fenced_member_accepted", f"the heartbeat of the former {member.name} succeeds", GROUP_PLACE)
 
     def commit(self, name: str) -> str:
         """A member commits an offset of one of its partitions."""
         member = self._member(name)
-        return self.stage.commit(min(member.owned & {0, 1}, default=0), member.fields(self.stage.group_id()))
+        return self.stage.commit(member.partition_to_commit, member.fields(self.stage.group_id()))
 
     def stale_commit(self, name: str) -> str:
         """A commit arrives that a member has sent before it lost a partition."""
-        if name not in self.former:
+        if name not in self.former_owners:
             self.stage.require_two_partitions()
             raise Skipped(f"{name} has lost no partition")
-        partition, fields = self.former[name]
+        partition, fields = self.former_owners[name]
         request = self.stage.offset_fields(partition, self.stage.next_offset()) | fields
         if error := error_of(self.stage.client.send_request(self.stage.coordinator(), "OffsetCommit", request)):
             return f"refused with {error_name(error)}"
@@ -276,10 +288,10 @@ class Group:
         problem = f"a commit without a generation is accepted while {name} is a member"
         raise Violated("outside_commit_accepted", problem, Place("t", 0, "g"))
 
-    def former_owner(self) -> tuple[int, str, int]:
-        """A partition, and the id and the generation of a member that has lost it."""
-        for partition, fields in self.former.values():
-            return partition, fields["member_id"], fields["generation_id"]
+    def former_owner(self) -> FormerOwner:
+        """The first member that has lost a partition."""
+        if self.former_owners:
+            return next(iter(self.former_owners.values()))
         self.stage.require_two_partitions()
         raise Skipped("no member has lost a partition")
 

@@ -99,7 +99,7 @@ class Violated(Exception):
 class Transaction:
     """A transaction. Its state is unknown if a commit may have taken effect. The first read decides it."""
 
-    faults: int
+    faults_before: int
     """The number of faults before the transaction began."""
     state: Literal["open", "committed", "aborted", "unknown"] = "open"
     partitions: set[int] = field(default_factory=set)
@@ -118,7 +118,7 @@ class Write:
     record: Record
     transaction: Transaction | None
     is_idempotent: bool
-    faults: int
+    faults_before: int
     """The number of faults before the write."""
     copies: int = 1
     """How often the write was sent."""
@@ -148,8 +148,9 @@ class Register:
     """The committed offset of a partition."""
 
     allowed: set[int] = field(default_factory=lambda: {NO_OFFSET})
+    """The values that OffsetFetch may report."""
     commits: int = 0
-    faults: int = 0
+    faults_before: int = 0
     """The number of faults before the last commit."""
     rule: str = "wrong_offset"
     """The property that another value violates."""
@@ -181,9 +182,9 @@ class Oracle:
         if fault == "kill":
             self.log_starts = [0, 0]
 
-    def is_disturbed(self, since: int) -> bool:
+    def is_disturbed(self, faults_before: int) -> bool:
         """Whether a broker may have lost its memory or its role after this many faults."""
-        return any(self.is_cluster or fault in RESTARTS for fault in self.faults[since:])
+        return any(self.is_cluster or fault in RESTARTS for fault in self.faults[faults_before:])
 
     # -- the log
 
@@ -205,15 +206,18 @@ class Oracle:
 
     def loss_of(self, write: Write) -> str:
         """The property that is violated if a record is gone."""
-        if self.is_disturbed(write.faults) and self.is_cluster:
+        if self.is_disturbed(write.faults_before) and self.is_cluster:
             return "lost_in_failover" if write.is_acknowledged else "read_then_lost"
-        if self.is_disturbed(write.faults):
+        if self.is_disturbed(write.faults_before):
             return "lost_in_restart"
-        return {"compact": "lost_in_compaction", "": "lost_write"}.get(self.cleanup, "lost_in_retention")
+        if not self.cleanup:
+            return "lost_write"
+        return "lost_in_compaction" if self.cleanup == "compact" else "lost_in_retention"
 
     def must_stay(self, write: Write) -> bool:
         """Whether every reader must get a record."""
-        if write.may_be_removed or write.state != "committed" or not (write.is_acknowledged or write.is_read):
+        was_visible = write.is_acknowledged or write.is_read
+        if write.may_be_removed or write.state != "committed" or not was_visible:
             return False
         if self.cleanup != "compact":
             return True
@@ -235,48 +239,60 @@ class Oracle:
                 raise Violated("phantom_read", f"{location}, and nobody has sent it there", place)
             if write.forbidden:
                 raise Violated(write.forbidden, f"{location}, although it was refused", place)
-            if counts[write.name] > (1 if write.is_idempotent else write.copies):
+            copies_max = 1 if write.is_idempotent else write.copies
+            if counts[write.name] > copies_max:
                 offsets = " and ".join(str(copy.offset) for copy in records if name_of(copy) == write.name)
                 rule = "duplicate" if write.is_idempotent else "phantom_read"
                 raise Violated(rule, f"{write.name} is at the offsets {offsets}", place)
-            parts = ("key", "value", "headers") if self.has_append_times else ("key", "value", "headers", "timestamp")
-            for part in parts:
-                read = getattr(record, part)
-                sent = getattr(write.record, part)
-                if read != sent:
-                    raise Violated(
-                        "record_changed", f"{location} with the {part} {read!r:.40}, not {sent!r:.40}", place
-                    )
+            self._check_unchanged(record, write, location)
+
+    def _check_unchanged(self, record: Record, write: Write, location: str) -> None:
+        parts = ("key", "value", "headers") if self.has_append_times else ("key", "value", "headers", "timestamp")
+        for part in parts:
+            read = getattr(record, part)
+            sent = getattr(write.record, part)
+            if read != sent:
+                problem = f"{location} with the {part} {read!r:.40}, not {sent!r:.40}"
+                raise Violated("record_changed", problem, Place("t", write.partition))
 
     def check_log(self, partition: int, fetched: Fetched, *, is_whole: bool) -> None:
         """Check what read_uncommitted returns, from the start of the log if it `is_whole`."""
         self.check_records(partition, fetched.records)
         place = Place("t", partition)
-        stored = {record.offset: name_of(record) for record in fetched.records}
-        if stored and max(stored) >= fetched.end:
-            problem = f"offset {max(stored)} is returned, and the high watermark is {fetched.end}"
+        names_by_offset = {record.offset: name_of(record) for record in fetched.records}
+        if names_by_offset and max(names_by_offset) >= fetched.end:
+            problem = f"offset {max(names_by_offset)} is returned, and the high watermark is {fetched.end}"
             raise Violated("read_beyond_high_watermark", problem, place)
+
         for write in filter(self.must_stay, self.writes_to(partition)):
-            offsets = [offset for offset, name in stored.items() if name == write.name]
-            is_before_start = not is_whole and (write.offset is None or write.offset < fetched.start)
-            is_in_place = bool(offsets) if write.offset is None else write.offset in offsets
-            if not (is_before_start or is_in_place):
-                description = (
-                    f"{write.name} was {'acknowledged' if write.is_acknowledged else 'read'} at {write.offset}"
-                )
-                if offsets and write.is_idempotent and write.copies > 1:
-                    raise Violated("retry_not_recognized", f"{description}, and is at {offsets[0]}", place)
-                problem = f"is at {offsets[0]}" if offsets else f"is not in the log, which ends at {fetched.end}"
-                may_pass = write.offset is None or write.offset >= fetched.end
-                raise Violated(self.loss_of(write), f"{description}, and {problem}", place, may_pass=may_pass)
+            may_precede_fetch = write.offset is None or write.offset < fetched.start
+            if is_whole or not may_precede_fetch:
+                found_offsets = [offset for offset, name in names_by_offset.items() if name == write.name]
+                self._check_in_place(write, found_offsets, fetched.end)
+
         if is_whole and fetched.start < self.log_starts[partition]:
             problem = f"the log starts at {fetched.start}, and it started at {self.log_starts[partition]} before"
             raise Violated("log_start_regression", problem, place, may_pass=True)
-        for offset, name in stored.items():
+
+        # What was read once must stay, at this offset.
+        for offset, name in names_by_offset.items():
             write = self.writes[name]
             write.is_read = True
             if write.offset is None:
                 write.offset = offset
+
+    def _check_in_place(self, write: Write, found_offsets: Sequence[int], log_end: int) -> None:
+        """A record that must stay is found at its offset, or anywhere if that is not known."""
+        is_in_place = bool(found_offsets) if write.offset is None else write.offset in found_offsets
+        if is_in_place:
+            return
+        place = Place("t", write.partition)
+        description = f"{write.name} was {'acknowledged' if write.is_acknowledged else 'read'} at {write.offset}"
+        if found_offsets and write.is_idempotent and write.copies > 1:
+            raise Violated("retry_not_recognized", f"{description}, and is at {found_offsets[0]}", place)
+        problem = f"is at {found_offsets[0]}" if found_offsets else f"is not in the log, which ends at {log_end}"
+        may_pass = write.offset is None or write.offset >= log_end
+        raise Violated(self.loss_of(write), f"{description}, and {problem}", place, may_pass=may_pass)
 
     def check_committed(self, partition: int, fetched: Fetched) -> None:
         """Check what read_committed returns, after `check_log` has passed."""
@@ -287,23 +303,27 @@ class Oracle:
         for write in self.writes_to(partition):
             if write.offset is None or write.offset < fetched.start:
                 continue
+            is_returned = write.name in fetched_names
             is_passed = write.offset < fetched.end
             location = f"{write.name} at offset {write.offset}"
-            if (
-                write.transaction is not None
-                and write.state == "unknown"
-                and (is_passed or write.name in fetched_names)
-            ):
-                write.transaction.state = "committed" if write.name in fetched_names else "aborted"
-            if write.name in fetched_names and write.state != "committed":
+
+            # The first reader that gets to a record shows how a transaction of unknown state has ended.
+            is_reached = is_passed or is_returned
+            if write.transaction is not None and write.state == "unknown" and is_reached:
+                write.transaction.state = "committed" if is_returned else "aborted"
+
+            if is_returned and write.state != "committed":
                 rule = "aborted_read" if write.state == "aborted" else "precommitted_read"
                 raise Violated(rule, f"read_committed returns {location}, whose transaction is {write.state}", place)
             if write.transaction is not None and write.state == "open" and is_passed:
                 write.transaction.passed_over = location
+
+            # A committed record may be missing only if the reader has stopped at an open transaction before it.
             is_blocked = is_blocked or self.is_blocked(write)
-            if write.name not in fetched_names and self.must_stay(write) and is_passed:
+            is_missing = not is_returned and self.must_stay(write)
+            if is_missing and is_passed:
                 raise Violated("committed_unseen", f"read_committed goes past {location}, which is committed", place)
-            if write.name not in fetched_names and self.must_stay(write) and not is_blocked:
+            if is_missing and not is_blocked:
                 problem = (
                     f"read_committed stops at {fetched.end}, before {location}, and no transaction before that is open"
                 )
@@ -332,8 +352,8 @@ class Oracle:
             raise Violated("committed_unseen", problem)
         if state == "aborted":
             return
-        for partition, (offset, commits) in transaction.offsets.items():
-            is_certain = state == "committed" and commits == self.registers[partition].commits
+        for partition, (offset, commits_before) in transaction.offsets.items():
+            is_certain = state == "committed" and commits_before == self.registers[partition].commits
             self.commit(partition, offset, is_certain=is_certain, rule="committed_offset_untold")
 
     def commit(self, partition: int, offset: int, *, is_certain: bool, rule: str = "wrong_offset") -> None:
@@ -356,7 +376,7 @@ class Oracle:
         register = self.registers[partition]
         place = Place("t", partition, "g")
         staged = self._transactions_by_offset(partition)
-        pending = [transaction for transaction in staged.values() if transaction.state == "open"]
+        open_transactions = [transaction for transaction in staged.values() if transaction.state == "open"]
         if reported is None:
             if not any(transaction.offsets and transaction.state == "open" for transaction in self.transactions):
                 raise Violated("hanging_transaction", "the offset stays unstable", place, may_pass=True)
@@ -365,12 +385,12 @@ class Oracle:
         if reported in staged and staged[reported].state in ("open", "aborted") and reported not in register.allowed:
             raise Violated("uncommitted_offset_told", f"{actual}, whose transaction is {staged[reported].state}", place)
         if reported not in register.allowed:
-            is_lost = register.rule == "wrong_offset" and self.is_disturbed(register.faults)
+            is_lost = register.rule == "wrong_offset" and self.is_disturbed(register.faults_before)
             expected = " or ".join(str(offset) for offset in sorted(register.allowed) if offset != NO_OFFSET) or "none"
             may_pass = register.rule == "offset_outlives_topic" or (bool(staged) and not is_stable)
             problem = f"{actual}, and {expected} is committed"
             raise Violated("offset_lost" if is_lost else register.rule, problem, place, may_pass=may_pass)
-        if is_stable and any(not self.is_disturbed(transaction.faults) for transaction in pending):
+        if is_stable and any(not self.is_disturbed(transaction.faults_before) for transaction in open_transactions):
             raise Violated("unstable_offset_told", f"{actual}, while an open transaction has another one", place)
         if is_stable or not staged:
             register.allowed = {reported}

@@ -127,10 +127,10 @@ class BusyClient:
         response = self.stage.client.require(
             self.stage.leader(0), "Fetch", one | {"topics": one["topics"] + other["topics"]}
         )
-        parts = {topic.get("topic") or topic.get("topic_id"): topic for topic in response["responses"] or ()}
+        topics = {topic.get("topic") or topic.get("topic_id"): topic for topic in response["responses"] or ()}
         for reader in readers:
-            part = parts.get(reader.stage.topic) or parts.get(reader.stage.described.get("topic_id"))
-            if part is None:
+            own_topic = topics.get(reader.stage.topic) or topics.get(reader.stage.described.get("topic_id"))
+            if own_topic is None:
                 raise Violated("fetch_stalls", "a fetch of two topics leaves one out", may_pass=True)
-            records, _ = reader.records_in(first(part, "partitions"), position=0, isolation=UNCOMMITTED)
+            records, _ = reader.records_in(first(own_topic, "partitions"), position=0, isolation=UNCOMMITTED)
             reader.stage.oracle.check_records(0, records)

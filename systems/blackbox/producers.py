@@ -11,12 +11,14 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from dataclasses import dataclass, field, replace
 from functools import partial
+from itertools import chain
+from operator import attrgetter
 from typing import Any, Final, NamedTuple
 
 from logproof.checkers.host.clock import epoch_ms
 from logproof.model.log.records import batch
 from logproof.model.log.records.record import Record
-from logproof.systems.blackbox.client import ANY, RETRIABLE, Client, Stuck, error_name, error_of, first
+from logproof.systems.blackbox.client import ANY, RETRIABLE, Client, Route, Stuck, error_name, error_of, first
 from logproof.systems.blackbox.oracle import NO_OFFSET, Transaction, Violated, Write
 from logproof.systems.blackbox.readers import UNCOMMITTED, Reader
 from logproof.systems.blackbox.stage import Skipped, Stage, Unsupported
@@ -51,6 +53,20 @@ class Sent(NamedTuple):
         return (" and " if len(self.writes) < 3 else ", ").join(write.name for write in self.writes)
 
 
+class ProduceResult(NamedTuple):
+    """The error code and the base offset that a batch gets."""
+
+    error: int
+    offset: int
+
+
+class Acknowledged(NamedTuple):
+    """A batch with its base offset."""
+
+    offset: int
+    sent: Sent
+
+
 @dataclass(slots=True)
 class Session:
     """A producer id in one epoch."""
@@ -61,6 +77,15 @@ class Session:
     sent: list[Sent] = field(default_factory=list)
     """The batches that it may send again."""
     transaction: Transaction | None = None
+
+
+def result_of(sent: Sent, partition_response: Fields) -> ProduceResult:
+    """What a batch has got. For a retry, DUPLICATE_SEQUENCE_NUMBER is a success without an offset."""
+    error = error_of(partition_response)
+    if not error:
+        return ProduceResult(error, partition_response["base_offset"])
+    is_recognized_retry = error == ErrorCode.duplicate_sequence_number and sent.writes[0].copies > 1
+    return ProduceResult(0 if is_recognized_retry else error, NO_OFFSET)
 
 
 class Producer:
@@ -86,7 +111,8 @@ class Producer:
     ) -> Sent:
         """A new batch with a record for each change. It does not advance the session's sequence.
 
-        Without changes, a batch of t-0 has one record, and a batch of t-1 has two.
+        A change has the fields in which its record differs from the usual one. Without changes, a batch of t-0 has one
+        record, and a batch of t-1 has two. `gap` is how many sequence numbers the batch skips.
         """
         oracle = self.stage.oracle
         writes = []
@@ -104,10 +130,10 @@ class Producer:
         return Sent(writes, batch.encode(replace(whole, is_transactional=self.transactional_id is not None)))
 
     def produce(
-        self, sent: Sent, other: Client | None = None, final: Collection[int] = (), acks: int = ACKS_ALL
-    ) -> tuple[int, int]:
-        """Send a batch, and return its error and offset. An `other` client, of another thread, meets no fault."""
-        return self._produce([sent], other, final, acks)[0]
+        self, sent: Sent, own_client: Client | None = None, final: Collection[int] = (), acks: int = ACKS_ALL
+    ) -> ProduceResult:
+        """Send a batch, and return its error and offset. Another thread has its `own_client`, and meets no fault."""
+        return self._produce([sent], own_client, final, acks)[0]
 
     def request_of(self, batches: Sequence[Sent], acks: int = ACKS_ALL) -> Fields:
         """The fields of Produce."""
@@ -124,27 +150,31 @@ class Producer:
             raise
 
     def _produce(
-        self, batches: Sequence[Sent], other: Client | None = None, final: Collection[int] = (), acks: int = ACKS_ALL
-    ) -> list[tuple[int, int]]:
+        self,
+        batches: Sequence[Sent],
+        own_client: Client | None = None,
+        final: Collection[int] = (),
+        acks: int = ACKS_ALL,
+    ) -> list[ProduceResult]:
+        """Send batches of partitions with one leader in one request, and return the result of each."""
         stage = self.stage
-        client = other or self.stage.client
+        client = own_client or stage.client
         partitions = [sent.writes[0].partition for sent in batches]
         fields = self.request_of(batches, acks)
         version = self.version or client.version("Produce", self.transaction_version)
         route = stage.leader(partitions[0])
-        fault = "" if other else stage.take_fault()
+        fault = "" if own_client else stage.take_fault()
         response = client.send_request(route, "Produce", fields, version=version, fault=fault, final=final)
-        parts = {part["index"]: part for part in first(response, "responses")["partition_responses"] or ()}
+
+        # The client may have sent the request several times, and the oracle must allow for each copy.
+        entries = {entry["index"]: entry for entry in first(response, "responses")["partition_responses"] or ()}
         results = []
-        for index, sent in zip(partitions, batches, strict=True):
-            if index not in parts:
-                raise Stuck(f"the response to Produce lacks t-{index}")
+        for partition, sent in zip(partitions, batches, strict=True):
+            if partition not in entries:
+                raise Stuck(f"the response to Produce lacks t-{partition}")
             for write in sent.writes:
                 write.copies += client.copies - 1
-            error = error_of(parts[index])
-            is_recognized_retry = error == ErrorCode.duplicate_sequence_number and sent.writes[0].copies > 1
-            offset = NO_OFFSET if error else parts[index]["base_offset"]
-            results.append((0 if is_recognized_retry else error, offset))
+            results.append(result_of(sent, entries[partition]))
         return results
 
     def deliver(self, session: Session | None, *batches: Sent) -> str:
@@ -160,6 +190,11 @@ class Producer:
                 session.sent.append(sent)
             summaries.append(f"{sent} at offset {offset} of t-{sent.writes[0].partition}")
         return "; ".join(summaries)
+
+    def write_plain(self, partition: int, changes: Sequence[Mapping[str, Any]], *, codec: int = 0) -> str:
+        """Write a batch without a producer id, with a record for each change."""
+        sent = self.build(session=None, partition=partition, changes=changes, codec=codec)
+        return self.deliver(None, sent)
 
     def expect_refusal(self, sent: Sent, rule: str) -> str:
         """Send a batch that must not get into the log."""
@@ -184,7 +219,8 @@ class Producer:
 
     def init(self) -> str:
         """A new process starts. With the id of another one, its first batches would be dropped as duplicates."""
-        session = self.session = self._new_session()
+        session = self._new_session()
+        self.session = session
         summary = f"producer id {session.id} in epoch {session.epoch}"
         if (session.id, session.epoch) in self.stage.cluster.producers:
             raise Violated("producer_id_reused", f"it gets {summary}, which another producer has")
@@ -195,7 +231,8 @@ class Producer:
         """Raise the epoch without asking, and write to t-0 from sequence 0, as after a timeout (KIP-360)."""
         if self.session is None:
             raise Skipped("the producer has no id yet")
-        session = self.session = Session(self.session.id, self.session.epoch + 1)
+        session = Session(self.session.id, self.session.epoch + 1)
+        self.session = session
         sent = self.build(session, 0)
         error, offset = self.produce(sent)
         if error in (ErrorCode.out_of_order_sequence_number, ErrorCode.duplicate_sequence_number):
@@ -224,7 +261,7 @@ class Producer:
     def batch(self) -> str:
         """Write three records to t-0, of which the second has the highest timestamp. It is too young to expire."""
         time_ms = epoch_ms() if self.stage.oracle.cleanup == "expire" else self.stage.time_ms
-        return self.deliver(None, self.build(None, 0, ({}, {"timestamp": time_ms + 5000}, {})))
+        return self.write_plain(0, [{}, {"timestamp": time_ms + 5000}, {}])
 
     def bulk(self) -> str:
         """Write hundreds of records to t-0 in one batch."""
@@ -233,12 +270,12 @@ class Producer:
 
     def tombstone(self) -> str:
         """Write a record without a value to t-0."""
-        return self.deliver(None, self.build(None, 0, ({"value": None},)))
+        return self.write_plain(0, [{"value": None}])
 
     def odd(self) -> str:
         """Write records to t-0 whose parts are empty, null, repeated, binary or large."""
         large = f"r{len(self.stage.oracle.writes) + 1} ".encode().ljust(LARGE_BYTES, b"\xff")
-        return self.deliver(None, self.build(None, 0, ({"value": large}, *ODD_RECORDS)))
+        return self.write_plain(0, [{"value": large}, *ODD_RECORDS])
 
     def versions(self) -> str:
         """Write a batch to t-1 with each version of Produce."""
@@ -284,12 +321,12 @@ class Producer:
             return f"broker {node} leads"
         sent = self.build(session=None, partition=0)
         response = stage.client.send_request(
-            ("broker", "", node), "Produce", self.request_of([sent], acks=1), final=RETRIABLE
+            Route("broker", number=node), "Produce", self.request_of([sent], acks=1), final=RETRIABLE
         )
         sent.writes[0].copies = stage.client.copies
         if error := error_of(response):
             return f"broker {node} refuses with {error_name(error)}"
-        for _ in stage.cluster.attempts(stage.settle / 3):
+        for _ in stage.cluster.attempts(stage.settle_seconds / 3):
             Reader(stage).check_partition(0)
             if sent.writes[0].is_read:
                 return f"broker {node} passes {sent} on"
@@ -298,28 +335,36 @@ class Producer:
 
     def compress(self, codec: int) -> str:
         """Write a batch to t-1 with gzip, snappy, lz4 or zstd."""
-        return self.deliver(None, self.build(None, self.stage.partition(1), ({}, {}), codec=codec))
+        return self.write_plain(self.stage.partition(1), [{}, {}], codec=codec)
 
     def race(self) -> str:
         """Several producers write to t-0 at once, while a consumer follows the end of the log."""
         stage = self.stage
         reader = Reader(self.stage)
-        start = position = stage.eventually(partial(reader.check_partition, 0)).start
-        shares = [[self.build(session=None, partition=0) for _ in range(RACE_BATCHES)] for _ in range(RACE_PRODUCERS)]
+        start = stage.eventually(partial(reader.check_partition, 0)).start
+        batches_by_producer = [
+            [self.build(session=None, partition=0) for _ in range(RACE_BATCHES)] for _ in range(RACE_PRODUCERS)
+        ]
+
+        # This thread is the consumer, until the producers are done.
+        position = start
         fetched_offsets = set[int]()
         with ThreadPoolExecutor(RACE_PRODUCERS) as pool:
-            runs = [pool.submit(self._write_all, share) for share in shares]
-            while not all(run.done() for run in runs):
+            writers = [pool.submit(self._write_all, batches) for batches in batches_by_producer]
+            while not all(writer.done() for writer in writers):
                 fetched_offsets |= {record.offset for record in reader.fetch(0, position, UNCOMMITTED).records}
                 position = max(fetched_offsets, default=start - 1) + 1
-        for offset, sent in sorted((pair for run in runs for pair in run.result()), key=lambda pair: pair[0]):
+
+        # The oracle gets the batches in the order of the log. The consumer must have each one below its position.
+        acknowledged = chain.from_iterable(writer.result() for writer in writers)
+        for offset, sent in sorted(acknowledged, key=attrgetter("offset")):
             stage.oracle.acknowledge(sent.writes, offset)
             if offset < position and offset not in fetched_offsets and not stage.oracle.cleanup:
                 raise Violated("poll_skip", f"the consumer gets offset {position - 1}, but not {sent} at {offset}")
         return f"{RACE_PRODUCERS} producers write {RACE_BATCHES} records each, and a consumer follows"
 
-    def _write_all(self, batches: list[Sent]) -> list[tuple[int, Sent]]:
-        acknowledged = list[tuple[int, Sent]]()
+    def _write_all(self, batches: list[Sent]) -> list[Acknowledged]:
+        acknowledged = list[Acknowledged]()
         client = self.stage.client.sibling()
         with closing(client):
             for sent in batches:
@@ -327,10 +372,10 @@ class Producer:
                 if error:
                     raise Stuck(f"Produce is refused with {error_name(error)}", error)
                 if acknowledged:
-                    previous_offset, _ = acknowledged[-1]
+                    previous_offset = acknowledged[-1].offset
                     if offset <= previous_offset:
                         raise Violated("nonmonotonic_send", f"{sent} gets offset {offset} after {previous_offset}")
-                acknowledged.append((offset, sent))
+                acknowledged.append(Acknowledged(offset, sent))
         return acknowledged
 
     def corrupt(self) -> str:
@@ -358,8 +403,9 @@ class Producer:
             write.copies += 1
         error, offset = self.produce(sent)
         write = sent.writes[0]
-        is_disturbed = self.stage.oracle.is_disturbed(write.faults)
-        if error in FORGOTTEN and write.is_acknowledged and not (write.transaction and is_disturbed):
+        is_disturbed = self.stage.oracle.is_disturbed(write.faults_before)
+        may_be_aborted = write.transaction is not None and is_disturbed
+        if error in FORGOTTEN and write.is_acknowledged and not may_be_aborted:
             raise Violated("retry_not_recognized", f"the batch with {sent} is refused with {error_name(error)}")
         if error:
             raise Skipped(f"Produce is refused with {error_name(error)}")

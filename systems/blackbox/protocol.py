@@ -10,6 +10,7 @@ from __future__ import annotations
 import json
 import math
 import re
+from collections import Counter
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -29,6 +30,7 @@ from logproof.systems.blackbox.sequences import (
     GROUP_APIS,
     TRANSACTION_APIS,
     Player,
+    StoredRequest,
     differences,
     recorded_sequences,
 )
@@ -99,33 +101,37 @@ class Replay:
         self.prefix = f"{runner.prefix}{next(runner.numbers)}-"
         self.client = Client(replace(runner.cluster, patience=runner.cluster.patience / 2))
         self.members = {"first", "other"}
+        """The member ids that may be in the group at the end."""
         self.problem = ""
         self._may_lag = False
+        """Whether a change through the controller may not have reached the broker yet."""
         self._differs = False
 
-    def play(self, sequence: list[tuple[str, int, Fields]], responses: list[Fields]) -> Compared:
-        compared = list[tuple[str, list[str]]]()
+    def play(self, sequence: list[StoredRequest], responses: list[Fields]) -> Compared:
+        """Send the requests for as long as this broker is in the state that Apache Kafka was in."""
+        compared: Compared = []
         joined_at = math.inf
         try:
-            player = Player(self.prefix, self._create(has_records=any(api == "Produce" for api, _, _ in sequence)))
+            has_records = any(api == "Produce" for api, _, _ in sequence)
+            player = Player(self.prefix, topic_id=self._create(has_records=has_records))
             for (api, version, template), expected in zip(sequence, responses, strict=False):
                 # An empty name has no prefix, so in a cluster that we have not started, it may be somebody else's.
                 is_foreign = not self.runner.is_started and EMPTY_NAME.search(json.dumps(template))
-                is_offered = version in self.runner.cluster.versions.get(api, ())
                 if ABOUT_THE_CLUSTER.search(api) or (is_foreign and error_of(expected)):
                     continue
-                has_one_recipient = len(self.runner.cluster.brokers) == 1 or not TWO_GROUPS.search(json.dumps(template))
-                if is_offered and has_one_recipient and not is_foreign and expected.get("connection") != "silent":
+
+                has_same_outcome = False
+                if not is_foreign and self._can_compare(api, version, template, expected):
                     sent_at = now()
                     lines = self._compare(player, api, version, template, expected)
-                    if now() > joined_at + SILENCE_SECONDS:
+                    if now() > joined_at + SILENCE_SECONDS:  # the member may have expired
                         break
                     if api in ("JoinGroup", "ConsumerGroupHeartbeat"):
                         joined_at = sent_at
                     compared.append((api, lines))
-                    if not any(map(ERROR_CODE_OR_WHOLE.match, lines)):
-                        continue
-                if not READS.search(api):  # a change was left out or has ended differently
+                    has_same_outcome = not any(map(ERROR_CODE_OR_WHOLE.match, lines))
+
+                if not has_same_outcome and not READS.search(api):  # a change was left out or has ended differently
                     break
         except (Stuck, CorruptBatch) as error:
             self.problem = str(error)
@@ -133,19 +139,26 @@ class Replay:
             self._clean_up({api for api, _ in compared})
         return compared
 
+    def _can_compare(self, api: str, version: int, template: Fields, expected: Fields) -> bool:
+        """Whether the request can go to one broker of this cluster, and Apache Kafka has reacted to it."""
+        cluster = self.runner.cluster
+        is_offered = version in cluster.versions.get(api, ())
+        has_one_recipient = len(cluster.brokers) == 1 or not TWO_GROUPS.search(json.dumps(template))
+        return is_offered and has_one_recipient and expected.get("connection") != "silent"
+
     def _create(self, *, has_records: bool) -> Any:
         """Create the topic $t of a sequence, and return its id. The records are of 1970, so retention is off."""
         self.runner.topics |= {self.prefix + name for name in ("t", "u", "n", "a b")}
         self.runner.groups |= {self.prefix + name for name in ("g", "n")}
-        stage = Stage(self.runner.cluster, script=(), name=f"{self.prefix}t", home=None, settle=0)
+        stage = Stage(self.runner.cluster, script=(), name=f"{self.prefix}t", home=None, settle_seconds=0)
         is_created = False
         stage.client = self.client
-        placed = [{"partition_index": index, "broker_ids": [min(stage.cluster.brokers)]} for index in (0, 1)]
+        assignments = [{"partition_index": index, "broker_ids": [min(stage.cluster.brokers)]} for index in (0, 1)]
         configs = [{"name": "retention.ms", "value": "-1"}] if has_records else []
         topic: Fields = {"name": stage.topic, "configs": configs}
         topic |= {"num_partitions": 2, "replication_factor": 1}
         if len(stage.cluster.brokers) > 1:
-            topic |= {"num_partitions": -1, "replication_factor": -1, "assignments": placed}
+            topic |= {"num_partitions": -1, "replication_factor": -1, "assignments": assignments}
         if stage.cluster.offers("CreateTopics", 2):
             is_created = not error_of(self.client.send_request(CONTROLLER, "CreateTopics", {"topics": [topic]}))
         stage.create_topic(is_created=is_created)
@@ -185,16 +198,17 @@ class Replay:
 
     def _route(self, api: str, fields: Fields) -> Route:
         if GROUP_APIS.search(api):
-            named = (fields.get(key) for key in ("groups", "groups_names", "group_ids"))
-            group = next(filter(None, named), [fields])[0]
+            # A request has a list of groups or of their ids, or is itself about one group.
+            groups = fields.get("groups") or fields.get("groups_names") or fields.get("group_ids") or [fields]
+            group = groups[0]
             name = group if isinstance(group, str) else group.get("group_id")
-            return "coordinator", name or f"{self.prefix}g", GROUP
+            return Route("coordinator", name or f"{self.prefix}g", GROUP)
         if TRANSACTION_APIS.search(api):
             names = [fields.get(f"{prefix}transactional_id") for prefix in ("", "v3_and_below_")]
             name = next(filter(None, names + fields.get("transactional_ids", [])), f"{self.prefix}x")
-            return "coordinator", name, TRANSACTION
+            return Route("coordinator", name, TRANSACTION)
         if PARTITION_APIS.search(api):
-            return "leader", f"{self.prefix}t", 0
+            return Route("leader", f"{self.prefix}t", 0)
         return CONTROLLER if CONTROLLER_APIS.search(api) else ANY
 
     def _send_request(self, api: str, version: int, expected: set[int], fields: Fields) -> Fields:
@@ -219,7 +233,8 @@ class Replay:
             self.client.routes.clear()
         if api == "CreateTopics" and not fields.get("validate_only"):
             self._await_topics([topic["name"] for topic in response["topics"] or () if not topic["error_code"]])
-        if api in LISTS and (api != "Metadata" or not fields["topics"]):
+        names_its_topics = api == "Metadata" and fields["topics"]
+        if api in LISTS and not names_its_topics:  # leave out what others have created
             response[LISTS[api]] = [entry for entry in response[LISTS[api]] or () if self.prefix in repr(entry)]
         if response.get("member_id"):
             self.members.add(response["member_id"])
@@ -228,7 +243,8 @@ class Replay:
     def _await_topics(self, names: list[str]) -> None:
         """A broker learns of a new topic some time after the controller's response."""
         for _ in self.client.cluster.attempts():
-            if all(self.client.describe(name)[0]["partitions"] for name in names):
+            descriptions = (self.client.describe(name) for name in names)
+            if all(topic["partitions"] for topic, _ in descriptions):
                 break
 
     def _clean_up(self, apis: set[str]) -> None:
@@ -261,12 +277,11 @@ class Replay:
 def compare_protocol(runner: Runner, *, is_strict: bool = False) -> Comparison:
     """Play all sequences. If differences count, one that differs gets a second try: a slow broker's timers may fire."""
     sequences = recorded_sequences()
-    by_place = dict[tuple[str, str], Difference]()
     stored = sum(len(responses) for _, responses in sequences)
     if problem := runner.make_ready():
         return Comparison(stored, compared=0, differences=[], problem=problem)
 
-    def play(sequence: list[tuple[str, int, Fields]], responses: list[Fields]) -> tuple[str, Compared]:
+    def play(sequence: list[StoredRequest], responses: list[Fields]) -> tuple[str, Compared]:
         for _ in range(2 if is_strict else 1):
             replay = Replay(runner)
             run = replay.play(sequence, responses)
@@ -276,11 +291,22 @@ def compare_protocol(runner: Runner, *, is_strict: bool = False) -> Comparison:
 
     problems, runs = zip(*runner.at_once([partial(play, *sequence) for sequence in sequences]), strict=True)
     compared = [step for run in runs for step in run]
-    for api, lines in compared:
-        # A line is "path: example". The elements of an array count as one field, whose first line is kept.
-        line_by_field = {re.sub(r"\[.*\]", "[]", line.partition(": ")[0]).lstrip("."): line for line in reversed(lines)}
-        for name, line in line_by_field.items():
-            old = by_place.get((api, name), Difference(api, name, line.partition(": ")[2], responses=0))
-            by_place[api, name] = old._replace(responses=old.responses + 1)
     problem = runner.target.failure() or next(filter(None, problems), "")
-    return Comparison(stored, len(compared), sorted(by_place.values()), problem)
+    return Comparison(stored, len(compared), differences_by_field(compared), problem)
+
+
+def differences_by_field(compared: Compared) -> list[Difference]:
+    """One difference for each field of each API, with its first example and the number of responses that have it."""
+    examples = dict[tuple[str, str], str]()
+    response_counts = Counter[tuple[str, str]]()
+    for api, lines in compared:
+        fields_of_response = set()
+        for line in lines:
+            path, _, example = line.partition(": ")
+            field = re.sub(r"\[.*\]", "[]", path).lstrip(".")  # the elements of an array count as one field
+            examples.setdefault((api, field), example)
+            fields_of_response.add((api, field))
+        response_counts.update(fields_of_response)
+    return sorted(
+        Difference(api, field, example, response_counts[api, field]) for (api, field), example in examples.items()
+    )

@@ -22,10 +22,12 @@ from logproof.systems.wire.codec import ErrorCode, Fields
 NEWEST = -3
 EARLIEST = -2
 LATEST = -1
+"""In ListOffsets, these timestamps ask for the record with the highest timestamp, the log start and the log end."""
 UNCOMMITTED = 0
 COMMITTED = 1
+"""These are the isolation levels."""
 FETCHES_MAX = 500
-SHOWN = 12
+NAMES_SHOWN = 12
 FETCH_BYTES: Final = 1 << 20
 FETCH_BY_ID: Final = 13
 """From this version on, Fetch names a topic by its id."""
@@ -38,8 +40,8 @@ ABORT_MARKER: Final = bytes(4)
 
 def names_of(records: Sequence[Record]) -> str:
     """The names of the first records."""
-    names = " ".join(map(name_of, records[:SHOWN])) or "nothing"
-    return f"{names} ..." if len(records) > SHOWN else names
+    names = " ".join(map(name_of, records[:NAMES_SHOWN])) or "nothing"
+    return f"{names} ..." if len(records) > NAMES_SHOWN else names
 
 
 def offset_in(entries: Mapping[int, Fields] | None, partition: int) -> int | None:
@@ -87,18 +89,22 @@ class Reader:
         return summary
 
     def _read_both(self, isolation: int) -> None:
+        """A fetch of both partitions must return the same first records as a fetch of each one alone."""
         alone = [self.fetch(partition, self.log_start(partition), isolation) for partition in (0, 1)]
         fields = self.fetch_fields({0: alone[0].start, 1: alone[1].start}) | {"isolation_level": isolation}
-        for data in first(self.stage.client.require(self.stage.leader(0), "Fetch", fields), "responses")["partitions"]:
-            if (index := data["partition_index"]) not in (0, 1):
-                raise Violated("phantom_read", f"a fetch of t-0 and t-1 returns t-{index}")
-            start, _, expected = alone[index]
-            given, _ = self.records_in(data, start, isolation)
-            if given != expected[: len(given)]:
-                given_names = " ".join(map(name_of, given)) or "nothing"
+        response = self.stage.client.require(self.stage.leader(0), "Fetch", fields)
+        for data in first(response, "responses")["partitions"]:
+            if (partition := data["partition_index"]) not in (0, 1):
+                raise Violated("phantom_read", f"a fetch of t-0 and t-1 returns t-{partition}")
+            expected = alone[partition].records
+            fetched, _ = self.records_in(data, alone[partition].start, isolation)
+            if fetched != expected[: len(fetched)]:
+                fetched_names = " ".join(map(name_of, fetched)) or "nothing"
                 expected_names = " ".join(map(name_of, expected)) or "nothing"
-                problem = f"a fetch of both partitions returns {given_names}, and a fetch of this one {expected_names}"
-                raise Violated("phantom_read", problem, Place("t", index), may_pass=True)
+                problem = (
+                    f"a fetch of both partitions returns {fetched_names}, and a fetch of this one {expected_names}"
+                )
+                raise Violated("phantom_read", problem, Place("t", partition), may_pass=True)
 
     def seek(self, number: int) -> str:
         """Read from the record with this number on."""
@@ -123,11 +129,13 @@ class Reader:
         """Where a new consumer begins. If that is behind a record which can still be fetched, nothing is lost."""
         oracle = self.stage.oracle
         start = self.list_offset(partition, EARLIEST)
-        kept = next(filter(oracle.must_stay, oracle.writes_to(partition)), None)
-        if kept is not None and kept.offset is not None and not 0 <= start <= kept.offset:
-            records = self.fetch(partition, kept.offset, UNCOMMITTED).records
-            if kept.name in map(name_of, records):
-                problem = f"{start} is reported as the start, and {kept.name} can be read at {kept.offset}"
+        oldest_write = next(filter(oracle.must_stay, oracle.writes_to(partition)), None)
+        if oldest_write is not None and oldest_write.offset is not None and not 0 <= start <= oldest_write.offset:
+            records = self.fetch(partition, oldest_write.offset, UNCOMMITTED).records
+            if oldest_write.name in map(name_of, records):
+                problem = (
+                    f"{start} is reported as the start, and {oldest_write.name} can be read at {oldest_write.offset}"
+                )
                 raise Violated("wrong_lookup", problem, Place("t", partition), may_pass=True)
         return max(start, 0)
 
@@ -135,7 +143,7 @@ class Reader:
         """A response has said that the topic is unknown. Records are lost only if a fetch can't get them either."""
         oracle = self.stage.oracle
         for write in oracle.writes.values():
-            if oracle.must_stay(write) and oracle.is_disturbed(write.faults):
+            if oracle.must_stay(write) and oracle.is_disturbed(write.faults_before):
                 try:
                     self.fetch(write.partition, write.offset or 0, UNCOMMITTED)
                 except Stuck as stuck:
@@ -258,7 +266,7 @@ class Reader:
             self._look_up_times(records)
         has_isolation = self.stage.client.version("ListOffsets") >= 2
         for write in writes:
-            is_open = has_isolation and write.state == "open" and not oracle.is_disturbed(write.faults)
+            is_open = has_isolation and write.state == "open" and not oracle.is_disturbed(write.faults_before)
             if not is_open or write.offset is None:
                 continue
             reported = self.list_offset(0, LATEST, COMMITTED)
@@ -270,7 +278,8 @@ class Reader:
         return "all offsets are found"
 
     def _look_up_times(self, records: Sequence[Record]) -> None:
-        for time in sorted({record.timestamp - early for record in records for early in (0, 1)}):
+        times = {record.timestamp - earlier_ms for record in records for earlier_ms in (0, 1)}
+        for time in sorted(times):
             expected = next(record for record in records if record.timestamp >= time)
             if (reported := self.list_offset(0, time)) != expected.offset:
                 when = f"{'' if time == expected.timestamp else '1 ms before '}the time of {name_of(expected)}"
@@ -288,8 +297,8 @@ class Reader:
         """Fetch the stable offsets of the group."""
         reported = (self.stage.eventually(partial(self._offset, partition)) for partition in self.stage.partitions)
         return "; ".join(
-            f"t-{number}: {'unstable' if offset is None else offset}"
-            for number, offset in enumerate(reported)
+            f"t-{partition}: {'unstable' if offset is None else offset}"
+            for partition, offset in enumerate(reported)
             if offset != NO_OFFSET
         )
 
@@ -349,7 +358,7 @@ class Reader:
                         "isr_stays_small", problem, Place("t", partition.get("partition_index")), may_pass=True
                     )
 
-        self.stage.eventually(check_in_sync, 4 * self.stage.settle)
+        self.stage.eventually(check_in_sync, 4 * self.stage.settle_seconds)
         return "all are in sync"
 
     def stale_fetch(self) -> str:
@@ -361,6 +370,7 @@ class Reader:
         if not 0 <= old.get("leader_epoch", -1) < new.get("leader_epoch", -1):
             raise Skipped("the leader epoch has not changed")
         stage.client.routes.clear()
+        # A fetch with the new epoch is retried until the leader knows that epoch.
         stage.client.send_request(
             stage.leader(0), "Fetch", self.fetch_fields({0: 0}, current_leader_epoch=new["leader_epoch"])
         )

@@ -91,7 +91,8 @@ class RealClient:
 
     def close(self) -> None:
         """End the threads of the producers."""
-        self._producer = self._transactional = None
+        self._producer = None
+        self._transactional = None
 
     # -- writing
 
@@ -104,15 +105,15 @@ class RealClient:
             except Stuck:
                 self._is_idempotent = False
                 self.stage.untried.add("librdkafka with idempotence")
-            order = {"enable.idempotence": True} if self._is_idempotent else {"max.in.flight": 1}
-            self._producer = library().Producer(self._config | PRODUCER_CONFIG | order)
+            ordering_config = {"enable.idempotence": True} if self._is_idempotent else {"max.in.flight": 1}
+            self._producer = library().Producer(self._config | PRODUCER_CONFIG | ordering_config)
         return self._write(self._producer, transaction=None)
 
     @explains_errors
     def transact(self) -> str:
         """Abort a transaction, and commit one."""
         if self._transactional is None:
-            _, transactional_id, _ = self.stage.coordinator(self.name, TRANSACTION)
+            transactional_id = self.stage.coordinator(self.name, TRANSACTION).key
             self._transactional = library().Producer(
                 self._config | PRODUCER_CONFIG | {"transactional.id": transactional_id}
             )
@@ -134,12 +135,14 @@ class RealClient:
     def _write(self, producer: Foreign, transaction: Transaction | None) -> str:
         stage = self.stage
         scripted = Producer(stage, "plain")
-        writes = [write for number in stage.partitions for write in scripted.build(None, number, [{}] * RECORDS).writes]
+        writes = list[Write]()
+        for partition in stage.partitions:
+            writes += scripted.build(session=None, partition=partition, changes=[{}] * RECORDS).writes
         reports: dict[Write, Foreign] = {}
         # If a leader that is not ready refuses a producer's first batch and takes the second, librdkafka reports both
         # as delivered. The broker has not acknowledged that loss, so wait for the leaders.
-        for number in stage.partitions:
-            Reader(stage).list_offset(number, LATEST)
+        for partition in stage.partitions:
+            Reader(stage).list_offset(partition, LATEST)
         producer.list_topics(stage.topic, timeout=self._seconds)  # or it may wait a second for the leaders
         for write in writes:
             write.transaction = transaction
@@ -155,8 +158,7 @@ class RealClient:
                 headers=list(record.headers),
                 on_delivery=lambda _, message, write=write: reports.update({write: message}),
             )
-        undelivered_counts = (producer.flush(POLL_SECONDS) for _ in stage.cluster.attempts(self._seconds))
-        if all(undelivered_counts):
+        if not self._flush(producer):
             raise NoProgress(
                 f"librdkafka has delivered {len(reports)} of {len(writes)} records in {self._seconds:.0f} s"
             )
@@ -166,6 +168,14 @@ class RealClient:
             offset = reports[write].offset()
             scripted.acknowledge([write], NO_OFFSET if offset is None else offset)
         return f"{writes[0].name} to {writes[-1].name}"
+
+    def _flush(self, producer: Foreign) -> bool:
+        """Wait for the delivery reports. Returns whether all have come in time."""
+        for _ in self.stage.cluster.attempts(self._seconds):
+            undelivered_count = producer.flush(POLL_SECONDS)
+            if not undelivered_count:
+                return True
+        return False
 
     # -- reading
 
@@ -181,10 +191,12 @@ class RealClient:
         """Read both partitions from their start, without a group."""
         stage = self.stage
         kafka = library()
-        due = {number: self._log_of(number) for number in stage.partitions}
+        expected_records = {partition: self._log_of(partition) for partition in stage.partitions}
         with closing(self._consumer(stage.topic)) as consumer:
-            consumer.assign([kafka.TopicPartition(stage.topic, number, kafka.OFFSET_BEGINNING) for number in due])
-            return self._read(consumer, due)
+            consumer.assign(
+                [kafka.TopicPartition(stage.topic, partition, kafka.OFFSET_BEGINNING) for partition in expected_records]
+            )
+            return self._read(consumer, expected_records)
 
     @explains_errors
     def subscribe(self) -> str:
@@ -192,21 +204,23 @@ class RealClient:
         stage = self.stage
         reader = Reader(self.stage)
         reader.offsets()
-        due = {}
-        for number in stage.partitions:
-            start = reader.committed_offset(number) or 0
-            due[number] = [record for record in self._log_of(number) if record.offset >= start]
-        ends = {number: records[-1].offset + 1 for number, records in due.items() if records}
+        expected_records = {}
+        for partition in stage.partitions:
+            start = reader.committed_offset(partition) or 0  # None means that the offset is unstable
+            expected_records[partition] = [record for record in self._log_of(partition) if record.offset >= start]
+        next_offsets = {partition: records[-1].offset + 1 for partition, records in expected_records.items() if records}
         with closing(self._consumer(stage.group_id())) as consumer:
             consumer.subscribe([stage.topic])
-            summary = self._read(consumer, due)
-            for number, end in ends.items():
-                consumer.commit(offsets=[library().TopicPartition(stage.topic, number, end)], asynchronous=False)
-                stage.oracle.commit(number, end, is_certain=True)
+            summary = self._read(consumer, expected_records)
+            for partition, next_offset in next_offsets.items():
+                consumer.commit(
+                    offsets=[library().TopicPartition(stage.topic, partition, next_offset)], asynchronous=False
+                )
+                stage.oracle.commit(partition, next_offset, is_certain=True)
         return summary
 
-    def _read(self, consumer: Foreign, due: Mapping[int, Sequence[Record]]) -> str:
-        unread = {number: list(records) for number, records in due.items()}
+    def _read(self, consumer: Foreign, expected_records: Mapping[int, Sequence[Record]]) -> str:
+        unread = {partition: list(records) for partition, records in expected_records.items()}
         last_error = "no error"
         for _ in self.stage.cluster.attempts(self._seconds):
             for message in consumer.consume(POLL_RECORDS_MAX, POLL_SECONDS):
@@ -215,7 +229,7 @@ class RealClient:
                 else:
                     check_next(message, unread.get(message.partition(), []))
             if not any(unread.values()):
-                return f"it gets {sum(map(len, due.values()))} records"
+                return f"it gets {sum(map(len, expected_records.values()))} records"
         if not consumer.assignment():
             raise NoProgress(f"librdkafka gets no partitions in {self._seconds:.0f} s ({last_error})")
         missing = names_of([record for records in unread.values() for record in records])
@@ -227,8 +241,9 @@ class RealClient:
 
 def check_next(message: Foreign, unread: list[Record]) -> None:
     """Remove the first of the unread records, and raise Violated unless the message is that record."""
-    due = unread.pop(0) if unread else None
-    if due is None or (message.offset(), message.key(), message.value()) != (due.offset, due.key, due.value):
-        expected = "nothing" if due is None else f"{name_of(due)} at {due.offset}"
+    record = unread.pop(0) if unread else None
+    received = message.offset(), message.key(), message.value()
+    if record is None or received != (record.offset, record.key, record.value):
+        expected = "nothing" if record is None else f"{name_of(record)} at {record.offset}"
         problem = f"librdkafka gets {message.value()!r:.40} at offset {message.offset()}, and {expected} is next"
         raise Violated("client_misreads", problem, Place("t", message.partition()))

@@ -39,6 +39,7 @@ SHORT_SESSION_MS: Final = 10_000
 """The session in a script that waits for its end."""
 FALLBACK_SESSION_MS: Final = 45_000
 """The session after a broker has refused another one."""
+JOIN_EPOCH: Final = 0
 LEAVE_EPOCH: Final = -1
 CONSUMER_SESSION_MS_MAX: Final = 60_000
 """With KIP-848, no response reports the session. This is the default of group.consumer.max.session.timeout.ms."""
@@ -54,7 +55,7 @@ GONE: Final = (
     ErrorCode.group_id_not_found,
 )
 """The errors that mean that a client is no member any more."""
-GROUP: Final = Place(group="g")
+GROUP_PLACE: Final = Place(group="g")
 
 
 @dataclass(slots=True)
@@ -69,13 +70,19 @@ class Member:
     assigned: frozenset[int] = frozenset()
     """With KIP-848, the last assignment from the coordinator."""
     revoked: set[int] = field(default_factory=set)
-    heard: float = 0.0
+    """With KIP-848, the partitions that it has given up in the current rebalance."""
+    heartbeat_at: float = 0.0
     """The time of its last heartbeat."""
-    faults: int = 0
+    faults_before: int = 0
     """The number of faults before its last heartbeat."""
     assignors: tuple[str, ...] = ("range", "roundrobin")
     user_data: bytes = b""
     commits_on_revocation: bool = False
+
+    @property
+    def partition_to_commit(self) -> int:
+        """The first of t-0 and t-1 that it owns, or else t-0."""
+        return min(self.owned & {0, 1}, default=0)
 
     def fields(self, group: str) -> Fields:
         """The fields that identify the member in any request."""
@@ -99,17 +106,16 @@ class Roster:
             if member.client.locate(route) != cluster.avoided:
                 break
             del member.client.routes[route]
-        _, group_id, _ = route
-        return member.client.send_request(route, api, member.fields(group_id) | fields)
+        return member.client.send_request(route, api, member.fields(route.key) | fields)
 
 
 class ClassicProtocol:
     """Eager rebalances. The leader deals the partitions in the order of the members' names."""
 
-    def __init__(self, group: Roster) -> None:
-        self.group = group
+    def __init__(self, roster: Roster) -> None:
+        self.roster = roster
         self.leader = ""
-        self._listed: dict[int, set[str]] = {}
+        self._members_by_generation: dict[int, set[str]] = {}
         """The members of each generation, from its leader's JoinGroup response."""
         self.restarted = ""
         """The member that restarts in the next rebalance."""
@@ -117,40 +123,41 @@ class ClassicProtocol:
         """Whether it restarts only when the leader has the list of members."""
         self._has_failed = False
         self._is_listed = Event()
-        patience_ms = min(max(round(1000 * group.stage.cluster.patience), REBALANCE_MS), SESSION_MS)
-        self.session_ms = SESSION_MS if faults_of(group.stage.script) else patience_ms
-        if any(step.action in ("crash", "respawn", "idle") for step in group.stage.script):
+        """Set when the leader has the list of members, so that a late restart can begin."""
+        patience_ms = min(max(round(1000 * roster.stage.cluster.patience), REBALANCE_MS), SESSION_MS)
+        self.session_ms = SESSION_MS if faults_of(roster.stage.script) else patience_ms
+        if any(step.action in ("crash", "respawn", "idle") for step in roster.stage.script):
             self.session_ms = SHORT_SESSION_MS
 
     def idle(self) -> None:
         """Send heartbeats for longer than a session."""
         seconds = self.session_ms / 1000
-        for _ in self.group.stage.cluster.attempts(1.2 * seconds):
-            for member in self.group.members.values():
+        for _ in self.roster.stage.cluster.attempts(1.2 * seconds):
+            for member in self.roster.members.values():
                 sent = now()
                 error = self.beat(member)
-                if now() > member.heard + 0.8 * seconds:
+                if now() > member.heartbeat_at + 0.8 * seconds:
                     raise Skipped("a heartbeat has come too late")
                 if error:
-                    raise Violated("live_member_expired", f"{member.name} gets {error_name(error)}", GROUP)
-                member.heard = sent
+                    raise Violated("live_member_expired", f"{member.name} gets {error_name(error)}", GROUP_PLACE)
+                member.heartbeat_at = sent
 
     def beat(self, member: Member) -> int:
         """The error of a heartbeat."""
-        return error_of(self.group.send_request(member, "Heartbeat", {}))
+        return error_of(self.roster.send_request(member, "Heartbeat", {}))
 
     def leave(self, member: Member) -> int:
         """The error of leaving."""
-        if len(self.group.members) == 1:  # an empty group may be deleted, and then counts from 1 again
-            self._listed.clear()
-        return error_of(self.group.send_request(member, "LeaveGroup", {"members": [member.fields("")]}))
+        if len(self.roster.members) == 1:  # an empty group may be deleted, and then counts from 1 again
+            self._members_by_generation.clear()
+        return error_of(self.roster.send_request(member, "LeaveGroup", {"members": [member.fields(group="")]}))
 
     def settle(self) -> None:
         """Run each member in a thread, since JoinGroup waits for the others."""
         self._has_failed = False
         self._is_listed = Event()
         with ThreadPoolExecutor() as pool:
-            runs = [pool.submit(self._run, member, now()) for member in self.group.members.values()]
+            runs = [pool.submit(self._run, member, now()) for member in self.roster.members.values()]
         self.restarted = ""
         self.is_restart_late = False
         failures = [failure for run in runs if (failure := run.exception())]
@@ -160,9 +167,8 @@ class ClassicProtocol:
     def abandon_join(self, member: Member, other: Member) -> None:
         """Send a JoinGroup that is left waiting, and return when the other member hears of the rebalance."""
         client = member.client
-        route = self.group.stage.coordinator()
-        _, group_id, _ = route
-        fields = member.fields(group_id) | self._join_fields(member)
+        route = self.roster.stage.coordinator()
+        fields = member.fields(route.key) | self._join_fields(member)
         is_refused = True  # so that the first attempt sends
         for _ in client.cluster.attempts():
             with suppress(OSError, Malformed):
@@ -181,12 +187,16 @@ class ClassicProtocol:
         raise Stuck("the JoinGroup of a new static member begins no rebalance")
 
     def _is_stable(self) -> bool:
-        members = self.group.members.values()
+        members = self.roster.members.values()
         first, *others = (member.generation for member in members)
-        return first is not None and set(others) <= {first} and len(self._listed.get(first, ())) == len(members)
+        return (
+            first is not None
+            and set(others) <= {first}
+            and len(self._members_by_generation.get(first, ())) == len(members)
+        )
 
-    def _run(self, member: Member, began: float) -> None:
-        cluster = self.group.stage.cluster
+    def _run(self, member: Member, began_at: float) -> None:
+        cluster = self.roster.stage.cluster
         if self.is_restart_late and member.name == self.restarted:
             self._is_listed.wait(cluster.patience)
         elif not self.is_restart_late and self.restarted not in ("", member.name):
@@ -199,17 +209,17 @@ class ClassicProtocol:
                 if member.generation is not None and self.beat(member):
                     self._revoke(member)
                 if member.generation is None:
-                    self._join(member, began)
-            raise Violated("never_stable", f"the members have no common generation after {seconds:.0f} s", GROUP)
+                    self._join(member, began_at)
+            raise Violated("never_stable", f"the members have no common generation after {seconds:.0f} s", GROUP_PLACE)
         except BaseException:
             self._has_failed = True
             raise
 
     def _revoke(self, member: Member) -> None:
-        stage = self.group.stage
+        stage = self.roster.stage
         if member.commits_on_revocation:
             try:
-                stage.commit(min(member.owned & {0, 1}, default=0), member.fields(stage.group_id()))
+                stage.commit(member.partition_to_commit, member.fields(stage.group_id()))
             except Skipped as refusal:
                 raise Unsupported(f"commits during a rebalance ({refusal})") from None
         sleep(REVOCATION_SECONDS)
@@ -217,26 +227,28 @@ class ClassicProtocol:
         member.owned = frozenset()
 
     def _subscription(self, member: Member) -> bytes:
-        return encode_for_consumers(SUBSCRIPTION, {"topics": [self.group.stage.topic], "user_data": member.user_data})
+        return encode_for_consumers(SUBSCRIPTION, {"topics": [self.roster.stage.topic], "user_data": member.user_data})
 
     def _check_subscription(self, member: Member, joined: Fields) -> None:
         """After `rejoin`, a generation has an assignor of the member, and its leader gets the new metadata."""
         if member.user_data and joined["protocol_name"] not in member.assignors:
             problem = f"{member.name} gets the assignor {joined['protocol_name']}, which it has not offered"
-            raise Violated("subscription_ignored", problem, GROUP)
+            raise Violated("subscription_ignored", problem, GROUP_PLACE)
         reported = {listed["member_id"]: listed["metadata"] for listed in joined["members"] or ()}
-        for other in self.group.members.values():
+        for other in self.roster.members.values():
             if other.user_data and other.id in reported and reported[other.id] != self._subscription(other):
-                raise Violated("subscription_ignored", f"the leader gets other metadata than {other.name} has", GROUP)
+                raise Violated(
+                    "subscription_ignored", f"the leader gets other metadata than {other.name} has", GROUP_PLACE
+                )
 
     def _join_fields(self, member: Member) -> Fields:
         protocols = [{"name": name, "metadata": self._subscription(member)} for name in member.assignors]
         fields = {"session_timeout": self.session_ms, "rebalance_timeout": REBALANCE_MS, "protocol_type": "consumer"}
         return fields | {"protocols": protocols}
 
-    def _join(self, member: Member, began: float) -> None:
+    def _join(self, member: Member, began_at: float) -> None:
         fields = self._join_fields(member)
-        joined = self.group.send_request(member, "JoinGroup", fields)
+        joined = self.roster.send_request(member, "JoinGroup", fields)
         if (error := error_of(joined)) in (0, ErrorCode.member_id_required, ErrorCode.unknown_member_id):
             member.id = "" if error == ErrorCode.unknown_member_id else joined["member_id"]
         elif error == ErrorCode.invalid_session_timeout and fields["session_timeout"] != FALLBACK_SESSION_MS:
@@ -245,69 +257,87 @@ class ClassicProtocol:
             raise Stuck(f"JoinGroup is refused with {error_name(error)}", error)
         if not error:
             self._check_subscription(member, joined)
-            self._sync(member, joined, began)
+            self._sync(member, joined, began_at)
 
-    def _sync(self, member: Member, joined: Fields, began: float) -> None:
+    def _sync(self, member: Member, joined: Fields, began_at: float) -> None:
         generation = joined["generation_id"]
         is_leader = joined["leader"] == member.id and joined["members"]
-        plan = self._assign(member, joined, began) if is_leader else []
+        assignments = self._assign(member, joined, began_at) if is_leader else []
         if self.is_restart_late and not self._is_listed.is_set():
             self._is_listed.set()
             sleep(RESTART_SECONDS)
         protocol = {"protocol_type": "consumer", "protocol_name": joined["protocol_name"]}
-        synced = self.group.send_request(
-            member, "SyncGroup", protocol | {"generation_id": generation, "assignments": plan}
+        synced = self.roster.send_request(
+            member, "SyncGroup", protocol | {"generation_id": generation, "assignments": assignments}
         )
         if error_of(synced) == ErrorCode.unsupported_version:
             raise Stuck("SyncGroup is refused with UNSUPPORTED_VERSION")
         if error_of(synced):
             if is_leader:  # a generation that nobody was assigned anything in may come again
-                self._listed.pop(generation, None)
+                self._members_by_generation.pop(generation, None)
             return
         topics = decode_for_consumers(ASSIGNMENT, synced["assignment"]).get("assigned_partitions", ())
         owned = frozenset(partition for topic in topics for partition in topic["partitions"])
-        for other in self.group.members.values():
+        self._check_assignment(member, owned, generation)
+        member.owned = owned
+        member.generation = generation
+
+    def _check_assignment(self, member: Member, owned: frozenset[int], generation: int) -> None:
+        """No other member has these partitions, and the member has one if there are enough."""
+        for other in self.roster.members.values():
             if other is member or other.generation != generation:
                 continue
             if both := other.owned & owned:
                 problem = f"{member.name} and {other.name} get t-{min(both)} in generation {generation}"
-                raise Violated("two_owners", problem, GROUP)
-        listed_count = len(self._listed.get(generation, ()))
-        if not owned and listed_count == len(self.group.members) <= len(self.group.stage.partitions):
-            raise Violated("never_stable", f"{member.name} gets nothing in generation {generation}", GROUP)
-        member.owned = owned
-        member.generation = generation
+                raise Violated("two_owners", problem, GROUP_PLACE)
+        listed_count = len(self._members_by_generation.get(generation, ()))
+        if not owned and listed_count == len(self.roster.members) <= len(self.roster.stage.partitions):
+            raise Violated("never_stable", f"{member.name} gets nothing in generation {generation}", GROUP_PLACE)
 
-    def _assign(self, leader: Member, joined: Fields, began: float) -> list[Fields]:
+    def _assign(self, leader: Member, joined: Fields, began_at: float) -> list[Fields]:
+        """The leader's part of a rebalance. Returns the assignments for its SyncGroup."""
+        member_ids = {listed["member_id"] for listed in joined["members"]}
+        self._check_generation(leader, joined, member_ids, began_at)
+        self.leader = leader.id
+        return self._deal_partitions(member_ids)
+
+    def _check_generation(self, leader: Member, joined: Fields, member_ids: set[str], began_at: float) -> None:
+        """Check and note the members of a new generation. All must have joined, unless the rebalance has timed out."""
         generation = joined["generation_id"]
-        ids = {listed["member_id"] for listed in joined["members"]}
         instances = [listed["group_instance_id"] for listed in joined["members"] if listed.get("group_instance_id")]
         if len(set(instances)) < len(instances):
-            raise Violated("static_member_twice", f"generation {generation} has {' and '.join(instances)}", GROUP)
-        if generation < max(self._listed, default=0) or len(self._listed.setdefault(generation, ids)) != len(ids):
-            problem = f"generation {generation} begins after {max(self._listed)}, with other members"
-            raise Violated("generation_reused", problem, GROUP)
-        for other in self.group.members.values():
-            if other.generation not in (None, generation) and now() - began < 0.9 * REBALANCE_MS / 1000:
+            raise Violated("static_member_twice", f"generation {generation} has {' and '.join(instances)}", GROUP_PLACE)
+        noted = self._members_by_generation
+        is_outdated = generation < max(noted, default=0)
+        if is_outdated or len(noted.setdefault(generation, member_ids)) != len(member_ids):
+            problem = f"generation {generation} begins after {max(noted)}, with other members"
+            raise Violated("generation_reused", problem, GROUP_PLACE)
+        for other in self.roster.members.values():
+            may_have_timed_out = now() - began_at >= 0.9 * REBALANCE_MS / 1000
+            if other.generation not in (None, generation) and not may_have_timed_out:
                 problem = f"{leader.name} begins generation {generation} while {other.name} has {sorted(other.owned)}"
-                raise Violated("assigned_before_revoked", problem, GROUP)
-        self.leader = leader.id
-        names = {member.id: member.name for member in self.group.members.values()}
-        plan = []
-        count = len(self.group.stage.described["partitions"])
+                raise Violated("assigned_before_revoked", problem, GROUP_PLACE)
+
+    def _deal_partitions(self, member_ids: set[str]) -> list[Fields]:
+        names = {member.id: member.name for member in self.roster.members.values()}
+        assignments = []
+        partition_count = len(self.roster.stage.described["partitions"])
         # With "~", members that the script does not know come last.
-        for index, member in enumerate(sorted(ids, key=lambda member_id: names.get(member_id, "~"))):
-            share = {"topic": self.group.stage.topic, "partitions": range(index, count, len(ids))}
-            data = encode_for_consumers(ASSIGNMENT, {"assigned_partitions": [share]})
-            plan.append({"member_id": member, "assignment": data})
-        return plan
+        for index, member_id in enumerate(sorted(member_ids, key=lambda member_id: names.get(member_id, "~"))):
+            topic_partitions = {
+                "topic": self.roster.stage.topic,
+                "partitions": range(index, partition_count, len(member_ids)),
+            }
+            data = encode_for_consumers(ASSIGNMENT, {"assigned_partitions": [topic_partitions]})
+            assignments.append({"member_id": member_id, "assignment": data})
+        return assignments
 
 
 class ConsumerProtocol:
     """KIP-848. A member gives up a partition only after it and the others have sent two more heartbeats."""
 
-    def __init__(self, group: Roster) -> None:
-        self.group = group
+    def __init__(self, roster: Roster) -> None:
+        self.roster = roster
         self.is_lossy = False
         """Whether the members miss each response that has a new epoch."""
         self.session_ms = CONSUMER_SESSION_MS_MAX
@@ -315,38 +345,38 @@ class ConsumerProtocol:
     def idle(self) -> None:
         """Send heartbeats that leave out all that has not changed, as clients do."""
         names = "instance_id rack_id server_assignor subscribed_topic_names subscribed_topic_regex topic_partitions"
-        for _ in self.group.stage.cluster.attempts(RESTART_SECONDS):
-            for member in self.group.members.values():
+        for _ in self.roster.stage.cluster.attempts(RESTART_SECONDS):
+            for member in self.roster.members.values():
                 fields = dict.fromkeys(names.split()) | {"member_epoch": member.generation, "rebalance_timeout": -1}
-                response = self.group.send_request(member, "ConsumerGroupHeartbeat", fields)
+                response = self.roster.send_request(member, "ConsumerGroupHeartbeat", fields)
                 if error := error_of(response):
-                    raise Violated("live_member_expired", f"{member.name} gets {error_name(error)}", GROUP)
+                    raise Violated("live_member_expired", f"{member.name} gets {error_name(error)}", GROUP_PLACE)
                 self._apply_response(member, response)
                 if lost := member.owned - member.assigned:
-                    raise Violated("live_member_expired", f"{member.name} loses t-{min(lost)}", GROUP)
+                    raise Violated("live_member_expired", f"{member.name} loses t-{min(lost)}", GROUP_PLACE)
 
     def _send(self, member: Member, epoch: int) -> Fields:
-        stage = self.group.stage
+        stage = self.roster.stage
         if not member.id and member.client.version("ConsumerGroupHeartbeat") >= 1:  # then the client picks the id
             member.id = uuid4().hex
         owned = [{"topic_id": stage.described["topic_id"], "partitions": sorted(member.owned)}] if member.owned else []
         fields = {"member_epoch": epoch, "rebalance_timeout": SESSION_MS, "subscribed_topic_names": [stage.topic]}
         unset = dict.fromkeys(("instance_id", "rack_id", "server_assignor")) | {"subscribed_topic_regex": ""}
-        return self.group.send_request(member, "ConsumerGroupHeartbeat", fields | unset | {"topic_partitions": owned})
+        return self.roster.send_request(member, "ConsumerGroupHeartbeat", fields | unset | {"topic_partitions": owned})
 
     def beat(self, member: Member) -> int:
         """The error of a heartbeat. The member takes what it is assigned at once."""
-        response = self._send(member, member.generation or 0)
+        response = self._send(member, member.generation or JOIN_EPOCH)
         error = error_of(response)
         if not error and self.is_lossy and member.generation not in (None, response["member_epoch"]):
             copies = member.client.copies
-            response = self._send(member, member.generation or 0)
+            response = self._send(member, member.generation or JOIN_EPOCH)
             error = error_of(response)
             is_each_sent_once = copies + member.client.copies == 2
-            has_missed_one = is_each_sent_once and not self.group.stage.oracle.faults
+            has_missed_one = is_each_sent_once and not self.roster.stage.oracle.faults
             if error == ErrorCode.fenced_member_epoch and has_missed_one:
                 problem = f"{member.name} is fenced because it has missed the response with its next epoch"
-                raise Violated("lost_response_fences", problem, GROUP)
+                raise Violated("lost_response_fences", problem, GROUP_PLACE)
         if error:
             return error
         self._apply_response(member, response)
@@ -357,14 +387,14 @@ class ConsumerProtocol:
         member.generation = response["member_epoch"]
         if response["assignment"] is not None:
             topics = response["assignment"]["topic_partitions"]
-            member.assigned = frozenset(index for topic in topics for index in topic["partitions"])
-        is_member = self.group.members.get(member.name) is member
-        for other in self.group.members.values():
+            member.assigned = frozenset(partition for topic in topics for partition in topic["partitions"])
+        is_member = self.roster.members.get(member.name) is member
+        for other in self.roster.members.values():
             if not is_member or other is member:
                 continue
             if both := other.owned & member.assigned:
                 problem = f"{member.name} gets t-{min(both)}, which {other.name} has not given up"
-                raise Violated("two_owners", problem, GROUP)
+                raise Violated("two_owners", problem, GROUP_PLACE)
         member.owned |= member.assigned
 
     def leave(self, member: Member) -> int:
@@ -372,23 +402,20 @@ class ConsumerProtocol:
         return error_of(self._send(member, LEAVE_EPOCH))
 
     def _is_stable(self, members: list[Member]) -> bool:
-        stage = self.group.stage
+        stage = self.roster.stage
         if sum(len(member.owned) for member in members) != len(stage.described["partitions"]):
             return False
         may_own_nothing = len(members) > len(stage.partitions)
-        return all(
-            (member.owned or may_own_nothing)
-            and member.owned == member.assigned
-            and member.generation == members[0].generation
-            for member in members
-        )
+        if not may_own_nothing and not all(member.owned for member in members):
+            return False
+        return all(member.owned == member.assigned and member.generation == members[0].generation for member in members)
 
     def settle(self) -> None:
         """Send heartbeats in turn, until each partition has an owner and each member a partition."""
-        stage = self.group.stage
-        members = list(self.group.members.values())
+        stage = self.roster.stage
+        members = list(self.roster.members.values())
         self.is_lossy = stage.fault == "lose-response"
-        seconds = REBALANCE_MS / 1000 + stage.settle
+        seconds = REBALANCE_MS / 1000 + stage.settle_seconds
         for _ in stage.cluster.attempts(seconds):
             revocations = {member.name: member.owned - member.assigned for member in members}
             for member in (*members, *members):  # two heartbeats each
@@ -403,10 +430,10 @@ class ConsumerProtocol:
             problem = "; ".join(
                 f"{member.name} has {sorted(member.owned)} in epoch {member.generation}" for member in members
             )
-            raise Violated("never_stable", f"after {seconds:.0f} s, {problem}", GROUP)
+            raise Violated("never_stable", f"after {seconds:.0f} s, {problem}", GROUP_PLACE)
         for member in members:
             if regained := member.revoked & member.owned:
                 raise Violated(
-                    "needless_revocation", f"{member.name} gives up t-{min(regained)}, and gets it back", GROUP
+                    "needless_revocation", f"{member.name} gives up t-{min(regained)}, and gets it back", GROUP_PLACE
                 )
             member.revoked.clear()

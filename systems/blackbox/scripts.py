@@ -23,9 +23,11 @@ VARIANTS: Final = {
     "R": ("kill", "stop"),
 }
 """A written script stands for one with each of these in the place of the letter."""
-SEND_5: Final = "; ".join(["idempotent send 0"] * 5)
+FIVE_SENDS: Final = "; ".join(["idempotent send 0"] * 5)
 TWO_ABORTS: Final = "T-a send 0; T-a abort; T-a send 0; T-a commit; T-a send 0; T-a abort"
-EACH: Final = "plain send 0; reader read; " + "; ".join(f"admin elect {number}; reader read" for number in (0, 1, 2))
+READ_EACH_REPLICA: Final = "plain send 0; reader read; " + "; ".join(
+    f"admin elect {replica}; reader read" for replica in (0, 1, 2)
+)
 """Each replica leads in turn, and is read."""
 # fmt: off
 WRITTEN: Final[Sequence[tuple[str, str]]] = (
@@ -42,17 +44,18 @@ WRITTEN: Final[Sequence[tuple[str, str]]] = (
     ("REP-1 REP-2", "plain send 0; isolate; reader read; plain send 0; reader read; heal; plain send 0; reader read"),
     ("REP-1 REP-2", "plain send 0; isolate; plain attempt; plain send 0; plain send 0; heal; pause; reader read"),
     ("REP-1 REP-2", "isolate; plain attempt; plain send 0; reader read; heal; plain send 0; pause; reader read"),
-    ("REP-1 REP-2", f"plain send 0; isolate; plain acks 1; plain send 0; heal; {EACH}"),
+    ("REP-1 REP-2", f"plain send 0; isolate; plain acks 1; plain send 0; heal; {READ_EACH_REPLICA}"),
     ("REP-1 REP-2", "plain send 0; isolate-1; plain attempt; plain attempt; reader read; pause; reader read"),
-    ("REP-1 REP-2", f"plain send 0; stall; plain acks 1; reader read; admin elect 1; plain acks 1; heal; {EACH}"),
-    ("REP-1 REP-2", "plain send 0; stall; " + "".join(f"plain acks 1; admin elect {number}; " for number in (1, 0, 1))
-                    + f"plain acks 1; heal; {EACH}"),
+    ("REP-1 REP-2", ("plain send 0; stall; plain acks 1; reader read; admin elect 1; plain acks 1; "
+                    f"heal; {READ_EACH_REPLICA}")),
+    ("REP-1 REP-2", "plain send 0; stall; " + "".join(f"plain acks 1; admin elect {replica}; " for replica in (1, 0, 1))
+                    + f"plain acks 1; heal; {READ_EACH_REPLICA}"),
     ("REP-1 REP-2", ("plain send 0; lag-2; plain acks 1; lag-1; reader read; stall; admin elect 2; admin elect 1; "
-                    f"heal; {EACH}")),
+                    f"heal; {READ_EACH_REPLICA}")),
     ("REP-1 REP-2", ("plain send 0; lag-2; lag-1; plain acks 1; stall; admin elect 1; plain acks 1; admin elect 2; "
-                    f"heal; {EACH}")),
+                    f"heal; {READ_EACH_REPLICA}")),
     ("REP-1 REP-2", ("plain send 0; lag-1; plain acks 1; isolate-2; admin elect 1; plain acks 1; admin elect 0; "
-                    f"heal; {EACH}")),
+                    f"heal; {READ_EACH_REPLICA}")),
     ("REP-5", "plain send 0; F; plain send 0; reader stale-fetch"),
     ("REP-8", "plain send 0; F; plain send 0; reader replicas"),
     ("REP-8", "plain send 0; isolate; plain send 0; heal; reader replicas"),
@@ -94,7 +97,7 @@ WRITTEN: Final[Sequence[tuple[str, str]]] = (
     ("OFF-5", "admin commit 0; admin recreate; reader offsets; F; reader offsets"),
     ("TXN-1", "idempotent send 0 @lose-response; idempotent send 1 @delay-response; idempotent skip 0; reader read"),
     ("TXN-1", "idempotent both @lose-response; idempotent both; idempotent retry 1; idempotent retry 4; reader read"),
-    ("TXN-1", f"{SEND_5}; idempotent retry 5; idempotent retry 2; idempotent send 0; reader read"),
+    ("TXN-1", f"{FIVE_SENDS}; idempotent retry 5; idempotent retry 2; idempotent send 0; reader read"),
     ("TXN-1", "idempotent send 0; F; idempotent retry 1; idempotent skip 0; idempotent send 0; reader read"),
     ("TXN-1", "idempotent send 0; idempotent send 0; F; idempotent retry 2; reader read"),
     ("TXN-1", "idempotent send 0; idempotent send 0 @kill; kill; idempotent retry 1; reader read"),
@@ -234,6 +237,12 @@ APIS: Final[Mapping[str, Mapping[str, int]]] = {
 }
 """The least versions that a kind of client, an action or a step needs."""
 WEIGHTS: Final = {"send": 6, "commit": 3, "join": 4, "abort": 2, "offsets": 2, "retry": 2}
+"""The actions that a random script always has on its menu, and how often. Others are there once, or not at all."""
+LOWEST_NUMBERS: Final = 3
+"""A random step takes one of this many lowest numbers of its action.
+
+So `retry` and `seek` stay within the few batches of a short script, and `compress` leaves out zstd.
+"""
 NOT_IN_MENU: Final = {
     "abandon", "compact", "expire", "recreate", "replicas", "stale-fetch", "corrupt", "lookup", "race", "attempt",
     "acks", "elect", "repeat", "abort-empty", "restart-in-join", "restart-in-sync", "abandon-offsets",
@@ -243,6 +252,7 @@ NOT_IN_MENU: Final = {
 }  # fmt: skip
 """Random scripts of all clients lack these: they wait long, depend on nothing before them, or need a certain state."""
 WHILE_LAGGING: Final = parse_script("plain acks 1; " * 4 + "admin elect 0; admin elect 1; admin elect 2; reader read")
+"""The menu of a random script while replicas lag. Half of its steps are writes."""
 CASTS: Final = (
     ("plain", "idempotent-a", "idempotent-b", "admin"),
     *((f"{kind}-a", f"{kind}-a", f"{kind}-b", "plain") for kind in VARIANTS["T"]),
@@ -262,7 +272,8 @@ def written_scripts() -> Iterator[tuple[frozenset[str], Script]]:
         for values in product(*(VARIANTS[letter] for letter in letters)):
             replacements = str.maketrans(dict(zip(letters, values, strict=True)))
             script = parse_script(text.translate(replacements))
-            if "pause" not in values or all(step.fault != "kill" for step in script):
+            mixes_pause_and_kill = "pause" in values and any(step.fault == "kill" for step in script)
+            if not mixes_pause_and_kill:
                 yield frozenset(guarantees.split()), script
 
 
@@ -278,8 +289,8 @@ def is_long(script: Script) -> bool:
 
 def has_race(script: Script) -> bool:
     """Whether what the broker gets, and in which order, differs from run to run."""
-    is_hit = any(step.client and step.fault not in ("", "lose-response") for step in script)
-    return is_hit or has_real_client(script) or any(step.action == "race" for step in script)
+    has_racing_fault = any(step.client and step.fault not in ("", "lose-response") for step in script)
+    return has_racing_fault or has_real_client(script) or any(step.action == "race" for step in script)
 
 
 def lacking(cluster: Cluster, script: Script) -> str:
@@ -300,7 +311,7 @@ def random_elections(choices: Choices, faults: Sequence[str]) -> Script:
     for fault in faults[:-1]:
         steps.append(Step(fault=fault))
         steps += (choices.pick(WHILE_LAGGING, "step") for _ in range(choices.between(0, 4, "steps")))
-    return (*steps, Step(fault=faults[-1]), *parse_script(EACH))
+    return (*steps, Step(fault=faults[-1]), *parse_script(READ_EACH_REPLICA))
 
 
 def random_menu(choices: Choices, cast: Sequence[str]) -> list[Step]:
@@ -310,9 +321,17 @@ def random_menu(choices: Choices, cast: Sequence[str]) -> list[Step]:
         for action, numbers in ACTIONS[Step(client).kind].items():
             if action not in NOT_IN_MENU and (action in WEIGHTS or choices.flag("has an action")):
                 for _ in range(WEIGHTS.get(action, 1)):
-                    number = choices.pick(numbers[:3], "number") if numbers else None
+                    number = choices.pick(numbers[:LOWEST_NUMBERS], "number") if numbers else None
                     menu.append(Step(client, action, number))
     return menu
+
+
+def random_step(choices: Choices, menu: Sequence[Step]) -> Step:
+    """A step from the menu. Now and then, the response to a write or a commit is lost or delayed."""
+    step = choices.pick(menu, "step")
+    if step.action in ("send", "commit", "offsets") and choices.happens("lost response", once_in=8):
+        return step._replace(fault=choices.pick(RESPONSE_FAULTS, "fault"))
+    return step
 
 
 def random_script(choices: Choices, cluster: Cluster, faults: Sequence[str]) -> Script:
@@ -322,18 +341,20 @@ def random_script(choices: Choices, cluster: Cluster, faults: Sequence[str]) -> 
     supported_casts = [clients for clients in CASTS if not lacking(cluster, (Step(clients[0]),))]
     cast = (*choices.pick(supported_casts or CASTS, "clients"), "reader")
     menu = [step for step in random_menu(choices, cast) if not lacking(cluster, (step,))] or [Step("plain", "send", 0)]
+
+    # A stretch of steps comes before each fault, and after the last one.
     steps: list[Step] = []
     stretch_max = 14 // (1 + len(faults)) + 2  # the more faults, the fewer steps between two of them
     for fault in (*faults, ""):
         stretch_min = 0 if steps else 3
-        for _ in range(choices.between(stretch_min, stretch_max, "steps")):
-            step = choices.pick(menu, "step")
-            is_hit = step.action in ("send", "commit", "offsets") and choices.happens("lost response", once_in=8)
-            steps.append(step._replace(fault=choices.pick(RESPONSE_FAULTS, "fault")) if is_hit else step)
+        step_count = choices.between(stretch_min, stretch_max, "steps")
+        steps += [random_step(choices, menu) for _ in range(step_count)]
         if fault in REQUEST_FAULTS and not steps[-1].fault and choices.happens("at a request", once_in=3):
             steps[-1] = steps[-1]._replace(fault=fault)
         elif fault:
             steps.append(Step(fault=fault))
+
+    # The ending commits the open transactions, and reads all.
     ending = [Step(client, "commit") for client in dict.fromkeys(cast) if client.startswith("txn")]
     ending += Step("reader", "read"), Step("reader", "offsets")
     return (*steps, *(step for step in ending if not lacking(cluster, (step,))))

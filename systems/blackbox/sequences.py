@@ -40,9 +40,11 @@ IDENTIFYING = (
     "broker_id", "index", "partition", "partition_index", "user", "mechanism",
 )  # fmt: skip
 """The fields by which the elements of an array are sorted."""
+StoredRequest = tuple[str, int, Fields]
+"""The API, the version, and the fields with their placeholders."""
 
 
-def recorded_sequences() -> list[tuple[list[tuple[str, int, Fields]], list[Fields]]]:
+def recorded_sequences() -> list[tuple[list[StoredRequest], list[Fields]]]:
     """Each sequence with Apache Kafka's responses."""
     return list(map(json.loads, zstandard.decompress(RECORDED.read_bytes()).splitlines()))
 
@@ -52,53 +54,58 @@ class Player:
 
     def __init__(self, prefix: str, topic_id: UUID | None) -> None:
         self.prefix = prefix
-        self.sent = Counter[int]()
+        self._next_sequences = Counter[int]()
         """The next sequence number for each partition."""
-        self.index = 0
+        self._partition = 0
         """The partition that the current request writes to."""
-        self.count = 0
+        self._sequenced_records = 0
         """How many records with sequence numbers the current request has."""
-        self.seen: dict[str, dict[object, int]] = {}
-        self.known: Fields = {f"${letter}": prefix + letter for letter in ("t", "u", "n", "g", "x")} | {
+        self._id_numbers: dict[str, dict[object, int]] = {}
+        """For each kind of id, a number for each value in the order in which they have come."""
+        self.placeholders: Fields = {f"${letter}": prefix + letter for letter in ("t", "u", "n", "g", "x")} | {
             "$other": "other",
             "$long": "m" * 5000,
         }
-        self.known |= {"$id$t": topic_id, "$id$u": UUID(int=98), "$id$n": UUID(int=99)}
-        self.known |= {"$member": "", "$generation": 0, "$producer": 8_000_000, "$epoch": 0, "$bytes": b"\xff"}
+        self.placeholders |= {"$id$t": topic_id, "$id$u": UUID(int=98), "$id$n": UUID(int=99)}
+        self.placeholders |= {"$member": "", "$generation": 0, "$producer": 8_000_000, "$epoch": 0, "$bytes": b"\xff"}
 
     def take_step(self, api: str, template: Fields, send_request: Callable[[Fields], Fields]) -> Any:
         """Have a request sent. Returns its response in the form that can be compared."""
-        if api == "ConsumerGroupHeartbeat" and not self.known["$member"]:
-            self.known["$member"] = "first"
-        self.count = 0
+        if api == "ConsumerGroupHeartbeat" and not self.placeholders["$member"]:
+            self.placeholders["$member"] = "first"
+        self._sequenced_records = 0
         fields = self._fill_template(template)
         response = send_request(fields)
         self._learn(api, fields, response)
         return self.normal(response)
 
     def _learn(self, api: str, fields: Fields, response: Fields) -> None:
-        known = self.known
+        placeholders = self.placeholders
         errors = set(errors_in(response))
         if "connection" in response:
             pass
         elif api == "JoinGroup" and errors <= {ErrorCode.member_id_required}:
-            known["$member"] = response["member_id"]
-            known["$generation"] = response["generation_id"]
-        elif api == "JoinGroup" and errors == {ErrorCode.unknown_member_id} and fields["member_id"] == known["$member"]:
-            known["$member"] = ""
+            placeholders["$member"] = response["member_id"]
+            placeholders["$generation"] = response["generation_id"]
+        elif (
+            api == "JoinGroup"
+            and errors == {ErrorCode.unknown_member_id}
+            and fields["member_id"] == placeholders["$member"]
+        ):
+            placeholders["$member"] = ""
         elif errors:
             pass
-        elif api == "ConsumerGroupHeartbeat" and fields["member_id"] == known["$member"]:
-            known["$generation"] = max(response["member_epoch"], 0)
+        elif api == "ConsumerGroupHeartbeat" and fields["member_id"] == placeholders["$member"]:
+            placeholders["$generation"] = max(response["member_epoch"], 0)
         elif api in ("InitProducerId", "EndTxn") and response.get("producer_id", -1) >= 0:
-            known["$producer"] = response["producer_id"]
-            known["$epoch"] = response["producer_epoch"]
-            self.sent.clear()
+            placeholders["$producer"] = response["producer_id"]
+            placeholders["$epoch"] = response["producer_epoch"]
+            self._next_sequences.clear()
         elif api == "Produce":
-            self.sent[self.index] += self.count
+            self._next_sequences[self._partition] += self._sequenced_records
         elif api == "CreateTopics" and not fields["validate_only"]:
-            known["$id$u"] = next(
-                (topic["topic_id"] for topic in response["topics"] if topic.get("topic_id")), known["$id$u"]
+            placeholders["$id$u"] = next(
+                (topic["topic_id"] for topic in response["topics"] if topic.get("topic_id")), placeholders["$id$u"]
             )
 
     def _fill_template(self, value: Any) -> Any:
@@ -106,27 +113,28 @@ class Player:
             return [self._fill_template(item) for item in value]
         if isinstance(value, dict):
             if "index" in value:
-                self.index = value["index"]
-                self.known["$sequence"] = self.sent[value["index"]]
+                self._partition = value["index"]
+                self.placeholders["$sequence"] = self._next_sequences[value["index"]]
             fields = {name: self._fill_template(item) for name, item in value.items()}
             return self._batch(**fields["$batch"]) if "$batch" in fields else fields
         if isinstance(value, str) and (match := re.fullmatch(r"(\$[a-z$]+)([-+]1)?", value)):
             name, increment = match.groups()
-            return self.known[name] + int(increment) if increment else self.known[name]
+            return self.placeholders[name] + int(increment) if increment else self.placeholders[name]
         return value
 
     def _batch(self, count: int, time: int, codec: int, damage: str, **stamp: int) -> bytes:
         producer = Producer(stamp["producer_id"], max(stamp["producer_epoch"], 0), stamp["sequence"]) if stamp else None
         records = [Record(number, time + number, b"k", b"v") for number in range(count)]
-        self.count = count if stamp else 0
+        self._sequenced_records = count if stamp else 0
         is_transactional = bool(stamp.get("is_transactional"))
         batch = Batch(0, records, producer=producer, compression=Compression(codec), is_transactional=is_transactional)
         data = encode(batch)
-        return {"crc": data[:-1] + bytes([data[-1] ^ 1]), "cut": data[:-3], "twice": data * 2}.get(damage, data)
+        damaged = {"crc": data[:-1] + bytes([data[-1] ^ 1]), "cut": data[:-3], "twice": data * 2}
+        return damaged.get(damage, data)
 
     def _numbered_id(self, kind: str, value: object) -> str:
         """The k-th id of a kind that the cluster has chosen."""
-        ids = self.seen.setdefault(kind, {})
+        ids = self._id_numbers.setdefault(kind, {})
         return f"{kind} {ids.setdefault(value, len(ids))}"
 
     def _order_of(self, item: object) -> str:
@@ -153,20 +161,25 @@ class Player:
             return len(value)
         if name.endswith("error_message"):
             return bool(value)
-        if name == "topic_id" and value not in self.known.values():
+        if name == "topic_id" and value not in self.placeholders.values():
             return value and "another"
         if name == "leader_id":
             return min(value, 0)  # any leader becomes 0, and none stays -1
-        if (
-            isinstance(value, UUID)
-            or (name in ("member_id", "leader") and value)
-            or (name == "producer_id" and value >= 0)
-        ):
+        if is_chosen_id(name, value):
             return self._numbered_id(name.replace("leader", "member_id"), value)
         if isinstance(value, bytes | str):
             return value.hex() if isinstance(value, bytes) else value.replace(self.prefix, "$")
         is_clock_time = "time" in name and isinstance(value, int) and 10**12 < value < 10**13  # in ms, since 2001
         return "now" if is_clock_time else value
+
+
+def is_chosen_id(name: str, value: Any) -> bool:
+    """Whether a field has an id that the cluster has chosen."""
+    if isinstance(value, UUID):
+        return True
+    if name in ("member_id", "leader"):
+        return bool(value)
+    return name == "producer_id" and value >= 0
 
 
 def differences(there: Any, here: Any, path: str = "") -> Iterator[str]:

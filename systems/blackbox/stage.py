@@ -41,8 +41,11 @@ OPTIONAL_SETTINGS: Final = "segment.ms", "min.cleanable.dirty.ratio"
 """Settings that only bring a cleanup forward. A broker without Kafka's segments may refuse them."""
 GROUP = 0
 TRANSACTION = 1
+"""GROUP and TRANSACTION are the key types of FindCoordinator."""
 NAMES_TRIED: Final = 24
+"""How many ids are tried to find one whose coordinator is the home broker."""
 TOPICS_TRIED: Final = 8
+"""How many topics are created to find one that the home broker leads."""
 PARTITIONS_SECONDS: Final = 1.0
 """A new topic that shows one partition has this long to show the other."""
 
@@ -61,15 +64,17 @@ class Stage:
     All names begin with `name`. With a `home`, that broker leads and coordinates, as far as that can be arranged.
     """
 
-    def __init__(self, cluster: Cluster, script: Script, name: str, home: Address | None, settle: float) -> None:
+    def __init__(
+        self, cluster: Cluster, script: Script, name: str, home: Address | None, settle_seconds: float
+    ) -> None:
         self.cluster = cluster
         self.client = Client(cluster)
         self.topic = name
         self.home = home
-        self.settle = settle
+        self.settle_seconds = settle_seconds
         """How many seconds a broker has for what it does after its response, such as writing markers."""
         self.script = script
-        self._is_together = any(step.action in ("both", "reread", "follow") for step in script)
+        self._wants_one_leader = any(step.action in ("both", "reread", "follow") for step in script)
         """Whether one broker should lead both partitions."""
         cleanup = next((step.action for step in script if step.action in CLEANUPS), "")
         self.oracle = Oracle(is_cluster=home is not None, cleanup=cleanup)
@@ -91,6 +96,7 @@ class Stage:
         self.omitted_settings: list[str] = []
         """The optional settings that the topic lacks, because the broker has refused it with them."""
         self.untried: set[str] = set()
+        """What the steps have left out, since this broker does not allow it. The verdict names it."""
         self._offsets = count()
 
     @property
@@ -121,7 +127,7 @@ class Stage:
 
     def leader(self, partition: int) -> Route:
         """The route to the leader of a partition."""
-        return "leader", self.topic, partition
+        return Route("leader", self.topic, partition)
 
     def has_one_leader(self) -> bool:
         """Whether a request can be for both partitions. If not, the verdict says so."""
@@ -131,25 +137,25 @@ class Stage:
         return False
 
     def coordinator(self, client: str = "group", kind: int = GROUP) -> Route:
-        """The route to the coordinator of the group or of a transactional id. Its second part is that name."""
+        """The route to the coordinator of the group or of a transactional id. Its key is that name."""
         if (client, kind) in self.keys:
-            return "coordinator", self.keys[client, kind], kind
-        for number in range(NAMES_TRIED):
-            key = self.keys[client, kind] = f"{self.topic}-{client}-{number}"
+            return Route("coordinator", self.keys[client, kind], kind)
+        for attempt in range(NAMES_TRIED):
+            route = Route("coordinator", f"{self.topic}-{client}-{attempt}", kind)
+            self.keys[client, kind] = route.key
             if kind == GROUP:
-                self.groups.add(key)
-            if self.home is None or self.home == self.client.locate(("coordinator", key, kind)):
+                self.groups.add(route.key)
+            if self.home is None or self.home == self.client.locate(route):
                 break
-        return "coordinator", self.keys[client, kind], kind
+        return route
 
     def group_id(self, client: str = "group") -> str:
         """The id under which the broker knows a group of the script."""
-        _, group_id, _ = self.coordinator(client)
-        return group_id
+        return self.coordinator(client).key
 
     def sibling(self, topic: str, home: Address | None = None) -> Stage:
         """A stage with the same connections, and an oracle of its own. What it creates is removed with the rest."""
-        other = Stage(self.cluster, (), topic, home, self.settle)
+        other = Stage(self.cluster, script=(), name=topic, home=home, settle_seconds=self.settle_seconds)
         other.client = self.client
         other.topics = self.topics
         other.groups = self.groups
@@ -184,7 +190,7 @@ class Stage:
     def eventually(self, check: Callable[[], T], seconds: float | None = None) -> T:
         """Call `check` until it raises no violation. Only a violation that `may_pass` is retried."""
         if seconds is None:
-            seconds = self.settle
+            seconds = self.settle_seconds
         for _ in self.cluster.attempts(seconds):
             try:
                 return check()
@@ -211,7 +217,8 @@ class Stage:
                 return
 
     def _needs_assignment(self) -> bool:
-        return self.is_placed and len(self.cluster.brokers) > 1 and (self.home is not None or self._is_together)
+        has_wanted_leader = self.home is not None or self._wants_one_leader
+        return self.is_placed and len(self.cluster.brokers) > 1 and has_wanted_leader
 
     def _is_suitable(self) -> bool:
         return len(self.partitions) == 2 and (self.home is None or self.replicas == self._wanted_replicas())
@@ -227,22 +234,26 @@ class Stage:
         if can_create and not is_created:
             self._create_in_any_layout()
         former_id = self.described.get("topic_id")  # a broker may still describe a deleted topic of this name
-        for wanted, seconds in ((1, None), (2, PARTITIONS_SECONDS)):
+        for partitions_min, seconds in ((1, self.cluster.patience), (2, PARTITIONS_SECONDS)):
             for _ in self.cluster.attempts(seconds):
                 self.described, _ = self.client.describe(self.topic, create=not can_create)
                 is_former = former_id is not None and self.described.get("topic_id") == former_id
-                if len(self.partitions) >= wanted and not is_former:
+                if len(self.partitions) >= partitions_min and not is_former:
                     break
         if not self.partitions:
             raise Stuck(f"a new topic has no partitions, and Metadata gets {error_name(error_of(self.described))}")
 
     def _create_in_any_layout(self) -> None:
-        ids = self._wanted_replicas()
-        layouts: list[Fields] = [{"num_partitions": count, "replication_factor": len(ids)} for count in (2, 1)]
+        """Try to assign the replicas if that is needed, then to get any two partitions, and then one."""
+        replicas = self._wanted_replicas()
+        layouts: list[Fields] = [{"num_partitions": count, "replication_factor": len(replicas)} for count in (2, 1)]
         if self._needs_assignment():
-            second = ids if self._is_together else ids[1:] + ids[:1]
-            placed = [{"partition_index": index, "broker_ids": nodes} for index, nodes in enumerate((ids, second))]
-            layouts.insert(0, {"num_partitions": -1, "replication_factor": -1, "assignments": placed})
+            replicas_of_t1 = replicas if self._wants_one_leader else replicas[1:] + replicas[:1]
+            assignments = [
+                {"partition_index": index, "broker_ids": nodes}
+                for index, nodes in enumerate((replicas, replicas_of_t1))
+            ]
+            layouts.insert(0, {"num_partitions": -1, "replication_factor": -1, "assignments": assignments})
         for layout in layouts:
             error = self._create(layout)
             if error == ErrorCode.invalid_config and not self.omitted_settings:

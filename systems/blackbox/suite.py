@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Final, Literal, NamedTuple
 
 from logproof.checkers.environment.choices import choices_from_seed
@@ -13,8 +14,9 @@ from logproof.checkers.results.violation import Violation
 from logproof.systems.blackbox.aspects import untried_aspects
 from logproof.systems.blackbox.expected import NOT_CHECKED, Entry, Expected, missing_entries
 from logproof.systems.blackbox.oracle import PROPERTIES, VISIBLE
+from logproof.systems.blackbox.played import Played
 from logproof.systems.blackbox.real_client import real_client_obstacle
-from logproof.systems.blackbox.runner import Played, Runner, size_of
+from logproof.systems.blackbox.runner import Runner
 from logproof.systems.blackbox.scripts import (
     MORE_SEQUENCES,
     SEQUENCES,
@@ -25,6 +27,7 @@ from logproof.systems.blackbox.scripts import (
     random_script,
     written_scripts,
 )
+from logproof.systems.blackbox.shrinking import shrink_scripts, size_of
 from logproof.systems.blackbox.stage import CLEANUPS
 from logproof.systems.blackbox.steps import LAGS, REPLICA_CUTS, Script, Step, faults_of, needs_cluster
 
@@ -81,16 +84,23 @@ class Report(NamedTuple):
     random: list[Played]
 
 
-def obstacle(runner: Runner, script: Script) -> tuple[Status, str] | None:
+class Obstacle(NamedTuple):
+    """Why a script can't be played, and the status of a guarantee that has only such scripts."""
+
+    status: Status
+    reason: str
+
+
+def obstacle(runner: Runner, script: Script) -> Obstacle | None:
     """Why a script can't be played."""
     if lacks := lacking(runner.cluster, script):
-        return "not supported", f"the broker lacks {lacks}"
+        return Obstacle("not supported", f"the broker lacks {lacks}")
     if has_real_client(script) and (reason := real_client_obstacle(runner.cluster, is_started=runner.is_started)):
-        return "not checked", reason
-    skip_reasons = [
-        runner.target.skip_reasons[fault] for fault in faults_of(script) if fault in runner.target.skip_reasons
-    ]
-    return ("not checked", skip_reasons[0]) if skip_reasons else None
+        return Obstacle("not checked", reason)
+    for fault in faults_of(script):
+        if fault in runner.target.skip_reasons:
+            return Obstacle("not checked", runner.target.skip_reasons[fault])
+    return None
 
 
 def skip_reason_of(runner: Runner, guarantee: str) -> str:
@@ -114,39 +124,58 @@ def verify(  # noqa: PLR0913
     expected: Expected = (),
 ) -> Report:
     """Check some guarantees. Random scripts run only if all are wanted. Expected violations aren't shrunk."""
-    is_all = set(VISIBLE) <= set(wanted)
-    written = [
-        (names, script)
-        for names, script in written_scripts()
-        if not names.isdisjoint(wanted) and (runner.target.nodes > 2 or not needs_cluster(script))
-        if effort == "deep" or not is_long(script)
-    ]
-    scripts = list(dict.fromkeys(script for _, script in written if obstacle(runner, script) is None))
-    random = list(random_scripts(runner, effort, seed)) if is_all else []
-    report(f"playing {quantity(len(scripts), 'written script')} and {len(random)} random ones")
-    results = runner.play([script for script in scripts if not has_real_client(script)] + random)
+    written = wanted_scripts(runner, wanted, effort)
+    playable = list(dict.fromkeys(script for _, script in written if obstacle(runner, script) is None))
+    random = list(random_scripts(runner, effort, seed)) if set(VISIBLE) <= set(wanted) else []
+    report(f"playing {quantity(len(playable), 'written script')} and {len(random)} random ones")
+
+    # The scripts with a real client are played apart from the others.
+    results = runner.play([script for script in playable if not has_real_client(script)] + random)
     random_results = results[len(results) - len(random) :]
-    results += runner.play(list(filter(has_real_client, scripts)))
+    results += runner.play(list(filter(has_real_client, playable)))
     merge_symptoms(runner, results)
-    played = {result.script: result for result in results if result.script in scripts}
+    played = {result.script: result for result in results if result.script in playable}
+
     violating = {
         entry_of(result, is_random=result.script not in played): result for result in results if result.violation
     }
-    new = [result for entry, result in violating.items() if missing_entries([entry], expected)]
-    failures = shrink(runner, new, report, known=list(violating.values()))
+    unexpected = [result for entry, result in violating.items() if missing_entries([entry], expected)]
+    failures = shrink(runner, unexpected, report, fallbacks=list(violating.values()))
+
     passed = tuple(script for script, result in played.items() if result.has_passed)
     verdicts = []
-    for name in VISIBLE:
-        verdict = verdict_of(runner, name, [played.get(script, script) for names, script in written if name in names])
-        if own_failures := tuple(failure for failure in failures if failure.violation.guarantee == name):
-            entries = (*(entry for entry in violating if entry.guarantee == name), *verdict.entries)
-            reason = ", ".join(failure.violation.property for failure in own_failures)
-            if verdict.entries:
-                reason += f"; {verdict.reason}"
-            verdict = Verdict(name, "violated", reason, own_failures, entries=entries, undecided=verdict.undecided)
-        if own_failures or name in wanted:
+    for guarantee in VISIBLE:
+        own_scripts = [played.get(script, script) for guarantees, script in written if guarantee in guarantees]
+        verdict = with_failures(verdict_of(runner, guarantee, own_scripts), failures, violating.keys())
+        if verdict.failures or guarantee in wanted:
             verdicts.append(replace(verdict, passed=passed))
     return Report(verdicts, [result for result in random_results if result.violation or not lack_of(runner, result)])
+
+
+def wanted_scripts(runner: Runner, wanted: Collection[str], effort: str) -> list[tuple[frozenset[str], Script]]:
+    """The written scripts of some guarantees that suit the number of nodes and the effort, with their guarantees."""
+    scripts = []
+    for guarantees, script in written_scripts():
+        has_enough_nodes = runner.target.nodes > 2 or not needs_cluster(script)
+        has_enough_time = effort == "deep" or not is_long(script)
+        if not guarantees.isdisjoint(wanted) and has_enough_nodes and has_enough_time:
+            scripts.append((guarantees, script))
+    return scripts
+
+
+def with_failures(verdict: Verdict, failures: Sequence[Failure], entries: Collection[Entry]) -> Verdict:
+    """The verdict `violated` if some of a run's failures are of this verdict's guarantee. Otherwise it stays."""
+    guarantee = verdict.guarantee
+    own_failures = tuple(failure for failure in failures if failure.violation.guarantee == guarantee)
+    if not own_failures:
+        return verdict
+    own_entries = tuple(entry for entry in entries if entry.guarantee == guarantee)
+    reason = ", ".join(failure.violation.property for failure in own_failures)
+    if verdict.entries:  # other scripts are stuck
+        reason += f"; {verdict.reason}"
+    return Verdict(
+        guarantee, "violated", reason, own_failures, entries=own_entries + verdict.entries, undecided=verdict.undecided
+    )
 
 
 def merge_symptoms(runner: Runner, results: Sequence[Played]) -> None:
@@ -165,8 +194,8 @@ def merge_symptoms(runner: Runner, results: Sequence[Played]) -> None:
 
 def without_faults(script: Script) -> Script:
     """A script without faults, elections and cleanups, which ends with a read."""
-    kept = (step for step in script if step.client and step.action not in (*CLEANUPS, "elect"))
-    return (*(step._replace(fault="") for step in kept), Step("reader", "read"))
+    client_steps = (step for step in script if step.client and step.action not in (*CLEANUPS, "elect"))
+    return (*(step._replace(fault="") for step in client_steps), Step("reader", "read"))
 
 
 def entry_of(played: Played, *, is_random: bool) -> Entry:
@@ -188,29 +217,36 @@ def random_scripts(runner: Runner, effort: str, seed: int) -> Iterator[Script]:
 
 
 def shrink(
-    runner: Runner, results: Sequence[Played], report: Callable[[str], None], known: Sequence[Played] = ()
+    runner: Runner, results: Sequence[Played], report: Callable[[str], None], fallbacks: Sequence[Played] = ()
 ) -> list[Failure]:
     """One failure for each violated property. A shrunk script counts only if it fails again with the full patience.
 
-    The `known` ones are not shrunk, and count only for the properties that no other script violates.
+    The `fallbacks` are not shrunk, and count only for the properties that no other script violates.
     """
-    new = shortest_of(results)
-    shortest = shortest_of(known) | new
-    patience = runner.cluster.patience
-    failures = []
-    quick = {name: played for name, played in new.items() if not is_slow(played)}
+    shortest = shortest_of(results)
+    quick = {name: played for name, played in shortest.items() if not is_slow(played)}
     if quick:
         report(f"shrinking the scripts of {', '.join(quick)}")
-    shrunk = runner.shrink(list(quick.values()), SHRINK_SETTLE * patience, now() + SHRINK_PATIENCES * patience)
+    reruns = dict(zip(quick, shrink_and_repeat(runner, list(quick.values())), strict=True))
+    originals = shortest_of(fallbacks) | shortest
+    return [failure_of(name, original, reruns.get(name, [])) for name, original in originals.items()]
+
+
+def shrink_and_repeat(runner: Runner, failures: Sequence[Played]) -> list[list[Played]]:
+    """Shrink scripts in haste. Returns for each the results of `REPEATS` plays with the full patience."""
+    patience = runner.cluster.patience
+    play_in_haste = partial(runner.play_once, settle=SHRINK_SETTLE * patience)
+    shrunk = shrink_scripts(play_in_haste, failures, deadline=now() + SHRINK_PATIENCES * patience)
     reruns = runner.play([result.cut_short for result in shrunk for _ in range(REPEATS)])
-    reruns_by_name = {name: reruns[REPEATS * index : REPEATS * (index + 1)] for index, name in enumerate(quick)}
-    for name, played in shortest.items():
-        repeats = reruns_by_name.get(name, [])
-        same = [result for result in repeats if result.violation and result.violation.property == name]
-        best = min(same, key=size_of, default=played)
-        assert best.violation is not None
-        failures.append(Failure(best.violation, best.cut_short, best.story, len(same) if repeats else NOT_REPEATED))
-    return failures
+    return [reruns[start : start + REPEATS] for start in range(0, len(reruns), REPEATS)]
+
+
+def failure_of(property_name: str, original: Played, reruns: Sequence[Played]) -> Failure:
+    """The shortest of the reruns that violate a property again, or else the original."""
+    repeats = [result for result in reruns if result.violation and result.violation.property == property_name]
+    best = min(repeats, key=size_of, default=original)
+    assert best.violation is not None
+    return Failure(best.violation, best.cut_short, best.story, len(repeats) if reruns else NOT_REPEATED)
 
 
 def shortest_of(results: Iterable[Played]) -> dict[str, Played]:
@@ -247,49 +283,75 @@ def lack_of(runner: Runner, played: Played) -> str:
     return played.lacks or next(never_served, "")
 
 
-def verdict_of(runner: Runner, name: str, scripts: Sequence[Played | Script]) -> Verdict:
+def verdict_of(runner: Runner, guarantee: str, scripts: Sequence[Played | Script]) -> Verdict:
     """The verdict on a guarantee that is not violated, from its written scripts. Some may not have been played.
 
     A script that needs a missing feature, or ends at a violation of another guarantee, costs only itself. One that is
     stuck for any other reason may have met a bug of this guarantee, so there is no verdict.
     """
-    if skip_reason := skip_reason_of(runner, name):
-        return Verdict(name, NOT_CHECKED, skip_reason, is_skipped=True)
+    if skip_reason := skip_reason_of(runner, guarantee):
+        return Verdict(guarantee, NOT_CHECKED, skip_reason, is_skipped=True)
     played = [script for script in scripts if isinstance(script, Played)]
     unplayed = [script for script in scripts if not isinstance(script, Played)]
     passed = [result for result in played if result.has_passed]
     unfinished = [result for result in played if not (result.has_passed or result.violation)]
-    violating_others = [result for result in played if result.violation and result.violation.guarantee != name]
+    violating_others = [result for result in played if result.violation and result.violation.guarantee != guarantee]
     undecided = tuple(result.script for result in (*unfinished, *violating_others))
-    # Without a script that has passed, only the broker's own word tells a missing feature from a broken one.
-    stuck = [result for result in unfinished if not (lack_of(runner, result) if passed else result.lacks)]
-    if stuck:
+
+    if stuck := [result for result in unfinished if not is_explained(runner, result, has_any_passed=bool(passed))]:
         reason = f"{len(passed)} of {quantity(len(played), 'script')} passed; {stuck[0].stuck or stuck[0].skipped}"
-        entries = tuple(Entry(name, NOT_CHECKED, result.script, has_race(result.script)) for result in stuck)
-        return Verdict(name, NOT_CHECKED, reason, entries=entries, undecided=undecided)
-    obstacles = [hindrance for script in unplayed if (hindrance := obstacle(runner, script))]
-    obstacles += (("not supported", lack_of(runner, result)) for result in unfinished)
-    violated = ", ".join(sorted({result.violation.guarantee for result in violating_others if result.violation}))
-    ended = f"{quantity(len(violating_others), 'script')} ended at the violation of {violated}"
+        entries = tuple(Entry(guarantee, NOT_CHECKED, result.script, has_race(result.script)) for result in stuck)
+        return Verdict(guarantee, NOT_CHECKED, reason, entries=entries, undecided=undecided)
+
+    obstacles = obstacles_of(runner, unplayed, unfinished)
     if not passed:
-        status, reason = min(obstacles) if obstacles and not violating_others else (NOT_CHECKED, ended)
-        return Verdict(name, status, reason, is_skipped=True, undecided=undecided)
-    notes = scope_of(name, passed, [*unplayed, *undecided])
-    if lacks := [text.removeprefix("the broker lacks ") for kind, text in obstacles if kind == "not supported"]:
-        notes.append(f"not supported: {', '.join(dict.fromkeys(lacks))}")
+        if obstacles and not violating_others:
+            status, reason = min(obstacles)  # "not checked" comes before "not supported"
+            return Verdict(guarantee, status, reason, is_skipped=True, undecided=undecided)
+        return Verdict(guarantee, NOT_CHECKED, describe_ended(violating_others), is_skipped=True, undecided=undecided)
+
+    notes = scope_of(guarantee, passed, [*unplayed, *undecided])
+    if features := missing_features(obstacles):
+        notes.append(f"not supported: {', '.join(features)}")
     if violating_others:
-        notes.append(ended)
-    return Verdict(name, "holds", "; ".join(notes), undecided=undecided)
+        notes.append(describe_ended(violating_others))
+    return Verdict(guarantee, "holds", "; ".join(notes), undecided=undecided)
 
 
-def scope_of(name: str, passed: Sequence[Played], others: Sequence[Script]) -> list[str]:
+def is_explained(runner: Runner, unfinished: Played, *, has_any_passed: bool) -> bool:
+    """Whether a missing feature explains why a script has not finished.
+
+    Without a script that has passed, only the broker's own word tells a missing feature from a broken one.
+    """
+    return bool(lack_of(runner, unfinished) if has_any_passed else unfinished.lacks)
+
+
+def obstacles_of(runner: Runner, unplayed: Sequence[Script], unfinished: Sequence[Played]) -> list[Obstacle]:
+    """Why some scripts were not played, and which features the unfinished ones have missed."""
+    obstacles = [found for script in unplayed if (found := obstacle(runner, script))]
+    return obstacles + [Obstacle("not supported", lack_of(runner, result)) for result in unfinished]
+
+
+def missing_features(obstacles: Sequence[Obstacle]) -> list[str]:
+    """What the broker does not support, each once."""
+    reasons = (reason for status, reason in obstacles if status == "not supported")
+    return list(dict.fromkeys(reason.removeprefix("the broker lacks ") for reason in reasons))
+
+
+def describe_ended(results: Sequence[Played]) -> str:
+    """The note on scripts that have ended at violations of other guarantees."""
+    guarantees = ", ".join(sorted({result.violation.guarantee for result in results if result.violation}))
+    return f"{quantity(len(results), 'script')} ended at the violation of {guarantees}"
+
+
+def scope_of(guarantee: str, passed: Sequence[Played], others: Sequence[Script]) -> list[str]:
     """What the passed scripts of a guarantee have tried, and what they have not."""
     scripts = [result.script for result in passed]
     faults = fault_kinds(scripts)
     tried = quantity(len(passed), "script") + (f" with {', '.join(faults)}" if faults else "")
     untried = [fault for fault in fault_kinds(others) if fault not in faults]
     untried += sorted({text for result in passed for text in result.untried})
-    untried += untried_aspects(name, scripts)
+    untried += untried_aspects(guarantee, scripts)
     notes = [tried]
     if retries := sum(result.is_retry for result in passed):
         notes.append(f"{quantity(retries, 'script')} played again after a failed election")

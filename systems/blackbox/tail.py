@@ -23,6 +23,7 @@ from logproof.systems.blackbox.stage import Stage
 from logproof.systems.wire.codec import ErrorCode, Fields
 
 WAIT_MS: Final = 300
+NO_EPOCH: Final = -1
 SESSION_ENDING_ERRORS: Final = RETRIABLE | {ErrorCode.fetch_session_id_not_found, ErrorCode.invalid_fetch_session_epoch}
 """After these errors, the consumer refreshes its metadata and sends a full request."""
 
@@ -34,12 +35,13 @@ class Tail:
         self.stage = stage
         self.reader = Reader(stage)
         self.positions: dict[int, int] = {}
-        self.seen: set[str] = set()
-        self.last_epoch = -1
-        """The leader epoch of the last batch of t-0, or -1 before the first."""
+        self.seen_names: set[str] = set()
+        self.last_epoch = NO_EPOCH
+        """The leader epoch of the last batch of t-0, or NO_EPOCH before the first."""
         self.session_id = 0
+        """The id of its fetch session, or 0 without one."""
         self.session_epoch = 0
-        self.in_session: dict[int, int] = {}
+        self.session_positions: dict[int, int] = {}
         """The positions that the broker remembers. A request leaves out those that have not changed."""
 
     def follow(self) -> str:
@@ -48,7 +50,9 @@ class Tail:
         stage.client.routes.clear()
         self.reader.read()
         partitions = (0, 1) if stage.has_one_leader() else (0,)
-        self.positions = {number: self.positions.get(number) or self.reader.log_start(number) for number in partitions}
+        self.positions = {
+            partition: self.positions.get(partition) or self.reader.log_start(partition) for partition in partitions
+        }
         stage.eventually(self._validate_position)
         with closing(stage.client.sibling()) as client, ThreadPoolExecutor(1) as pool:
             stage.eventually(partial(self._catch_up, client))
@@ -61,7 +65,7 @@ class Tail:
                 stage.eventually(partial(self._catch_up, client))
         if not self.session_id:
             stage.untried.add("fetch sessions")
-        return f"it has got {len(self.seen)} records"
+        return f"it has got {len(self.seen_names)} records"
 
     def _validate_position(self) -> None:
         stage = self.stage
@@ -78,19 +82,25 @@ class Tail:
         oracle = self.stage.oracle
         self._fetch(client)
         for write in filter(oracle.must_stay, oracle.writes.values()):
-            if write.partition in self.positions and write.name not in self.seen:
+            if write.partition in self.positions and write.name not in self.seen_names:
                 position = self.positions[write.partition]
                 problem = f"a consumer that waits at offset {position} has not got {write.name} at {write.offset}"
                 rule = "poll_skip" if position > (write.offset or 0) else "fetch_stalls"
                 raise Violated(rule, problem, Place("t", write.partition), may_pass=rule == "fetch_stalls")
 
     def _request(self, client: Client) -> Fields:
-        changed = {number: offset for number, offset in self.positions.items() if self.in_session.get(number) != offset}
+        changed = {
+            partition: offset
+            for partition, offset in self.positions.items()
+            if self.session_positions.get(partition) != offset
+        }
         fields = self.reader.fetch_fields(changed)
-        described = client.describe(self.stage.topic)[0]["partitions"]
-        epochs = {partition["partition_index"]: partition.get("leader_epoch", -1) for partition in described}
+        topic, _ = client.describe(self.stage.topic)
+        epochs = {
+            partition["partition_index"]: partition.get("leader_epoch", NO_EPOCH) for partition in topic["partitions"]
+        }
         for requested in fields["topics"][0]["partitions"]:
-            requested["current_leader_epoch"] = epochs.get(requested["partition"], -1)
+            requested["current_leader_epoch"] = epochs.get(requested["partition"], NO_EPOCH)
         if not changed:
             fields["topics"] = []
         return fields | {"max_wait": WAIT_MS, "session_id": self.session_id, "session_epoch": self.session_epoch}
@@ -104,7 +114,7 @@ class Tail:
             raise Violated("fetch_stalls", f"a consumer at {self.positions} gets {error_name(error)}")
         self.session_id = 0 if error else response.get("session_id", 0)
         self.session_epoch = self.session_epoch + 1 if self.session_id else 0
-        self.in_session = dict(self.positions) if self.session_id else {}
+        self.session_positions = dict(self.positions) if self.session_id else {}
         if error:
             client.routes.clear()
         for topic in response["responses"] or ():
@@ -115,6 +125,7 @@ class Tail:
     def _consume(self, partition: int, data: Fields) -> None:
         records, self.positions[partition] = self.reader.records_in(data, self.positions[partition], UNCOMMITTED)
         self.stage.oracle.check_records(partition, records)
-        self.seen.update(map(name_of, records))
+        self.seen_names.update(map(name_of, records))
         if partition == 0 and records:
-            self.last_epoch = [header.leader_epoch for header, _ in split_batches(data["records"])][-1]
+            headers = [header for header, _ in split_batches(data["records"])]
+            self.last_epoch = headers[-1].leader_epoch

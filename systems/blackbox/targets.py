@@ -24,9 +24,14 @@ from logproof.systems.faults.process import LOOPBACK, Service, require_free_port
 from logproof.systems.kafka_client.features import connect, log_in
 
 PLACEHOLDER: Final = re.compile(r"(?<!\$)\{([a-z_]+\d*)\}")
-BLOCK: Final = 10
+ADDRESS: Final = re.compile(r"\s*(?:\w+://)?\[?(?P<host>[\w.:-]+?)\]?:(?P<port>\d{1,5})\s*", re.ASCII)
+"""HOST:PORT, perhaps after a scheme, and with brackets around an IPv6 address."""
+PORT_MAX: Final = 65_535
+PORTS_PER_NODE: Final = 10
 PORTS: Final = {"port": 0, "peer_port": 5, "controller_port": 6}
 """The places in a block. Those after `port` are for a process with several brokers."""
+FIRST_PORTS: Final = range(10_000, 30_000, 100)
+"""Where the block of the first node may begin."""
 NODES_MAX: Final = 9
 STOP_SECONDS: Final = 60.0
 HAS_ENDED: Final = "has ended"
@@ -106,10 +111,10 @@ class RunningCluster:
         self._addresses = list[Address]()
         self.security = security
         for text in bootstrap.split(","):
-            match = re.fullmatch(r"\s*(?:\w+://)?\[?([\w.:-]+?)\]?:(\d{1,5})\s*", text, re.ASCII)
-            if match is None or not 0 < int(match[2]) < 1 << 16:
+            match = ADDRESS.fullmatch(text)
+            if match is None or not 0 < int(match["port"]) <= PORT_MAX:
                 raise UserError(f"--bootstrap {bootstrap}: must be HOST:PORT, or several with commas between them")
-            self._addresses.append((match[1], int(match[2])))
+            self._addresses.append((match["host"], int(match["port"])))
 
     def start(self) -> list[Address]:
         """Do nothing, since the cluster runs already."""
@@ -145,9 +150,9 @@ class StartedNodes:
         self._first_port = 0
         self._local = LocalNodes[Service]("broker")
         used = set(PLACEHOLDER.findall(command))
-        known = self._placeholder_values(0, directory=Path(), hosts=Path())
-        if unknown := sorted(used - set(known)):
-            names = ", ".join(f"{{{name}}}" for name in known if not name[-1].isdigit() or name.endswith("_0"))
+        placeholders = self._placeholder_values(0, directory=Path(), hosts=Path())
+        if unknown := sorted(used - set(placeholders)):
+            names = ", ".join(f"{{{name}}}" for name in placeholders if not name[-1].isdigit() or name.endswith("_0"))
             raise UserError(f"--start: {{{unknown[0]}}} is no placeholder for --nodes {nodes}; there are {names}")
         if "port" not in used:
             raise UserError(f"--start {command!r}: must have {{port}}, where the broker is to listen for clients")
@@ -161,7 +166,7 @@ class StartedNodes:
         self.skip_reasons: Mapping[str, str] = skip_reasons
 
     def _port(self, node: int, name: str) -> int:
-        return self._first_port + BLOCK * node + PORTS[name]
+        return self._first_port + PORTS_PER_NODE * node + PORTS[name]
 
     def _placeholder_values(self, node: int, directory: Path, hosts: Path) -> dict[str, object]:
         peers = range(self.nodes)
@@ -176,7 +181,7 @@ class StartedNodes:
         }
 
     def _prepare(self) -> None:
-        self._first_port = free_block(BLOCK * self.nodes)
+        self._first_port = free_block(PORTS_PER_NODE * self.nodes)
         nodes = range(self.nodes)
         if self._can_cut:
             listeners = ("peer_port", "controller_port")
@@ -202,7 +207,7 @@ class StartedNodes:
 
     def _node_of(self, address: Address) -> int:
         host, port = address
-        node = (port - self._first_port) // BLOCK
+        node = (port - self._first_port) // PORTS_PER_NODE
         if not 0 <= node < self.nodes:
             raise UserError(f"--start: the broker advertises {host}:{port}; let it advertise {{port}}")
         return node
@@ -225,12 +230,12 @@ class StartedNodes:
 
     def cut(self, lagging: Collection[Address], isolated: Collection[Address]) -> None:
         """The new cuts begin before the old ones end."""
-        slow = set(map(self._node_of, lagging))
-        alone = set(map(self._node_of, isolated))
+        lagging_nodes = set(map(self._node_of, lagging))
+        isolated_nodes = set(map(self._node_of, isolated))
 
         def is_cut(link: Link) -> bool:
-            lags = link.node in slow and link.listener == "peer_port"
-            return lags or link.node in alone or link.peer in alone
+            lags = link.node in lagging_nodes and link.listener == "peer_port"
+            return lags or link.node in isolated_nodes or link.peer in isolated_nodes
 
         self._local.cut(is_cut)
         self._local.heal(stays_cut=is_cut)
@@ -250,7 +255,8 @@ class StartedNodes:
 def free_block(size: int) -> int:
     """The first of some free ports in a row, between 10,000 and 30,000."""
     for _ in range(100):
-        first = 10_000 + 100 * (int.from_bytes(os.urandom(2)) % 200)
+        random_number = int.from_bytes(os.urandom(2))
+        first = FIRST_PORTS[random_number % len(FIRST_PORTS)]
         with suppress(UserError):
             for port in range(first, first + size):
                 require_free_port(port, "a broker")

@@ -11,7 +11,8 @@ from collections.abc import Callable, Collection
 from typing import Final
 
 from logproof.systems.blackbox.client import Route, Stuck, error_name, error_of
-from logproof.systems.blackbox.oracle import Transaction, Violated
+from logproof.systems.blackbox.members import FormerOwner
+from logproof.systems.blackbox.oracle import NO_OFFSET, Transaction, Violated
 from logproof.systems.blackbox.producers import TIMEOUTS_MS, Producer, Session
 from logproof.systems.blackbox.readers import COMMITTED, Reader
 from logproof.systems.blackbox.stage import TRANSACTION, Skipped, Stage, Unsupported
@@ -25,10 +26,10 @@ FENCED: Final = ErrorCode.producer_fenced, ErrorCode.invalid_producer_epoch
 class TransactionalProducer:
     """The instances with one transactional id. `former_owner` gives what a fenced member of the group would commit."""
 
-    def __init__(self, stage: Stage, name: str, former_owner: Callable[[], tuple[int, str, int]]) -> None:
+    def __init__(self, stage: Stage, name: str, former_owner: Callable[[], FormerOwner]) -> None:
         self.stage = stage
         self.route = stage.coordinator(name, TRANSACTION)
-        _, self._transactional_id, _ = self.route
+        self._transactional_id = self.route.key
         self._former_owner = former_owner
         self.is_version_2 = name.startswith("txn2")
         self.producer = Producer(stage, name.partition("-")[0], self._transactional_id)
@@ -88,7 +89,7 @@ class TransactionalProducer:
 
     def _recover(self, transaction: Transaction, refusal: str) -> str:
         """Begin again. A broker may abort the transactions that a fault has interrupted."""
-        is_disturbed = self.stage.oracle.is_disturbed(transaction.faults)
+        is_disturbed = self.stage.oracle.is_disturbed(transaction.faults_before)
         is_aborted = "FENCED" in refusal or "INVALID_TXN_STATE" in refusal  # the latter while markers are under way
         if transaction is self._threatened and is_aborted and not is_disturbed:
             raise Violated("successor_fenced", f"after the request of the old instance, {refusal}")
@@ -142,7 +143,8 @@ class TransactionalProducer:
             return self._recover(transaction, f"AddPartitionsToTxn is refused with {error_name(error)}")
         transaction.partitions.update(partitions)
         try:
-            return self.producer.deliver(session, *(self.producer.build(session, number) for number in partitions))
+            batches = [self.producer.build(session, partition) for partition in partitions]
+            return self.producer.deliver(session, *batches)
         except Skipped as refusal:
             return self._recover(transaction, str(refusal))
 
@@ -165,15 +167,16 @@ class TransactionalProducer:
         """Commit an offset in the open transaction, or in a new one."""
         _, transaction = self._begin()
         offset = self.stage.next_offset()
-        if error := self._send_offset(partition, offset, {}):
+        if error := self._send_offset(partition, offset, member={}):
             return self._recover(transaction, f"TxnOffsetCommit is refused with {error_name(error)}")
         transaction.offsets[partition] = offset, self.stage.oracle.registers[partition].commits
         return f"offset {offset} of t-{partition}"
 
     def stale_offsets(self) -> str:
         """Commit an offset for a member that has lost the partition. Then a new instance takes over."""
-        partition, member, generation = self._former_owner()
-        fields = {"member_id": member, "generation_id": generation}
+        partition, identity = self._former_owner()
+        generation = identity["generation_id"]
+        fields = {"member_id": identity["member_id"], "generation_id": generation}
         if not (error := self._send_offset(partition, self.stage.next_offset(), fields)):
             raise Violated("stale_member_accepted", f"the offset of generation {generation} is accepted")
         self._start()
@@ -202,13 +205,14 @@ class TransactionalProducer:
         self.stage.oracle.end(transaction, "committed" if is_commit else "aborted")
         self.ended = session
         self.session = Session(session.id, session.epoch, session.sequences)
-        if response.get("producer_id", -1) >= 0:
+        if response.get("producer_id", -1) >= 0:  # with version 2, each transaction has a new epoch
             self.session = Session(response["producer_id"], response["producer_epoch"])
         return transaction.state
 
     def repeat(self) -> str:
         """Send the last EndTxn once more, as if its response had been lost. Its markers may still be under way."""
-        if self.ended is None or self.ended.transaction is None or (self.session and self.session.transaction):
+        is_next_open = self.session and self.session.transaction
+        if self.ended is None or self.ended.transaction is None or is_next_open:
             raise Skipped("no transaction has just ended")
         return self._end_at_once(self.ended, is_commit=self.ended.transaction.state == "committed")
 
@@ -243,10 +247,11 @@ class TransactionalProducer:
         writes = self.stage.oracle.writes_to(partition)
         if any(write.state == "open" for write in writes) or self.stage.oracle.cleanup:
             raise Skipped("another transaction hides the end of this one")
-        last = max((write.offset for write in writes if write.offset is not None and write.transaction), default=-1)
+        offsets = [write.offset for write in writes if write.offset is not None and write.transaction]
+        last_offset = max(offsets, default=NO_OFFSET)
 
         def check_ended() -> None:
-            if (end := Reader(self.stage).fetch(partition, 0, COMMITTED).end) <= last:
+            if (end := Reader(self.stage).fetch(partition, 0, COMMITTED).end) <= last_offset:
                 raise Violated(rule, f"read_committed stops at offset {end} of t-{partition}", may_pass=True)
 
         self.stage.eventually(check_ended, seconds)
@@ -254,7 +259,8 @@ class TransactionalProducer:
     def _start_short(self) -> tuple[Session, float]:
         """A new instance with a short timeout, and how long the broker has to abort its transaction."""
         seconds = min(self.stage.cluster.patience / 3, SHORT_SECONDS_MAX)
-        return self._start((round(1000 * seconds),)), seconds + 2 * self.stage.cluster.patience
+        session = self._start(timeouts_ms=(round(1000 * seconds),))
+        return session, seconds + 2 * self.stage.cluster.patience
 
     def _hang(self, session: Session) -> bool:
         """Leave the transaction of an instance to its timeout. Returns False if another one has taken over."""

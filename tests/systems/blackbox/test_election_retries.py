@@ -4,7 +4,8 @@ from unittest.mock import Mock
 
 import pytest
 
-from logproof.systems.blackbox.runner import Played, Runner
+from logproof.systems.blackbox.played import Played
+from logproof.systems.blackbox.runner import Runner
 from logproof.systems.blackbox.steps import parse_script
 from logproof.systems.blackbox.suite import scope_of
 from tests.systems.blackbox.test_quirks import refusing

@@ -9,7 +9,7 @@ from logproof.checkers.simulator.bugs import PARTS
 from logproof.systems.blackbox.expected import Entry
 from logproof.systems.blackbox.oracle import VISIBLE
 from logproof.systems.blackbox.runner import Runner
-from logproof.systems.blackbox.scripts import EACH
+from logproof.systems.blackbox.scripts import READ_EACH_REPLICA
 from logproof.systems.blackbox.steps import parse_script
 from logproof.systems.blackbox.suite import verify
 from tests.systems.blackbox.served import ServedNodes
@@ -106,7 +106,10 @@ def test_each_bug_is_in_one_class_and_the_page_has_their_sizes():
 @pytest.mark.slow
 @pytest.mark.parametrize(("bug", "rule"), [(None, None), ("kip_101_lookup", "read_then_lost")])
 def test_logs_that_diverge_in_two_elections_are_told_apart(tmp_path, bug, rule):
-    text = f"plain send 0; lag-1; plain acks 1; stall; admin elect 1; plain acks 1; admin elect 2; heal; {EACH}"
+    text = (
+        "plain send 0; lag-1; plain acks 1; stall; admin elect 1; plain acks 1; admin elect 2; "
+        f"heal; {READ_EACH_REPLICA}"
+    )
     with Runner(ServedNodes(tmp_path, bug)) as runner:
         (played,) = runner.play([parse_script(text)])
     assert (played.violation and played.violation.property, played.stuck, played.skipped) == (rule, "", "")

@@ -9,7 +9,7 @@ from xml.etree.ElementTree import parse
 
 import pytest
 
-from logproof.systems.blackbox.client import ANY, Client
+from logproof.systems.blackbox.client import ANY, Client, Route
 from logproof.systems.blackbox.runner import Runner
 from logproof.systems.blackbox.steps import parse_script
 from logproof.systems.blackbox.suite import VISIBLE, shrink, verify
@@ -40,7 +40,7 @@ def names_in(cluster):
     with Runner(TargetOptions(bootstrap=cluster.bootstrap_servers).target()) as runner:
         client = Client(runner.cluster)
         topics = [it["name"] for it in client.send_request(ANY, "Metadata", {"topics": None})["topics"]]
-        route = "leader", "__consumer_offsets", 0
+        route = Route("leader", "__consumer_offsets", 0)
         groups = [it["group_id"] for it in client.send_request(route, "ListGroups", {})["groups"]]
         client.close()
     return {name for name in topics + groups if not name.startswith("__")}

@@ -135,8 +135,10 @@ class Cluster(ExitStack):
             player = Player(topic.removesuffix("t"), topic_id)
 
         def send_request(api, version, fields):
-            response = self.request_and_wait(player.prefix, api, version, renamed(fields, player.known["$t"], topic))
-            return renamed(response, topic, player.known["$t"])
+            response = self.request_and_wait(
+                player.prefix, api, version, renamed(fields, player.placeholders["$t"], topic)
+            )
+            return renamed(response, topic, player.placeholders["$t"])
 
         for api, version, template in sequence:
             responses.append(player.take_step(api, template, partial(send_request, api, version)))
