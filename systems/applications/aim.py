@@ -33,10 +33,10 @@ class Aim:
     has_work_after: bool = False
     awaits_effects: bool = False
 
-    def see_effects(self, missing: int, due: int) -> None:
+    def see_effects(self, missing: int, expected: int) -> None:
         """Note the effects right after the signal, which was late unless two messages (or the only one) are left."""
         self.awaits_effects = False
-        self.has_work_before |= missing < min(2, due)
+        self.has_work_before |= missing < min(2, expected)
 
     def miss(self, exit_code: int | None) -> Miss | None:
         """How the signal has missed, given how the process has ended."""

@@ -11,7 +11,7 @@ from typing import Final
 
 from logproof.checkers.results.scope import NotExamined
 from logproof.systems.applications.faults import COMMIT_MARGIN, COMMITS, Point
-from logproof.systems.applications.ledger import Due
+from logproof.systems.applications.ledger import BrokenPromise, ExpectedOutput
 from logproof.systems.applications.patience import IDLE_SECONDS, Habits
 from logproof.systems.applications.payloads import DECODE_ADVICE
 from logproof.systems.applications.setup_mistakes import (
@@ -24,7 +24,8 @@ from logproof.systems.applications.setup_mistakes import (
 from logproof.systems.applications.trial import Trial, TrialResult
 
 ROUNDS_MAX: Final = 16
-LATER_ROUNDS_SECONDS, LATER_ROUNDS_STARTUPS = 6.0, 5.0
+LATER_ROUNDS_SECONDS = 6.0
+LATER_ROUNDS_STARTUPS = 5.0
 """Outputs that have to be learned are learned for the longer of these. No trial has more rounds than were learned."""
 COMMIT_PATIENCES: Final = 3.0
 """With the patience itself, the first commit has 69 s by default. Kafka Connect commits every 60 s."""
@@ -86,40 +87,63 @@ async def run_baseline(trial: Trial, rounds: int | None = None) -> Baseline:
     watch = SetupWatch(trial)
     is_reading = await trial.start(watch.is_certain)
     startup = trial.clock()
-    doubt = doubt_before_input(trial) if is_reading else ""
-    if is_reading and not doubt:
-        await trial.begin(())
-        await wait_for_outputs(trial, watch)
-    if not doubt:
-        doubt = doubt_after_input(trial)
-    if doubt:
-        return Baseline(trial.outcome(None), trial.habits, doubt, refusals=tuple(traffic.refusals))
+    if doubt := await give_first_input(trial, watch, is_reading=is_reading):
+        return doubtful_baseline(trial, doubt)
+
+    # Measure the pace. With --feed, the start-up lasts until the first record is accepted.
     if traffic.first_accepted_at < inf:
-        startup = trial.fed_at = traffic.first_accepted_at
+        startup = traffic.first_accepted_at
+        trial.fed_at = traffic.first_accepted_at
     commit_seconds = await wait_for_commit(trial) if not trial.ledger.missing else 0.0
-    request_times = [time for time, point in traffic.requests if point.api in ("Fetch", "Produce")]
-    times = sorted([trial.fed_at, *trial.output_times, *request_times])
-    idle_seconds = IDLE_SECONDS + 2 * max((later - earlier for earlier, later in pairwise(times)), default=0.0)
+    work_times = sorted([trial.fed_at, *trial.output_times, *traffic.times_of("Fetch", "Produce")])
+    pace = Habits(idle=IDLE_SECONDS + 2 * longest_gap(work_times), commit=commit_seconds, startup=startup)
+
+    # Finish the first round at that pace.
     if not trial.ledger.missing:
-        trial.habits = Habits(
-            idle_seconds, commit_seconds, startup, is_commit_suspect=trial.injector.commits.violation is not None
-        )
+        trial.habits = replace(pace, is_commit_suspect=trial.injector.commits.violation is not None)
     violation = await trial.finish()
-    work = work_seconds(trial)
     if task.promises != ("order",) and (doubt := doubt_about_fan_out(trial)):
-        return Baseline(trial.outcome(None), trial.habits, doubt, refusals=tuple(traffic.refusals))
-    requests = [point for _, point in traffic.requests]
-    baseline = Baseline(trial.outcome(violation), trial.habits, requests=requests, work_seconds=work)
-    baseline.not_planned = not_planned(trial)
-    baseline.has_effects = trial.application.effects is not None
-    baseline.has_binary_outputs = has_binary_outputs(trial)
+        return doubtful_baseline(trial, doubt)
+    baseline = baseline_of_first_round(trial, violation)
+
     if violation is None:
-        trial.habits = Habits(idle_seconds, commit_seconds, startup, written=frozenset(traffic.written))
+        trial.habits = replace(pace, written=frozenset(traffic.written))
         await run_later_rounds(trial, baseline, rounds)
     baseline.refusals = tuple(traffic.refusals)
     if task.expect != "input" and violation is None:
-        baseline.outcome = replace(baseline.outcome, messages=len(baseline.habits.due[0]))
+        baseline.outcome = replace(baseline.outcome, messages=len(baseline.habits.expected[0]))
     return baseline
+
+
+async def give_first_input(trial: Trial, watch: SetupWatch, *, is_reading: bool) -> str:
+    """Begin the first round, and wait for its outputs. Returns why no search can show anything, if that is so."""
+    if is_reading:
+        if doubt := doubt_before_input(trial):
+            return doubt
+        await trial.begin(scenario=())
+        await wait_for_outputs(trial, watch)
+    return doubt_after_input(trial)
+
+
+def doubtful_baseline(trial: Trial, doubt: str) -> Baseline:
+    return Baseline(trial.outcome(violation=None), trial.habits, doubt, refusals=tuple(trial.traffic.refusals))
+
+
+def baseline_of_first_round(trial: Trial, violation: BrokenPromise | None) -> Baseline:
+    return Baseline(
+        trial.outcome(violation),
+        trial.habits,
+        requests=[point for _, point in trial.traffic.requests],
+        work_seconds=work_seconds(trial),
+        not_planned=not_planned(trial),
+        has_effects=trial.application.effects is not None,
+        has_binary_outputs=has_binary_outputs(trial),
+    )
+
+
+def longest_gap(times: Sequence[float]) -> float:
+    """The longest time between two neighbours, or 0 without any."""
+    return max((later - earlier for earlier, later in pairwise(times)), default=0.0)
 
 
 async def wait_for_outputs(trial: Trial, watch: SetupWatch) -> None:
@@ -130,16 +154,15 @@ async def wait_for_outputs(trial: Trial, watch: SetupWatch) -> None:
         return
 
     def is_done() -> bool:
-        committed_at = max(
-            (time for time, point in trial.traffic.requests if point.api in COMMITS), default=trial.fed_at
-        )
+        committed_at = max(trial.traffic.times_of(*COMMITS), default=trial.fed_at)
         quiet = 2 * IDLE_SECONDS
         if trial.traffic.has_stages:
             quiet += COMMIT_MARGIN * (committed_at - trial.fed_at)
         has_ended = (
             trial.input.is_committed and bool(ledger.outputs) and trial.is_quiet(min(quiet, 2 * trial.habits.commit))
         )
-        return has_ended or trial.patience.has_waited(trial.fed_at, 0, LEARNING_PATIENCES * trial.application.patience)
+        slack = LEARNING_PATIENCES * trial.application.patience
+        return has_ended or trial.patience.has_waited(trial.fed_at, seconds=0, slack=slack)
 
     await trial.wait(lambda: is_done() or watch.is_certain())
 
@@ -147,21 +170,21 @@ async def wait_for_outputs(trial: Trial, watch: SetupWatch) -> None:
 async def wait_for_commit(trial: Trial) -> float:
     """Wait until all is committed, or no more will be. Returns the longest wait for a commit."""
 
-    def commits() -> list[float]:
-        return [time - trial.fed_at for time, point in trial.traffic.requests if point.api in COMMITS]
+    def commit_delays() -> list[float]:
+        return [time - trial.fed_at for time in trial.traffic.times_of(*COMMITS)]
 
     def has_ended() -> bool:
-        times = commits()
+        times = commit_delays()
         return bool(times) and trial.is_quiet(max(LAST_COMMIT_SECONDS, COMMIT_MARGIN * times[0]))
 
     await trial.wait(lambda: trial.input.is_committed or not trial.traffic.has_offsets or has_ended())
-    return max((later - earlier for earlier, later in pairwise([0.0, *commits()])), default=0.0)
+    return longest_gap([0.0, *commit_delays()])
 
 
 def work_seconds(trial: Trial) -> float:
     """The time from the first fetch of a round to its first output."""
-    fetches = [time for time, point in trial.traffic.requests if point.api == "Fetch"]
-    outputs = [*(time for time, point in trial.traffic.requests if point.api == "Produce"), *trial.output_times]
+    fetches = trial.traffic.times_of("Fetch")
+    outputs = [*trial.traffic.times_of("Produce"), *trial.output_times]
     return max(min(outputs) - fetches[0], 0.0) if fetches and outputs else 0.0
 
 
@@ -177,35 +200,37 @@ async def run_later_rounds(trial: Trial, baseline: Baseline, rounds: int | None)
     ledger = trial.ledger
     started_at = trial.clock()
     commits_all = trial.input.is_committed
-    due = [ledger.as_due()]
+    learned_rounds = [ledger.as_expected()]
     if task.spares_a_message:
         rounds = 2
     seconds = max(LATER_ROUNDS_SECONDS, LATER_ROUNDS_STARTUPS * trial.habits.startup)
     trial.habits = replace(trial.habits, awaits_commits=not task.is_numbered)
-    while len(due) < (rounds or ROUNDS_MAX) and (commits_all or not trial.habits.awaits_commits):
-        if rounds is None and len(due) > 1 and task.expect == "input":
+    while len(learned_rounds) < (rounds or ROUNDS_MAX) and (commits_all or not trial.habits.awaits_commits):
+        if rounds is None and len(learned_rounds) > 1 and task.expect == "input":
             baseline.habits = replace(trial.habits, rounds=ROUNDS_MAX)  # further rounds would teach nothing
             return
-        if rounds is None and len(due) > 1 and trial.clock() - started_at > seconds:
+        if rounds is None and len(learned_rounds) > 1 and trial.clock() - started_at > seconds:
             break
-        await trial.begin(())
+        await trial.begin(scenario=())
         await trial.wait(lambda: has_ended_later_round(trial))
         if ledger.missing or ledger.violation():
             violation = await trial.finish() if task.is_numbered else None
             if violation:
                 baseline.outcome = trial.outcome(violation)
             break
-        names = {output.name for output in ledger.as_due()}
-        earlier = {output.name for round_outputs in due for output in round_outputs}
-        if task.expect == "baseline" and not names.isdisjoint(earlier):
+        names = {output.name for output in ledger.as_expected()}
+        earlier_names = {output.name for round_outputs in learned_rounds for output in round_outputs}
+        if task.expect == "baseline" and not names.isdisjoint(earlier_names):
             trial.habits = replace(trial.habits, awaits_commits=True)
         if not names or (trial.habits.awaits_commits and not commits_all):
             break
-        due.append(ledger.as_due())
+        learned_rounds.append(ledger.as_expected())
         baseline.work_seconds = min(baseline.work_seconds, work_seconds(trial))
-    if len(due) == 1 and not task.is_fed and baseline.outcome.violation is None:
+    if len(learned_rounds) == 1 and not task.is_fed and baseline.outcome.violation is None:
         await learn_from_copies(trial, commits_all=commits_all)
-    baseline.habits = replace(trial.habits, rounds=len(due), due=due if task.expect != "input" else ())
+    baseline.habits = replace(
+        trial.habits, rounds=len(learned_rounds), expected=learned_rounds if task.expect != "input" else ()
+    )
 
 
 async def learn_from_copies(trial: Trial, *, commits_all: bool) -> None:
@@ -222,11 +247,11 @@ async def learn_from_copies(trial: Trial, *, commits_all: bool) -> None:
 def agreed(one: Baseline, other: Baseline) -> Baseline:
     """The first of two baselines, with those rounds in which they have the same outputs."""
 
-    def difference(pair: tuple[Sequence[Due], Sequence[Due]]) -> list[str]:
-        first, second = (Counter(output.name for output in due) for due in pair)
+    def difference(pair: tuple[Sequence[ExpectedOutput], Sequence[ExpectedOutput]]) -> list[str]:
+        first, second = (Counter(output.name for output in outputs) for outputs in pair)
         return sorted((first - second) + (second - first))
 
-    pairs = list(zip(one.habits.due, other.habits.due, strict=False))
+    pairs = list(zip(one.habits.expected, other.habits.expected, strict=False))
     if one.doubt:
         return one
     if other.doubt:
@@ -238,8 +263,8 @@ def agreed(one: Baseline, other: Baseline) -> Baseline:
         if one.has_binary_outputs:
             advice = f"that is binary: {DECODE_ADVICE}. Then {advice}"
         return replace(one, doubt=f"two runs without faults have different outputs, such as {names[0][:80]}; {advice}")
-    due = [due for due, _ in takewhile(lambda pair: not difference(pair), pairs)]
-    return replace(one, habits=replace(one.habits, rounds=len(due), due=due))
+    same_rounds = [outputs for outputs, _ in takewhile(lambda pair: not difference(pair), pairs)]
+    return replace(one, habits=replace(one.habits, rounds=len(same_rounds), expected=same_rounds))
 
 
 async def skips_old_records(trial: Trial) -> bool:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import Counter
 
 from logproof.model.log.validation import split_batches
-from logproof.systems.applications.instances import Place
+from logproof.systems.applications.instances import TopicPartition
 from logproof.systems.applications.ledger import BrokenPromise
 from logproof.systems.applications.topics import Topics
 from logproof.systems.wire.apis.call import Call
@@ -22,7 +22,7 @@ class CommitChecker:
     def __init__(self, topics: Topics) -> None:
         self.violation: BrokenPromise | None = None
         self._topics = topics
-        self._served = Counter[Place]()
+        self._served = Counter[TopicPartition]()
         """The offset after the last batch that any process has got."""
 
     def observe(self, call: Call, response: Fields) -> None:
@@ -33,9 +33,9 @@ class CommitChecker:
         elif call.api in ("OffsetCommit", "TxnOffsetCommit") and self.violation is None:
             self._check_commit(call, response)
 
-    def _note_served(self, place: Place, records: bytes) -> None:
+    def _note_served(self, topic_partition: TopicPartition, records: bytes) -> None:
         for header, _ in split_batches(records):
-            self._served[place] = max(self._served[place], header.next_offset)
+            self._served[topic_partition] = max(self._served[topic_partition], header.next_offset)
 
     def _check_commit(self, call: Call, response: Fields) -> None:
         accepted = {
@@ -45,11 +45,11 @@ class CommitChecker:
             if topic["name"] in self._topics.task.inputs and not partition.get("error_code")
         }
         for partition in call.partitions(call.body["topics"]):
-            place = partition.topic["name"], partition.number
+            topic_partition = partition.topic["name"], partition.number
             offset = partition.fields["committed_offset"]
-            served = self._served[place]
-            if place in accepted and offset > served:
-                topic, index = place
+            served = self._served[topic_partition]
+            if topic_partition in accepted and offset > served:
+                topic, index = topic_partition
                 text = f"offset {offset} of {topic}-{index}, beyond what it was served, which ends at {served}"
                 self.violation = BrokenPromise("skipped", (), (text,))
                 return

@@ -77,7 +77,8 @@ ROUND_ACTIONS: Final = ("aborted input", "large batch", "two instances", *SPLIT_
 """The faults that shape a whole round, and wait for no request."""
 SIMULATED_ONLY: Final = ("two instances", "restart broker", "restart cluster", "pause", "kill later")
 """The faults that only the search in virtual time plans. They take long, or need many tries."""
-OUTAGE_SECONDS, LONG_OUTAGE_SECONDS = 32.0, 310.0
+OUTAGE_SECONDS = 32.0
+LONG_OUTAGE_SECONDS = 310.0
 """The outages outlast request.timeout.ms, and the timeouts of transactions (60 s) and delivery (120 s, 300 s)."""
 RARE_COMMIT_SECONDS: Final = 2.0
 """A commit that takes longer gets faults only at its first request, since each has to be waited for."""
@@ -164,9 +165,9 @@ def simpler(script: Script) -> Iterator[Script]:
     *earlier, scenario = script.rounds
     has_hold = any(fault.action == "hold" for fault in scenario)
     faults_min = 2 if has_hold else 1
-    for place, fault in enumerate(scenario):
-        before = scenario[:place]
-        rest = scenario[place + 1 :]
+    for index, fault in enumerate(scenario):
+        before = scenario[:index]
+        rest = scenario[index + 1 :]
         if fault.action == "hold" and fault.at.number > 1:
             yield script._replace(rounds=(*earlier, (*before, fault._replace(at=Point(fault.at.api, 1)), *rest)))
         elif fault.action != "hold" and len(scenario) > faults_min:
@@ -182,15 +183,24 @@ def in_the_order_of(requests: Sequence[Point], scenario: Scenario) -> Scenario:
     def ordered(fault: Fault) -> Fault:
         if fault.action != "kill before" or fault.at.api not in WRITES or fault.until or fault.at not in requests:
             return fault
-        previous_commit = after(requests[::-1], fault.at, COMMITS)
+        previous_commit = next_request(requests[::-1], fault.at, COMMITS)
         return fault._replace(until=previous_commit)
 
     return tuple(map(ordered, scenario))
 
 
-def after(requests: Sequence[Point], point: Point, apis: Sequence[str]) -> Point | None:
+def next_request(requests: Sequence[Point], point: Point, apis: Sequence[str]) -> Point | None:
     """The first request of some kinds that follows another one."""
     return next((later for later in requests[requests.index(point) + 1 :] if later.api in apis), None)
+
+
+def version_1_scripts(scenarios: Sequence[Scenario], first_points: Sequence[Point]) -> Iterator[Script]:
+    """The scenarios that are also run with transactions of version 1."""
+    for scenario in scenarios:
+        if kind_of(scenario) in ("refuse", "lose answer", "kill after", "kill unnoticed"):
+            point = scenario[0].at
+            if point in first_points and point.api != "Fetch":
+                yield Script((scenario,), transaction_version=1)
 
 
 @dataclass(frozen=True, slots=True)
@@ -210,46 +220,40 @@ class Planner:
         Faults are placed at the first two requests of each kind and at the last one, or else at all of them. A client
         with transactions of version 2 also gets its first refusals, lost responses and kills with version 1.
         """
+        points = self._chosen_points()
+        first_points = [point for point in points if self._counts_as_first(point)]
+        scenarios = [
+            scenario
+            for scenario in dict.fromkeys(self._scenarios(points, first_points))
+            if all(fault.is_possible(self.traits) for fault in scenario)
+        ]
+        scripts = [Script((scenario,)) for scenario in scenarios]
+        if "transactions of version 2" in self.traits:
+            scripts += version_1_scripts(scenarios, first_points)
+        return scripts
+
+    def _chosen_points(self) -> list[Point]:
+        """The requests that get faults."""
         totals = Counter(point.api for point in self.requests)
-        points = [
+        return [
             point
             for point in self.requests
             if self.is_thorough or point.number in self._numbers(point.api, totals[point.api])
         ]
-        first_points = [
-            point for point in points if self.is_thorough or (point.number == 1 and point.api != "Produce elsewhere")
-        ]
+
+    def _counts_as_first(self, point: Point) -> bool:
+        """Whether a request gets all kinds of faults. In a thorough search, each one does."""
+        return self.is_thorough or (point.number == 1 and point.api != "Produce elsewhere")
+
+    def _scenarios(self, points: Sequence[Point], first_points: Sequence[Point]) -> list[Scenario]:
+        """All scenarios, the likeliest first. Some come twice, and some may be impossible for this client."""
         faults = [fault for point in points for fault in self._faults_at(point)]
         # Early requests come first, then likely actions, then writes.
         faults.sort(key=lambda fault: (fault.at.number, list(PHRASES).index(fault.action), fault.at.api != "Produce"))
         singles = [(fault,) for fault in faults]
         overtaking = list(self._overtaken_writes(first_points if self._commits_rarely else points))
         likeliest = (*singles[:1], *self._lasting(), *overtaking[:1], *self._large_batches())
-        scenarios = (
-            *likeliest,
-            *singles,
-            *self._split_inputs(),
-            *overtaking,
-            *self._two_instance_scenarios(first_points),
-        )
-        possible = [
-            scenario
-            for scenario in dict.fromkeys(scenarios)
-            if all(fault.is_possible(self.traits) for fault in scenario)
-        ]
-        scripts = [Script((scenario,)) for scenario in possible]
-        if "transactions of version 2" in self.traits:
-            version_1_scenarios = (
-                scenario
-                for scenario in possible
-                if kind_of(scenario) in ("refuse", "lose answer", "kill after", "kill unnoticed")
-            )
-            scripts += (
-                Script((scenario,), transaction_version=1)
-                for scenario in version_1_scenarios
-                if scenario[0].at in first_points and scenario[0].at.api != "Fetch"
-            )
-        return scripts
+        return [*likeliest, *singles, *self._split_inputs(), *overtaking, *self._two_instance_scenarios(first_points)]
 
     @property
     def _commits_rarely(self) -> bool:
@@ -265,7 +269,7 @@ class Planner:
 
     def _faults_at(self, point: Point) -> Iterator[Fault]:
         """All single faults at the first request of a kind. At the others, those whose effect depends on the place."""
-        is_first = self.is_thorough or (point.number == 1 and point.api != "Produce elsewhere")
+        is_first = self._counts_as_first(point)
         actions: list[Action] = ["kill before", "lose answer", "expel"]
         if is_first:
             actions += ["move leader", "rebalance", "late answer", "kill unnoticed"]
@@ -290,9 +294,9 @@ class Planner:
         write = next((point for api in WRITES for point in self.requests if point.api == api), None)
         if write is None:
             return
-        usual = max(OUTAGE_SECONDS, round(COMMIT_MARGIN * self.commit_seconds + 2))
-        yield (Fault("refuse always", write, "INVALID_RECORD", seconds=usual),)
-        durations = (usual, max(usual, LONG_OUTAGE_SECONDS)) if self.is_thorough else (usual,)
+        usual_seconds = max(OUTAGE_SECONDS, round(COMMIT_MARGIN * self.commit_seconds + 2))
+        yield (Fault("refuse always", write, "INVALID_RECORD", seconds=usual_seconds),)
+        durations = (usual_seconds, max(usual_seconds, LONG_OUTAGE_SECONDS)) if self.is_thorough else (usual_seconds,)
         for seconds in durations:
             yield (Fault("stall", write, seconds=seconds),)
             yield (Fault("outage", write, self._errors("Produce")[-1], seconds=seconds),)
@@ -311,7 +315,7 @@ class Planner:
             yield *large, Fault("terminate after", fetch, seconds=round(share * self.work_seconds, 3))
             if write in self.requests:
                 yield *large, Fault("terminate before", write)
-            if commit := after(self.requests, fetch, COMMITS):
+            if commit := next_request(self.requests, fetch, COMMITS):
                 yield *large, Fault("kill after", commit)
 
     def _split_inputs(self) -> Iterator[Scenario]:
@@ -332,11 +336,11 @@ class Planner:
 
     def _overtaken_writes(self, points: Sequence[Point]) -> Iterator[Scenario]:
         """A write is slow, and the process dies as soon as it has committed. A correct one waits for the write."""
-        last = next((point for point in reversed(self.requests) if point.api in COMMITS), None)
+        last_commit = next((point for point in reversed(self.requests) if point.api in COMMITS), None)
         for point in points:
             if point.api != "Produce":
                 continue
-            if commit := after(self.requests, point, COMMITS) or last:
+            if commit := next_request(self.requests, point, COMMITS) or last_commit:
                 yield Fault("hold", point, until=commit), Fault("kill after", commit)
 
     def _two_instance_scenarios(self, points: Sequence[Point]) -> Iterator[Scenario]:
@@ -363,7 +367,7 @@ class Planner:
                 Fault("expel", point),
             ]
             retry = Point(point.api, point.number + 1)
-            commit = after(self.requests, point, COMMITS)
+            commit = next_request(self.requests, point, COMMITS)
             second_faults = [Fault("kill before", retry)]
             if point.api in WRITES or self.is_thorough:
                 second_faults.append(Fault("lose answer", retry))

@@ -45,20 +45,20 @@ ACTIONS_AFTER_RESPONSE: Final = (
 """The faults that come when the broker has responded."""
 
 
-class Poison(NamedTuple):
-    """The output that is refused whenever it is sent."""
+class SentOutput(NamedTuple):
+    """An output in a write."""
 
     topic: str
     name: str
 
 
 class Lasting(NamedTuple):
-    """A fault that goes on. If one record is refused, `poison` has its topic and its name."""
+    """A fault that goes on. If only one output is refused, whenever it is sent, that is the `poison`."""
 
     fault: Fault
     instance: Instance
     ends_at: float
-    poison: Poison | None
+    poison: SentOutput | None
     broker: int
 
 
@@ -73,6 +73,7 @@ class FaultInjector:
         self.commits = CommitChecker(topics)
         self.aim: Aim | None = None
         self.rejections = 0
+        """How often the command of --feed has failed since a lasting fault began."""
         self.refusal_seconds = 0.0
         """How long writes were refused in this round. A client may back off for as long again."""
         self.has_run_before = True
@@ -88,10 +89,12 @@ class FaultInjector:
         self.fault_changed_at = 0.0
         """When a fault has last begun or ended."""
         self.hold_seconds = 0.0
+        """How long a request waits at most for another one."""
         self.holds = 0
         """How many delays and timed faults are going on."""
         self.lasting: Lasting | None = None
         self._done = set[Point]()
+        """The requests of this round that have been served or dropped."""
 
     def begin(self, scenario: Scenario, hold_seconds: float) -> None:
         """Begin a round."""
@@ -140,10 +143,16 @@ class FaultInjector:
             self.victim_output = instance.output
         self.fault_began_at = self.traffic.clock()
         self.happened.append(fault)
-        self.fault_changed_at = self.traffic.active_at = self.traffic.clock()
+        self._note_fault_change()
         self.traffic.note(f"fault: {fault}", "fault")
         if fault.action not in ("kill later", *ROUND_ACTIONS):
             instance.note_places()
+
+    def _note_fault_change(self) -> None:
+        """A fault has begun or ended, so the application's quiet time begins anew."""
+        now = self.traffic.clock()
+        self.fault_changed_at = now
+        self.traffic.active_at = now
 
     async def intercept(self, instance: Instance, call: Call, serve: Serve) -> Fields | None:
         """Serve a request, with its faults."""
@@ -201,10 +210,17 @@ class FaultInjector:
         """Whether a request commits what is committed, as clients do regularly. After a fault, it may be a retry."""
         if call.api != "OffsetCommit" or self.happened:
             return False
-        parts = [part for part in call.partitions(call.body["topics"], "partitions") if part.partition is not None]
-        topics = {part.topic["name"] for part in parts}
+        partitions = [
+            requested
+            for requested in call.partitions(call.body["topics"], "partitions")
+            if requested.partition is not None
+        ]
+        topics = {requested.topic["name"] for requested in partitions}
         offsets = {topic: self.control.committed(call.body["group_id"], topic) for topic in topics}
-        return all(offsets[part.topic["name"]].get(part.number, 0) == part.fields["committed_offset"] for part in parts)
+        return all(
+            offsets[requested.topic["name"]].get(requested.number, 0) == requested.fields["committed_offset"]
+            for requested in partitions
+        )
 
     def _has_input(self, response: Fields | None) -> bool:
         """Whether a fetch has returned records of an input. Those of other topics are work, too."""
@@ -234,14 +250,16 @@ class FaultInjector:
         if call.refused_partitions and (seconds := self.instances[0].runtime.refusal_seconds):
             await asyncio.sleep(seconds * max(self.refused.values(), default=0))
 
-    async def _before(self, fault: Fault, instance: Instance, call: Call) -> None:  # noqa: C901, PLR0912 - one case for each
+    async def _before(self, fault: Fault, instance: Instance, call: Call) -> None:  # noqa: C901 - one case for each
         """Do what a fault does before the broker gets its request."""
         cluster = self.control.cluster
         traffic = self.traffic
         if fault.action == "kill before" and fault.until:
             await self._hold(lambda: fault.until in self._done, self.hold_seconds)
         self.happen(fault, instance)
-        names = [(batch.topic["name"], name) for batch in batches_in(call) for name in traffic.names_in(batch)]
+        outputs = [
+            SentOutput(batch.topic["name"], name) for batch in batches_in(call) for name in traffic.names_in(batch)
+        ]
         if fault.action == "kill before":
             instance.kill()
             raise Disconnect
@@ -250,35 +268,48 @@ class FaultInjector:
         if fault.action in ("refuse", "fail after"):
             call.refusal = error_code(fault.error)
             call.is_carried_out = fault.action == "fail after"
-            self.refused.update(name for _, name in names)
+            self.refused.update(output.name for output in outputs)
         elif fault.action in LASTING:
-            names.sort(key=lambda pair: pair[0] not in self.topics.task.outputs)  # prefer a record of an output
-            poison = Poison(*names[0]) if names and fault.action == "refuse always" else None
-            instance.exits = 0
-            self.rejections = 0
-            self.lasting = Lasting(fault, instance, traffic.clock() + fault.seconds, poison, call.broker)
+            self._begin_lasting(fault, instance, outputs, call.broker)
         elif fault.action == "terminate before":
             instance.terminate(traffic.clock())
-            await self._hold(lambda: False, SHUTDOWN_SECONDS)
+            await self._hold_for(SHUTDOWN_SECONDS)
         elif fault.action == "move leader":
-            states = cluster.model.metadata.partitions
-            led_partitions = [partition for partition, state in states.items() if state.leader == call.broker]
-            for partition in led_partitions:
-                cluster.move_leader(partition)
+            self._move_leaders_from(call.broker)
         elif fault.action == "cut off leader":
             cluster.cut_off(call.broker)
             cluster.loop.call_later(CUT_SECONDS, cluster.reconnect, call.broker)
         elif fault.action == "rebalance":
-            rebalances_started = [self.control.rebalance(group_id) for group_id in sorted(traffic.groups)]
-            instance.must_rejoin |= any(rebalances_started) and "classic group" in traffic.traits
+            self._rebalance_groups(instance)
         elif fault.action == "add instance":
             second = self.instances[-1]
-            second.is_wanted = second.must_rejoin = True
+            second.is_wanted = True
+            second.must_rejoin = True
         elif fault.action == "hold":  # the request that it waits for never comes if the application waits for this one
             await self._hold(lambda: fault.until in self._done, self.hold_seconds)
             traffic.note(f"{fault.at} arrives", "fault")
         else:
             self._suspend(fault, instance, call.broker)
+
+    def _begin_lasting(self, fault: Fault, instance: Instance, outputs: Sequence[SentOutput], broker: int) -> None:
+        poison = None
+        if outputs and fault.action == "refuse always":
+            in_output_topics = (output for output in outputs if output.topic in self.topics.task.outputs)
+            poison = next(in_output_topics, outputs[0])
+        instance.exits = 0
+        self.rejections = 0
+        self.lasting = Lasting(fault, instance, self.traffic.clock() + fault.seconds, poison, broker)
+
+    def _move_leaders_from(self, broker: int) -> None:
+        cluster = self.control.cluster
+        states = cluster.model.metadata.partitions
+        led_partitions = [partition for partition, state in states.items() if state.leader == broker]
+        for partition in led_partitions:
+            cluster.move_leader(partition)
+
+    def _rebalance_groups(self, instance: Instance) -> None:
+        rebalances_started = [self.control.rebalance(group_id) for group_id in sorted(self.traffic.groups)]
+        instance.must_rejoin |= any(rebalances_started) and "classic group" in self.traffic.traits
 
     def _suspend(self, fault: Fault, instance: Instance, broker: int) -> None:
         """Begin a fault that takes a process or some brokers away for a time."""
@@ -297,7 +328,7 @@ class FaultInjector:
     def _end_later(self, fault: Fault, text: str, action: Callable[[], None]) -> None:
         def end() -> None:
             self.holds -= 1
-            self.fault_changed_at = self.traffic.active_at = self.traffic.clock()
+            self._note_fault_change()
             self.traffic.note(text, "fault")
             action()
 
@@ -306,7 +337,8 @@ class FaultInjector:
 
     def _terminate_later(self, fault: Fault, instance: Instance) -> None:
         loop = self.control.cluster.loop
-        aim = self.aim = Aim(fault.seconds)
+        aim = Aim(fault.seconds)
+        self.aim = aim
         started_at = loop.time()
 
         def terminate() -> None:
@@ -331,12 +363,15 @@ class FaultInjector:
         elif fault.action == "late answer":
             instance.expel()
             await self._hold(lambda: not instance.must_rejoin, REJOIN_SECONDS)
-            await self._hold(lambda: False, REJOINED_SECONDS)
+            await self._hold_for(REJOINED_SECONDS)
             self.traffic.note(f"the response to {fault.at} arrives", "fault")
         else:
             if fault.action != "lose answer":
                 instance.kill(is_noticed=fault.action == "kill after")
             raise Disconnect
+
+    async def _hold_for(self, seconds: float) -> None:
+        await self._hold(is_over=lambda: False, seconds=seconds)
 
     async def _hold(self, is_over: Callable[[], bool], seconds: float) -> None:
         """Wait for something, but not for longer than some time. The longer it takes, the less often it looks."""
@@ -347,4 +382,4 @@ class FaultInjector:
                 await asyncio.sleep(POLL_SECONDS * (1 + waited))
         finally:
             self.holds -= 1
-            self.fault_changed_at = self.traffic.active_at = self.traffic.clock()
+            self._note_fault_change()

@@ -11,8 +11,8 @@ from typing import Final, Protocol
 from logproof.systems.applications.application import Message, is_text
 from logproof.systems.applications.faults import Action
 from logproof.systems.applications.injector import FaultInjector
-from logproof.systems.applications.instances import Place
-from logproof.systems.applications.ledger import Due, Ledger
+from logproof.systems.applications.instances import TopicPartition
+from logproof.systems.applications.ledger import ExpectedOutput, Ledger
 from logproof.systems.applications.process import describe_exit, last_lines
 from logproof.systems.applications.topics import BATCH_RECORDS
 from logproof.systems.faults.process import Process, free_ports
@@ -57,7 +57,7 @@ class Input(Protocol):
     def is_skipping(self) -> bool:
         """Whether the application has gone past a message whose output is missing."""
 
-    def passed(self) -> list[Due]:
+    def passed(self) -> list[ExpectedOutput]:
         """The missing outputs whose messages the current process will not get."""
 
 
@@ -79,15 +79,15 @@ class TopicInput:
         self._ledger = ledger
 
     def split(self, messages: Sequence[Message], action: Action) -> tuple[Sequence[Message], Sequence[Message]]:
-        partitions = list(self._topics.places_of(messages).values())
+        by_partition = list(self._topics.messages_by_partition(messages).values())
         early = list[Message]()
         late = list[Message]()
-        for partition in partitions:
-            count = early_count(len(partition))
-            if action == "idle partition":
-                count = 1 if partition is partitions[-1] else len(partition)
-            early += partition[:count]
-            late += partition[count:]
+        for own_messages in by_partition:
+            count = early_count(len(own_messages))
+            if action == "idle partition":  # only the last partition gets more messages later
+                count = 1 if own_messages is by_partition[-1] else len(own_messages)
+            early += own_messages[:count]
+            late += own_messages[count:]
         return early, late
 
     async def give(self, messages: Sequence[Message], actions: Collection[Action]) -> None:
@@ -116,22 +116,22 @@ class TopicInput:
 
     @property
     def is_committed(self) -> bool:
-        return self._topics.is_behind(None, self._topics.committed)
+        return self._topics.are_all_behind(self._topics.committed)
 
     @property
     def is_taken(self) -> bool:
-        positions = Counter[Place]()
+        positions = Counter[TopicPartition]()
         for instance in self._instances:
             positions |= Counter(instance.positions)
-        return self._topics.is_behind(None, positions)
+        return self._topics.are_all_behind(positions)
 
     @property
     def is_skipping(self) -> bool:
-        return any(self._topics.is_behind(due.message, self._topics.committed) for due in self._ledger.missing)
+        return any(self._topics.is_behind(output.message, self._topics.committed) for output in self._ledger.missing)
 
-    def passed(self) -> list[Due]:
+    def passed(self) -> list[ExpectedOutput]:
         offsets = self._topics.committed | Counter(self._instances[0].resumed)
-        return [due for due in self._ledger.missing if self._topics.is_behind(due.message, offsets)]
+        return [output for output in self._ledger.missing if self._topics.is_behind(output.message, offsets)]
 
 
 class CommandInput:
@@ -222,7 +222,7 @@ class CommandInput:
         Without a fault, a command that always fails must not pass for one that works.
         """
         ledger = self._ledger
-        is_there = any(due.message == message and due not in ledger.missing for due in ledger.due)
+        is_there = any(output.message == message and output not in ledger.missing for output in ledger.expected)
         return is_there and bool(self._injector.happened)
 
     def close(self) -> None:
@@ -244,12 +244,11 @@ class CommandInput:
 
     @property
     def is_skipping(self) -> bool:
-        due = self._ledger.due
         missing = self._ledger.missing
         if not missing:
             return False
-        last_due = list(due[-len(missing) :])
-        return missing != last_due
+        last_expected = list(self._ledger.expected[-len(missing) :])
+        return missing != last_expected
 
-    def passed(self) -> list[Due]:
-        return [due for due in self._ledger.missing if due.message not in self._waiting]
+    def passed(self) -> list[ExpectedOutput]:
+        return [output for output in self._ledger.missing if output.message not in self._waiting]

@@ -19,7 +19,7 @@ GRACE_SECONDS: Final = 10.0
 """The time from SIGTERM to SIGKILL, as with Docker."""
 CODE_PLACES_MAX: Final = 4
 """How many places in the code are noted at which a process waits."""
-Place = tuple[str, int]
+TopicPartition = tuple[str, int]
 """A topic and the index of a partition."""
 
 
@@ -28,7 +28,7 @@ class Crash(NamedTuple):
 
     code: int
     output: Path
-    resumed: dict[Place, int]
+    resumed: dict[TopicPartition, int]
 
 
 class Instance:
@@ -72,9 +72,9 @@ class Instance:
         self.is_ready = False
         """Whether the start-up of its process is over."""
         self.must_rejoin = False
-        self.positions: dict[Place, int] = {}
+        self.positions: dict[TopicPartition, int] = {}
         """The offset from which its process has last fetched each partition of the input."""
-        self.resumed: dict[Place, int] = {}
+        self.resumed: dict[TopicPartition, int] = {}
         """The offset from which its process has first fetched each partition of the input."""
         self._killed: RunningProcess | None = None
         self._dead_members = set[tuple[str, int]]()

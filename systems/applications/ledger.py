@@ -1,4 +1,4 @@
-"""Compares what an application has written in a trial with what is due, round by round.
+"""Compares what an application has written in a trial with what is expected, round by round.
 
 An output is known by its name. If it must be like an input, that is the identity of its payload. If it must be like
 that of the run without faults, the name also has its topic and its key.
@@ -24,7 +24,7 @@ class Output(NamedTuple):
     value: object
 
 
-class Due(NamedTuple):
+class ExpectedOutput(NamedTuple):
     """An output that a round must have. Those with the same key are in order. Its input may be known."""
 
     name: str
@@ -50,11 +50,12 @@ def name_of(task: Task, output: Output) -> str:
     return f"{output.topic}{shown_key} = {identity}"
 
 
-def due_like_input(task: Task, messages: Sequence[Message], codec: Codec | None = None) -> list[Due]:
+def expected_like_input(task: Task, messages: Sequence[Message], codec: Codec | None = None) -> list[ExpectedOutput]:
     """One output for each message."""
     codec = codec or Codec(task)
     return [
-        Due(identity_of(codec.content_of(message), task.id_field), key_of(message), message) for message in messages
+        ExpectedOutput(identity_of(codec.content_of(message), task.id_field), key_of(message), message)
+        for message in messages
     ]
 
 
@@ -72,30 +73,31 @@ class Ledger:
 
     def __init__(self, task: Task) -> None:
         self.task = task
-        self.due: Sequence[Due] = ()
+        self.expected: Sequence[ExpectedOutput] = ()
         self.dead_lettered = set[str]()
         """The names of this round that are in a dead-letter topic instead."""
         self.outputs: list[tuple[str, Output]] = []
-        self.missing: list[Due] = []
-        """What is due and is not there."""
+        self.missing: list[ExpectedOutput] = []
+        """What is expected and is not there."""
         self._counts_before_round = Counter[str]()
-        self._ever_due = Counter[str]()
+        self._ever_expected = Counter[str]()
+        """How often each name may have come in all rounds together."""
         self._allowed_copies = Counter[str]()
 
-    def begin(self, due: Sequence[Due]) -> None:
-        """Begin a round."""
-        self.due = due
+    def begin(self, outputs: Sequence[ExpectedOutput]) -> None:
+        """Begin a round that must have these outputs."""
+        self.expected = outputs
         self.dead_lettered = set()
         self._counts_before_round = Counter(name for name, _ in self.outputs)
         self._allowed_copies.clear()
-        self._ever_due.update(output.name for output in due)
+        self._ever_expected.update(output.name for output in outputs)
         self._find_missing()
 
     def allow_copy(self, message: Message) -> None:
         """Allow the outputs of a message once more, since it was handed over again."""
-        names = [due.name for due in self.due if due.message in (message, None)]
+        names = [expected.name for expected in self.expected if expected.message in (message, None)]
         self._allowed_copies.update(names)
-        self._ever_due.update(names)
+        self._ever_expected.update(names)
 
     def see(self, outputs: Sequence[Output]) -> bool:
         """Take all outputs so far, those of each partition in order. Returns whether they have changed."""
@@ -117,14 +119,14 @@ class Ledger:
             is_inside = any(normalize_payload(message.value) in text for text in texts)
             return is_inside or identity_of(message.value, self.task.id_field) in identities
 
-        for due in self.missing:
-            if due.message is not None:
-                is_there = due.name in identities or is_dead_lettered(due.message)
+        for expected in self.missing:
+            if expected.message is not None:
+                is_there = expected.name in identities or is_dead_lettered(expected.message)
             else:
-                _, _, identity = due.name.partition(" = ")  # see `name_of`
-                is_there = identity in identities or (due.name in refused and any(map(is_dead_lettered, messages)))
+                _, _, identity = expected.name.partition(" = ")  # see `name_of`
+                is_there = identity in identities or (expected.name in refused and any(map(is_dead_lettered, messages)))
             if is_there:
-                self.dead_lettered.add(due.name)
+                self.dead_lettered.add(expected.name)
         self._find_missing()
 
     @property
@@ -144,60 +146,65 @@ class Ledger:
                 outputs.append((name, output))
         return outputs
 
-    def as_due(self) -> list[Due]:
+    def as_expected(self) -> list[ExpectedOutput]:
         """What this round has written, as a model for other trials."""
-        return [Due(name, key_of(output)) for name, output in self.current]
+        return [ExpectedOutput(name, key_of(output)) for name, output in self.current]
 
     def _find_missing(self) -> None:
         unmatched_counts = Counter(name for name, _ in self.current)
-        missing = list[Due]()
-        for due in self.due:
-            unmatched_counts[due.name] -= 1
-            if unmatched_counts[due.name] < 0 and due.name not in self.dead_lettered:
-                missing.append(due)
+        missing = list[ExpectedOutput]()
+        for expected in self.expected:
+            unmatched_counts[expected.name] -= 1
+            if unmatched_counts[expected.name] < 0 and expected.name not in self.dead_lettered:
+                missing.append(expected)
         self.missing = missing
 
-    def loss_of(self, missing: Sequence[Due]) -> BrokenPromise:
+    def loss_of(self, missing: Sequence[ExpectedOutput]) -> BrokenPromise:
         """The violation if some outputs will never come."""
-        names = tuple(due.name for due in missing)
+        names = tuple(expected.name for expected in missing)
         if self.task.expect != "last-per-key":
             return BrokenPromise("lost", names)
-        due_names = {due.name for due in self.due}
-        return BrokenPromise("wrong", names, tuple(name for name, _ in self.current if name not in due_names))
+        expected_names = {expected.name for expected in self.expected}
+        return BrokenPromise("wrong", names, tuple(name for name, _ in self.current if name not in expected_names))
 
     def violation(self) -> BrokenPromise | None:
         """What no later output can make up for."""
-        if self.task.expect == "last-per-key" or not self.due:
+        if self.task.expect == "last-per-key" or not self.expected:
             return None
         current = self.current
         if self.task.forbids("repeated"):
-            due = Counter(output.name for output in self.due) + self._allowed_copies
+            allowed = Counter(output.name for output in self.expected) + self._allowed_copies
             totals = Counter(name for name, _ in self.outputs)
             counts = Counter(name for name, _ in current)
 
             def is_repeated(name: str) -> bool:
-                if due[name]:
-                    return counts[name] > due[name]
-                return 0 < self._ever_due[name] < totals[name]  # an output of an earlier round
+                if allowed[name]:
+                    return counts[name] > allowed[name]
+                return 0 < self._ever_expected[name] < totals[name]  # an output of an earlier round
 
             if duplicates := tuple(filter(is_repeated, counts)):
                 return BrokenPromise("repeated", duplicates)
             topics = (
-                {output.topic for name, output in current if due[name]} if self.task.expect == "baseline" else set()
+                {output.topic for name, output in current if allowed[name]} if self.task.expect == "baseline" else set()
             )
-            extra = tuple(name for name, output in current if output.topic in topics and not self._ever_due[name])
+            extra = tuple(name for name, output in current if output.topic in topics and not self._ever_expected[name])
             if extra and self.task.forbids("lost"):
                 return BrokenPromise("unexpected", extra)
         return self._reordering(current) if self.task.forbids("reordered") else None
 
     def _reordering(self, current: Sequence[tuple[str, Output]]) -> BrokenPromise | None:
-        # The list is reversed so that a name that is due twice keeps its first number.
-        numbers = {due.name: number for number, due in reversed([*enumerate(self.due)]) if due.key is not None}
-        latest = defaultdict[object, int](int)
-        for name, topic, partition in dict.fromkeys((name, output.topic, output.partition) for name, output in current):
+        # The list is reversed so that a name that is expected twice keeps its first number.
+        numbers = {
+            expected.name: number
+            for number, expected in reversed([*enumerate(self.expected)])
+            if expected.key is not None
+        }
+        first_outputs = dict.fromkeys((name, output.topic, output.partition) for name, output in current)
+        latest = defaultdict[object, int](int)  # for each key in each partition, the highest number so far
+        for name, topic, partition in first_outputs:
             if (number := numbers.get(name)) is not None:
-                place = topic, partition, self.due[number].key
-                if latest[place] > number:
-                    return BrokenPromise("reordered", (name, self.due[latest[place]].name))
-                latest[place] = number
+                stream = topic, partition, self.expected[number].key
+                if latest[stream] > number:
+                    return BrokenPromise("reordered", (name, self.expected[latest[stream]].name))
+                latest[stream] = number
         return None

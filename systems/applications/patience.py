@@ -11,7 +11,7 @@ from logproof.systems.applications.faults import COMMIT_MARGIN
 from logproof.systems.applications.injector import FaultInjector
 from logproof.systems.applications.inputs import Input
 from logproof.systems.applications.instances import Instance
-from logproof.systems.applications.ledger import Due, Ledger
+from logproof.systems.applications.ledger import ExpectedOutput, Ledger
 
 IDLE_SECONDS: Final = 1.0
 """How long an application that has committed all must be quiet before it counts as idle."""
@@ -34,7 +34,7 @@ class Habits:
     startup: float = 0.0
     rounds: int = 1
     """How many rounds a trial can have."""
-    due: Sequence[Sequence[Due]] = ()
+    expected: Sequence[Sequence[ExpectedOutput]] = ()
     """The outputs of each round, unless they are like the input."""
     written: Collection[str] | None = None
     """The topics that it writes. Any other one holds dead letters."""
@@ -58,8 +58,8 @@ class Patience:
         self.input = source
         self.ledger = ledger
         self.traffic = injector.traffic
-        self.first = injector.instances[0]
-        self.time_outs = 0.0
+        self.first_instance = injector.instances[0]
+        self.extra_seconds = 0.0
         """The extra seconds for unfinished work, in which the timeouts of clients and brokers can expire."""
         self._renewed_at = 0.0
         self._starts_at_renewal = 0
@@ -80,7 +80,7 @@ class Patience:
 
     def has_waited(self, since: float, seconds: float, slack: float) -> bool:
         """Whether some seconds have passed, and some more that grow with the machine's load."""
-        return self.traffic.clock() - since > seconds + slack * self.first.runtime.slowness()
+        return self.traffic.clock() - since > seconds + slack * self.first_instance.runtime.slowness()
 
     @property
     def is_over(self) -> bool:
@@ -93,7 +93,7 @@ class Patience:
     @property
     def fails_to_start(self) -> bool:
         """Whether the application ends again and again, and has never connected."""
-        return not self.traffic.has_connected and self.first.exits >= STARTS_TOLERATED
+        return not self.traffic.has_connected and self.first_instance.exits >= STARTS_TOLERATED
 
     @property
     def is_in_crash_loop(self) -> bool:
@@ -102,16 +102,16 @@ class Patience:
         A crash before the first fetch does not count: it may only mean that an old session has not timed out yet.
         """
         is_fed = self.injector.topics.task.is_fed
-        failures = [crash for crash in self.first.crashes if crash.code and (crash.resumed or is_fed)]
+        failures = [crash for crash in self.first_instance.crashes if crash.code and (crash.resumed or is_fed)]
         return len(failures) >= CRASHES_MAX
 
     @property
     def is_consumer_silent(self) -> bool:
         """Whether a process that has been reading neither fetches nor sends heartbeats, although no fault goes on."""
-        if not self.first.is_ready or self.injector.is_at_work:
+        if not self.first_instance.is_ready or self.injector.is_at_work:
             return False
-        since = max(self.first.polled_at, self.injector.fault_changed_at)
-        return self.has_waited(since, self.habits.idle + self.time_outs / 2, STOPPED_SECONDS)
+        since = max(self.first_instance.polled_at, self.injector.fault_changed_at)
+        return self.has_waited(since, self.habits.idle + self.extra_seconds / 2, STOPPED_SECONDS)
 
     def _pace_seconds(self) -> float:
         """How long the application may show no progress although it works."""
@@ -123,7 +123,7 @@ class Patience:
         if has_fetched and traffic.has_offsets and not self.input.is_committed:
             pace = max(pace, COMMIT_MARGIN * habits.commit)
         if self.ledger.missing or not self.input.is_committed:
-            pace += max(self.time_outs, self.injector.refusal_seconds)
+            pace += max(self.extra_seconds, self.injector.refusal_seconds)
         if has_fetched and not traffic.has_offsets and is_measured:  # it may do all its work again
             # `run_baseline` has set `idle` to IDLE_SECONDS plus twice the longest pause in the work.
             longest_pause = (habits.idle - IDLE_SECONDS) / 2
@@ -142,6 +142,6 @@ class Patience:
         return not self.has_waited(instance.started_at, 2 * self.habits.startup, slack)
 
     def _forget_symptoms(self) -> None:
-        self.first.crashes.clear()
+        self.first_instance.crashes.clear()
         self.traffic.recent_requests.clear()
         self.traffic.recent_errors.clear()

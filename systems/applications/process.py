@@ -69,5 +69,5 @@ def output_of(command: str, variables: Mapping[str, str], given: bytes = b"") ->
 
 def describe_exit(code: int, printed: str) -> str:
     """An exit code, with the last line of the output."""
-    line = printed.strip().rpartition("\n")[2]
-    return f"it exits with {code}: {line[:200]}" if line else f"it exits with {code}"
+    _, _, last_line = printed.strip().rpartition("\n")
+    return f"it exits with {code}: {last_line[:200]}" if last_line else f"it exits with {code}"

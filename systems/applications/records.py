@@ -45,43 +45,57 @@ def with_input(
     """A task with some records, or with the default ones. They go to the inputs in turn. Raises UserError."""
     is_numbered = lines is None
     if lines is None:
-        numbers = range(1, MESSAGES * max(len(task.inputs), 1) + 1)
-        lines = (
-            (f"without --records, record {number} of the default input", default_payload(number)) for number in numbers
-        )
+        lines = default_lines(task)
     codec = Codec(task, decode)
     messages = list[Message]()
-    places = dict[str, str]()
-    for place, message in list(messages_in(task, lines)):
-        key = message.key
-        if key_field is not None:
-            content = content_at(place, codec, message._replace(key=None))
-            key = require_field(place, content, key_field).encode(errors="replace")
-        messages.append(message._replace(key=key))
-        content = content_at(place, codec, messages[-1])
+    places_by_identity = dict[str, str]()
+    for place, as_read in list(messages_in(task, lines)):
+        message = as_read if key_field is None else with_key_from(key_field, place, codec, as_read)
+        messages.append(message)
+        content = content_at(place, codec, message)
         if task.expect == "input":
-            if task.id_field is not None:
-                require_field(place, content, task.id_field)
-            identity = identity_of(content, task.id_field)
-            if (first := places.setdefault(identity, place)) != place:
-                advice = "each record must be unique, unless --expect is baseline or last-per-key"
-                raise UserError(f"{place}: {identity[:60]} is also in {first}; {advice}")
+            require_unique(place, content, task.id_field, places_by_identity)
     return replace(task, messages=tuple(messages), is_numbered=is_numbered)
+
+
+def default_lines(task: Task) -> Iterator[Line]:
+    """The input without --records: some numbered payloads for each input."""
+    total = MESSAGES * max(len(task.inputs), 1)
+    for number in range(1, total + 1):
+        yield f"without --records, record {number} of the default input", default_payload(number)
+
+
+def with_key_from(key_field: str, place: str, codec: Codec, message: Message) -> Message:
+    """The message with a field of its payload as its key. Raises UserError."""
+    content = content_at(place, codec, message._replace(key=None))
+    return message._replace(key=require_field(place, content, key_field).encode(errors="replace"))
+
+
+def require_unique(place: str, content: bytes | None, id_field: str | None, places_by_identity: dict[str, str]) -> None:
+    """Note where a payload's identity stands. Raises UserError if it has none, or stands elsewhere, too."""
+    if id_field is not None:
+        require_field(place, content, id_field)
+    identity = identity_of(content, id_field)
+    first_place = places_by_identity.setdefault(identity, place)
+    if first_place != place:
+        advice = "each record must be unique, unless --expect is baseline or last-per-key"
+        raise UserError(f"{place}: {identity[:60]} is also in {first_place}; {advice}")
 
 
 def messages_in(task: Task, lines: Iterable[Line]) -> Iterator[tuple[str, Message]]:
     """Each message with its place. Plain payloads get keys that spread them over the partitions. Raises UserError."""
-    sent = Counter[str]()
+    counts_by_topic = Counter[str]()
     for number, (place, line) in enumerate(lines):
         if number == MESSAGES_MAX:
             raise UserError(f"{place}: there may be {MESSAGES_MAX:,} records at most; six to ten are enough")
         topic = "" if task.is_fed else task.inputs[number % len(task.inputs)]
         if (fields := whole_record(line)) is None:
             partitions = task.partitions.get(topic, 1)
-            message = Message(topic, next(keys_for(sent[topic] % partitions, partitions)), line)
+            key = next(keys_for(counts_by_topic[topic] % partitions, partitions))
+            message = Message(topic, key, line)
         else:
             message = message_of(place, fields, fields["topic"] if fields.get("topic") in task.inputs else topic)
-        sent[message.topic] += 1
+        counts_by_topic[message.topic] += 1
         yield place, message
 
 

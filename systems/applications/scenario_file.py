@@ -128,18 +128,18 @@ def encode_scenario(task: Task, script: Script) -> bytes:
     *earlier, faults = (tuple(map(saved_fault, scenario)) for scenario in script.rounds)
     records = tuple(saved_record(message, task.inputs) for message in task.messages)
     saved = Saved(
-        "logproof-scenario",
-        version,
-        task.inputs,
-        task.outputs,
-        task.promises,
-        task.id_field,
-        faults,
-        records,
-        tuple(earlier),
-        task.is_numbered,
-        task.expect,
-        dict(task.topics),
+        format="logproof-scenario",
+        version=version,
+        input=task.inputs,
+        outputs=task.outputs,
+        promises=task.promises,
+        id=task.id_field,
+        faults=faults,
+        records=records,
+        earlier=tuple(earlier),
+        numbered=task.is_numbered,
+        expect=task.expect,
+        topics=dict(task.topics),
         transaction_version=2 if script.transaction_version == 2 else 1,
         output_id=task.output_id_field or msgspec.UNSET,
         schemas=dict(task.schemas) or msgspec.UNSET,
@@ -168,16 +168,16 @@ def decode_scenario(data: bytes, path: Path) -> tuple[Task, Script]:
             if len(identities) < len(messages):
                 raise UserError("each record must be unique")
         task = Task(
-            inputs,
-            saved.outputs,
-            saved.promises,
-            messages,
-            saved.id,
-            saved.expect,
-            saved.topics,
-            saved.numbered,
-            saved.output_id or None,
-            saved.schemas or {},
+            inputs=inputs,
+            outputs=saved.outputs,
+            promises=saved.promises,
+            messages=messages,
+            id_field=saved.id,
+            expect=saved.expect,
+            topics=saved.topics,
+            is_numbered=saved.numbered,
+            output_id_field=saved.output_id or None,
+            schemas=saved.schemas or {},
         )
         rounds = tuple(tuple(map(fault_of, faults)) for faults in (*saved.earlier, saved.faults))
         return task, Script(rounds, saved.transaction_version)

@@ -31,7 +31,7 @@ from logproof.systems.applications.baseline import (
     skips_old_records,
 )
 from logproof.systems.applications.causes import cause_of
-from logproof.systems.applications.faults import Planner, Script, in_the_order_of, kind_of, simpler
+from logproof.systems.applications.faults import Planner, Scenario, Script, in_the_order_of, kind_of, simpler
 from logproof.systems.applications.ledger import BrokenPromise
 from logproof.systems.applications.payloads import with_registry
 from logproof.systems.applications.process import require_program
@@ -227,7 +227,9 @@ class Searcher:
         self.habits = first_habits(application.patience)
         self.slots = asyncio.Semaphore(jobs)
         self.waiting: list[Script] = []
+        """The scenarios that no trial has taken yet."""
         self.suspects: list[TrialResult] = []
+        """The violations that are still to be repeated and made smaller."""
 
     def report(self, text: str) -> None:
         """Show the progress."""
@@ -297,8 +299,10 @@ class Searcher:
         baselines = list[Baseline]()
 
         async def baseline() -> None:
-            async with self.trial(Script((), script.transaction_version) if script else NO_FAULTS) as trial:
-                baselines.append(await run_baseline(trial, len(script.rounds) + 1 if script else None))
+            fault_free = Script((), script.transaction_version) if script else NO_FAULTS
+            rounds = len(script.rounds) + 1 if script else None
+            async with self.trial(fault_free) as trial:
+                baselines.append(await run_baseline(trial, rounds))
 
         async def probe() -> None:
             async with self.trial() as trial:
@@ -313,7 +317,9 @@ class Searcher:
         cpu_seconds_before = children_cpu_seconds()
         await all_of(runs, until=lambda: any(result.doubt for result in baselines))
         is_light = children_cpu_seconds() - cpu_seconds_before < LIGHT_SECONDS * len(runs)
-        if is_light and self.options.jobs is None and not (self.application.port or search.task.spares_a_message):
+        may_add_jobs = self.options.jobs is None and not self.application.port
+        is_first_time = not search.task.spares_a_message  # `learn` sets that for its second call
+        if is_light and may_add_jobs and is_first_time:
             self.jobs *= 2
             self.slots = asyncio.Semaphore(self.jobs)
         return agreed(baselines[0], baselines[-1])
@@ -347,13 +353,18 @@ class Searcher:
                 break
             self.waiting = list(search.left)
             workers = (self.work() for _ in range(min(self.jobs, len(self.waiting))))
-            await all_of(workers, until=lambda: bool(search.doubt or (self.suspects and not self.options.keeps_going)))
+            await all_of(workers, until=self.must_stop_trials)
         if search.planned and not search.ran and not search.doubt:
             search.doubt = "the requests that the faults wait for never came"
 
+    def must_stop_trials(self) -> bool:
+        """Whether there is a doubt, or a violation that is to be examined before other scenarios run."""
+        must_examine = bool(self.suspects) and not self.options.keeps_going
+        return bool(self.search.doubt) or must_examine
+
     async def work(self) -> None:
         """Run trials until no scenario waits, or one has failed."""
-        while self.waiting and not self.search.doubt and (self.options.keeps_going or not self.suspects):
+        while self.waiting and not self.must_stop_trials():
             script = self.waiting.pop(0)
             async with self.trial(script) as trial:
                 await self.play_rounds(trial, script)
@@ -378,7 +389,7 @@ class Searcher:
             if script is not None:
                 self.waiting.remove(script)
         if violation is None and len(trial.rounds) < self.habits.rounds and not search.doubt:
-            violation = await trial.play(())
+            violation = await trial.play(scenario=())
         if violation is not None:
             self.suspect(trial.outcome(violation))
 
@@ -445,31 +456,45 @@ class Searcher:
         outcomes = await all_of(run() for _ in range(REPEATS))
         return [outcome for outcome in outcomes if outcome.violation is not None and outcome.violation.kind == kind]
 
+    async def reproduce(self, suspect: TrialResult, scenario: Scenario, kind: str) -> list[TrialResult]:
+        """The repeats of a violation: with its scenario alone if that will do, or else with more of its rounds."""
+        script = suspect.script
+        alone = self.options.script or script._replace(rounds=(in_the_order_of(suspect.requests, scenario),))
+        failures = await self.repeats_of(alone, kind)
+        if len(script.rounds) > len(alone.rounds):  # it may need later messages, earlier ones, or earlier faults
+            fault_free_rounds = ((),) * (len(script.rounds) - 1)
+            without_faults = (*fault_free_rounds, ())
+            with_last_faults = (*fault_free_rounds, scenario)
+            for rounds in dict.fromkeys((without_faults, with_last_faults, script.rounds)):
+                failures = failures or await self.repeats_of(script._replace(rounds=rounds), kind)
+        return failures
+
+    async def simplify(self, failures: list[TrialResult], kind: str) -> list[TrialResult]:
+        """The repeats of the simplest script that fails every time, or else the given ones. A user's script stays."""
+        while failures and not self.options.script:
+            candidates = list(simpler(failures[0].script))
+            if not candidates:
+                break
+            attempts = await all_of(self.repeats_of(candidate, kind) for candidate in candidates)
+            best = max(attempts, key=len)
+            if len(best) < REPEATS:
+                break
+            failures = best
+        return failures
+
     async def examine(self, suspect: TrialResult) -> None:
         """Repeat a violation, and leave out the rounds and the faults that it does not need."""
         assert suspect.violation is not None
         kind = suspect.violation.kind
         script = suspect.script
         scenario = tuple(fault for fault in script.rounds[-1] if fault in suspect.happened or fault.action == "hold")
-        alone = self.options.script or script._replace(rounds=(in_the_order_of(suspect.requests, scenario),))
-        failures = await self.repeats_of(alone, kind)
-        if len(script.rounds) > len(alone.rounds):  # it may need later messages, earlier ones, or earlier faults
-            fault_free_rounds = ((),) * (len(script.rounds) - 1)
-            for rounds in dict.fromkeys(((*fault_free_rounds, ()), (*fault_free_rounds, scenario), script.rounds)):
-                failures = failures or await self.repeats_of(script._replace(rounds=rounds), kind)
-        while failures and not self.options.script:
-            smaller = list(simpler(failures[0].script))
-            if not smaller:
-                break
-            attempts = await all_of(self.repeats_of(candidate, kind) for candidate in smaller)
-            best = max(attempts, key=len)
-            if len(best) < REPEATS:
-                break
-            failures = best
+        failures = await self.reproduce(suspect, scenario, kind)
+        failures = await self.simplify(failures, kind)
+
         is_stuck_without_fault = kind == "stuck" and failures and not failures[0].happened
         if is_stuck_without_fault and self.search.planned and len(script.rounds) == 1:
             advice = "if it has a fixed port, or files outside LOGPROOF_DIRECTORY, use --jobs 1"
-            last_line = failures[0].printed.rpartition("\n")[2]
+            _, _, last_line = failures[0].printed.rpartition("\n")
             detail = f" ({last_line})" if last_line else ""
             self.search.doubt = f"it worked at first, but not in later trials{detail}; {advice}"
         elif failures or kind != "stuck":

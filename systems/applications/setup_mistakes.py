@@ -31,7 +31,7 @@ class SetupWatch:
 
     def __init__(self, trial: Trial) -> None:
         self._trial = trial
-        self._since: float | None = None
+        self._evidence_since: float | None = None
 
     def is_certain(self) -> bool:
         """Whether there has been evidence of a mistake at each call for some time."""
@@ -40,14 +40,15 @@ class SetupWatch:
         if not has_started and trial.clock() > START_PATIENCES * trial.application.patience:
             return True
         if not (has_wrong_input(trial) or has_wrong_output(trial)):
-            self._since = None
+            self._evidence_since = None
             return False
-        if self._since is None:
-            self._since = trial.clock()
-        return trial.clock() - self._since > EVIDENCE_PATIENCES * trial.application.patience
+        if self._evidence_since is None:
+            self._evidence_since = trial.clock()
+        return trial.clock() - self._evidence_since > EVIDENCE_PATIENCES * trial.application.patience
 
 
 def has_wrong_input(trial: Trial) -> bool:
+    """Whether there is evidence that the application can't get its messages."""
     traffic = trial.traffic
     first = trial.instances[0]
     if len(first.crashes) >= LOOP_MIN and not trial.ledger.outputs:
@@ -61,25 +62,29 @@ def has_wrong_input(trial: Trial) -> bool:
     is_refused = any(refusal.startswith(("a request", "Sasl")) for refusal in traffic.refusals)
     reads_something = bool(traffic.fetched or (traffic.has_coordinator and traffic.looked_up))
     only_writes = not traffic.written.isdisjoint(trial.task.outputs)
-    return (is_refused or reads_something or only_writes) and traffic.looked_up.isdisjoint(trial.task.inputs)
+    is_active = is_refused or reads_something or only_writes
+    return is_active and traffic.looked_up.isdisjoint(trial.task.inputs)
 
 
 def has_wrong_output(trial: Trial) -> bool:
+    """Whether there is evidence that the application writes other outputs, or elsewhere, than the user has said."""
     ledger = trial.ledger
     traffic = trial.traffic
     if not trial.rounds or traffic.has_stages:
         return False
     if ledger.outputs:
-        return bool(ledger.due) and len(ledger.missing) == len(ledger.due)
+        return bool(ledger.expected) and len(ledger.missing) == len(ledger.expected)
     if trial.task.is_fed or not traffic.has_offsets:  # nothing tells when it is done
         return bool(trial.effects_error or traffic.written.difference(trial.task.outputs))
     sent = {name for event in traffic.events for name in event.names}
-    writes_elsewhere = traffic.written.isdisjoint(trial.task.outputs) and any(due.name in sent for due in ledger.due)
+    writes_elsewhere = traffic.written.isdisjoint(trial.task.outputs) and any(
+        output.name in sent for output in ledger.expected
+    )
     return trial.input.is_committed or writes_elsewhere
 
 
 def unread_partitions(trial: Trial) -> list[tuple[str, int]]:
-    return sorted(trial.topics.ends.keys() - {place for _, place, _ in trial.traffic.resumptions})
+    return sorted(trial.topics.ends.keys() - {resumption.topic_partition for resumption in trial.traffic.resumptions})
 
 
 def has_binary_outputs(trial: Trial) -> bool:
@@ -89,7 +94,7 @@ def has_binary_outputs(trial: Trial) -> bool:
 
 def doubt_before_input(trial: Trial) -> str:
     """Why the outputs can't be distinguished from what was there before."""
-    names = {due.name for due in trial.due_for(trial.task.messages, round_number=0)}
+    names = {output.name for output in trial.expected_for(trial.task.messages, round_number=0)}
     old = [name for name, output in trial.ledger.outputs if not output.topic and name in names]
     advice = "keep them in LOGPROOF_DIRECTORY, or remove them when that is new and use --jobs 1"
     return f"--effects prints {old[0][:60]} before there is any input; {advice}" if old else ""
@@ -137,7 +142,7 @@ def doubt_about_outputs(trial: Trial) -> str:
     lacks_id = all(identity_of(output.value, task.id_of_outputs) == "null" for _, output in ledger.outputs)
     if task.id_of_outputs is not None and lacks_id:
         return f"no output has the field {task.id_of_outputs}: the first is {first}; name its path with --output-id"
-    if not ledger.due or len(ledger.missing) < len(ledger.due):
+    if not ledger.expected or len(ledger.missing) < len(ledger.expected):
         return ""
     advice = "use --expect baseline, or last-per-key for counts and sums"
     if has_binary_outputs(trial):
@@ -159,5 +164,5 @@ def doubt_about_fan_out(trial: Trial) -> str:
     """Why outputs can't be compared with the input: of several for one message, each would hide the loss of another."""
     distinct_outputs = {(name, output.topic, repr(output.value)) for name, output in trial.ledger.outputs}
     counts = Counter(name for name, _, _ in distinct_outputs)
-    name = next((due.name for due in trial.ledger.due if counts[due.name] > 1), None)
+    name = next((output.name for output in trial.ledger.expected if counts[output.name] > 1), None)
     return "" if name is None else f"without faults, {name[:60]} has several outputs; use --expect baseline"

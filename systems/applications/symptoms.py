@@ -14,6 +14,8 @@ from logproof.systems.applications.traffic import Traffic
 
 LOOP_MIN: Final = 3
 """What has happened this often without progress is a loop."""
+SUSPECTS_SHOWN: Final = 2
+APIS_SHOWN: Final = 4
 SymptomKind = Literal[
     "crashes at a duplicate", "crashes", "refused", "rejects", "consumer stopped", "rejoins", "rewrites", "silent"
 ]
@@ -27,17 +29,23 @@ class Symptom(NamedTuple):
     printed: str = ""
 
 
+def first_messages(crashes: Sequence[Crash], topics: Topics) -> list[str]:
+    """The names of the messages with which some processes began to read."""
+    positions = sorted({position for crash in crashes for position in crash.resumed.items()})
+    messages = (topics.message_from(topic_partition, offset) for topic_partition, offset in positions)
+    return [topics.name_of(message) for message in messages if message is not None]
+
+
 def crash_loop(crashes: Sequence[Crash], topics: Topics, ledger: Ledger) -> Symptom:
     """Names the messages with which the processes began. One that has an output already is the likeliest."""
-    starts = sorted({start for crash in crashes[-LOOP_MIN:] for start in crash.resumed.items()})
-    messages = (topics.message_from(place, offset) for place, offset in starts)
-    names = [topics.name_of(message) for message in messages if message is not None]
+    names = first_messages(crashes[-LOOP_MIN:], topics)
     written = {name for name, _ in ledger.outputs}
     duplicates = [name for name in names if name in written]
     printed = last_lines(crashes[-1].output)
     seen = f"a crash loop of {len(crashes)} starts"
     if names:
-        seen += f" at the message {' or '.join(name[:60] for name in (duplicates or names)[:2])}"
+        suspects = (duplicates or names)[:SUSPECTS_SHOWN]
+        seen += f" at the message {' or '.join(name[:60] for name in suspects)}"
     seen += f"; {describe_exit(crashes[-1].code, printed)}"
     return Symptom("crashes at a duplicate" if duplicates else "crashes", seen, printed)
 
@@ -57,5 +65,5 @@ def symptom_in_requests(traffic: Traffic, feed_error: str, *, has_stopped: bool)
         return Symptom("rejoins", f"it has joined its group {requests['SyncGroup']:,} times without any progress")
     if requests["Produce"] >= LOOP_MIN:
         return Symptom("rewrites", f"{requests['Produce']:,} writes have brought no output that was missing")
-    counts = ", ".join(f"{count:,} {api}" for api, count in requests.most_common(4))
+    counts = ", ".join(f"{count:,} {api}" for api, count in requests.most_common(APIS_SHOWN))
     return Symptom("silent", f"its requests since its last progress: {counts or 'none'}")

@@ -16,7 +16,7 @@ from logproof.model.client.partitioner import partition_of
 from logproof.model.log.records.batch import Batch, Producer, encode
 from logproof.model.log.records.record import Record
 from logproof.systems.applications.application import Message, Task, identity_of
-from logproof.systems.applications.instances import Place
+from logproof.systems.applications.instances import TopicPartition
 from logproof.systems.applications.ledger import Output
 from logproof.systems.applications.payloads import Codec
 from logproof.systems.wire.apis.topics import is_internal
@@ -39,15 +39,16 @@ class Topics:
         self.codec = codec or Codec(task)
         self.messages: Sequence[Message] = ()
         """The messages of this round."""
-        self.offsets: dict[Message, tuple[Place, int]] = {}
-        self.ends = Counter[Place]()
+        self.offsets: dict[Message, tuple[TopicPartition, int]] = {}
+        """Where each message of this round is, once it is appended."""
+        self.ends = Counter[TopicPartition]()
         """The offset after the last message."""
-        self.committed = Counter[Place]()
+        self.committed = Counter[TopicPartition]()
         """The highest offset that a group has committed."""
         self._producer_ids = count(FIRST_PRODUCER_ID)
-        self._appended = defaultdict[Place, dict[int, Message]](dict)
-        self._read = defaultdict[Place, list[StoredRecord]](list)
-        self._decoded = defaultdict[Place, list[Output]](list)
+        self._appended = defaultdict[TopicPartition, dict[int, Message]](dict)
+        self._read = defaultdict[TopicPartition, list[StoredRecord]](list)
+        self._decoded = defaultdict[TopicPartition, list[Output]](list)
 
     async def create(self) -> None:
         """Start the cluster, and create the topics. Raises UserError."""
@@ -55,14 +56,14 @@ class Topics:
         for topic, partitions in self.task.partitions.items():
             await self.control.create_topic(topic, partitions)
 
-    def places_of(self, messages: Sequence[Message]) -> dict[Place, list[Message]]:
+    def messages_by_partition(self, messages: Sequence[Message]) -> dict[TopicPartition, list[Message]]:
         """The messages of each partition. Those without a key go to the partitions in turn."""
-        places = defaultdict[Place, list[Message]](list)
+        by_partition = defaultdict[TopicPartition, list[Message]](list)
         for number, message in enumerate(messages):
             partitions = self.task.partitions[message.topic]
             index = number % partitions if message.key is None else partition_of(message.key, partitions)
-            places[message.topic, index].append(message)
-        return places
+            by_partition[message.topic, index].append(message)
+        return by_partition
 
     def begin(self, messages: Sequence[Message]) -> None:
         """Begin a round. Its messages have no offsets yet, even if an earlier round had the same ones."""
@@ -72,44 +73,49 @@ class Topics:
     def name_of(self, message: Message) -> str:
         return identity_of(self.codec.content_of(message), self.task.id_field)
 
-    def message_from(self, place: Place, offset: int) -> Message | None:
+    def message_from(self, topic_partition: TopicPartition, offset: int) -> Message | None:
         """The first message that a fetch from an offset gets."""
         return next(
-            (message for message_offset, message in self._appended[place].items() if message_offset >= offset), None
+            (
+                message
+                for message_offset, message in self._appended[topic_partition].items()
+                if message_offset >= offset
+            ),
+            None,
         )
 
     async def feed(
         self, messages: Sequence[Message], transactions: Sequence[bool] = (), batch_records: int = BATCH_RECORDS
     ) -> None:
         """Append messages to the inputs. With `transactions`, a batch is written once for each; True commits."""
-        for place, placed in self.places_of(messages).items():
-            for first in range(0, len(placed), batch_records):
-                batch = placed[first : first + batch_records]
+        for topic_partition, partition_messages in self.messages_by_partition(messages).items():
+            for first in range(0, len(partition_messages), batch_records):
+                batch = partition_messages[first : first + batch_records]
                 now = self.control.cluster.now
                 encoded = enumerate(map(self.codec.encoder.encode, batch))
                 records = [
                     Record(number, now, message.key, message.value, message.headers) for number, message in encoded
                 ]
                 for commits in transactions or (None,):
-                    offset = await self._write(place, records, commits=commits)
-                self.offsets |= {message: (place, offset + number) for number, message in enumerate(batch)}
-                self._appended[place].update(enumerate(batch, offset))
-                self.ends[place] = offset + len(batch)
+                    offset = await self._write(topic_partition, records, commits=commits)
+                self.offsets |= {message: (topic_partition, offset + number) for number, message in enumerate(batch)}
+                self._appended[topic_partition].update(enumerate(batch, offset))
+                self.ends[topic_partition] = offset + len(batch)
 
-    async def _write(self, place: Place, records: Sequence[Record], *, commits: bool | None) -> int:
+    async def _write(self, topic_partition: TopicPartition, records: Sequence[Record], *, commits: bool | None) -> int:
         """Write a batch, and return its first offset. With `commits` of None, it is in no transaction.
 
         A fault may strike meanwhile. Each batch has a producer id of its own, so a retry does not write it twice.
         """
         if commits is not None:
-            return await self.control.write_transaction(*place, records, commits=commits)
+            return await self.control.write_transaction(*topic_partition, records, commits=commits)
         producer = Producer(next(self._producer_ids), epoch=0, base_sequence=0)
         batch = encode(Batch(base_offset=0, records=records, producer=producer))
         for _ in range(ATTEMPTS):
             with suppress(UserError):
-                return await self.control.write(*place, batch)
+                return await self.control.write(*topic_partition, batch)
             await asyncio.sleep(RETRY_SECONDS)
-        return await self.control.write(*place, batch)
+        return await self.control.write(*topic_partition, batch)
 
     def read(self, topics: Iterable[str]) -> list[Output]:
         """All that a consumer with read_committed can read of some topics, decoded. Raises UserError."""
@@ -135,14 +141,18 @@ class Topics:
                 self.committed |= Counter({(topic, index): offset for index, offset in offsets.items()})
         return self.committed != before
 
-    def is_behind(self, message: Message | None, offsets: Mapping[Place, int]) -> bool:
-        """Whether some offsets are beyond a message, or with None, beyond all messages."""
+    def are_all_behind(self, offsets: Mapping[TopicPartition, int]) -> bool:
+        """Whether some offsets are beyond all messages."""
+        return all(offsets.get(topic_partition, 0) >= end for topic_partition, end in self.ends.items())
+
+    def is_behind(self, message: Message | None, offsets: Mapping[TopicPartition, int]) -> bool:
+        """Whether some offsets are beyond a message. None is an unknown one, so they must be beyond all."""
         if message is None:
-            return all(offsets.get(place, 0) >= end for place, end in self.ends.items())
+            return self.are_all_behind(offsets)
         if message not in self.offsets:
             return False
-        place, offset = self.offsets[message]
-        return offsets.get(place, 0) > offset
+        topic_partition, offset = self.offsets[message]
+        return offsets.get(topic_partition, 0) > offset
 
     def export(self, directory: Path) -> None:
         """Write the committed records of each topic to a file, as `kcat -J` does."""

@@ -12,7 +12,7 @@ from typing import Final, Literal, NamedTuple
 from logproof.model.log.records.batch import CorruptBatch, read_header, records
 from logproof.systems.applications.application import Task
 from logproof.systems.applications.faults import COMMITS, JOINS, WRITES, Point, Trait
-from logproof.systems.applications.instances import Instance, Place
+from logproof.systems.applications.instances import Instance, TopicPartition
 from logproof.systems.applications.ledger import Output, name_of
 from logproof.systems.applications.payloads import Codec
 from logproof.systems.wire.apis.call import Call, RequestedPartition
@@ -42,6 +42,22 @@ class Event(NamedTuple):
     names: tuple[str, ...] = ()
 
 
+class Resumption(NamedTuple):
+    """When a process has first fetched a partition of the input, and from which offset."""
+
+    seconds: float
+    topic_partition: TopicPartition
+    offset: int
+
+
+class ResponseError(NamedTuple):
+    """An error in a response. The topic and the message may be empty."""
+
+    topic: str
+    name: str
+    message: str
+
+
 class Traffic:
     """The requests of all instances in one trial."""
 
@@ -49,7 +65,7 @@ class Traffic:
         self._codec = codec
         self.task = task
         self._loop = asyncio.get_running_loop()
-        self.zero = self._loop.time()
+        self.origin = self._loop.time()
         """The origin of the trial's clock.
 
         It advances while logproof is held up, which is not the application's fault.
@@ -58,9 +74,8 @@ class Traffic:
         """When the application has last done anything but wait."""
         self.events: list[Event] = []
         self.requests: list[tuple[float, Point]] = []
-        """The requests of this round."""
-        self.resumptions: list[tuple[float, Place, int]] = []
-        """When each process has first fetched a partition of the input, and from which offset."""
+        """The requests of this round, with their times."""
+        self.resumptions: list[Resumption] = []
         self.traits = set[Trait]()
         self.groups = set[str]()
         self.written = set[str]()
@@ -77,6 +92,7 @@ class Traffic:
         self.first_accepted_at = inf
         """When the command of --feed has first succeeded."""
         self._event_of: dict[Point, int] = {}
+        """For each request of this round that is in the story, its index in `events`."""
         self.refusals = dict[str, None]()
         """What the brokers have refused, and why."""
         self.has_connected = False
@@ -88,7 +104,7 @@ class Traffic:
 
     def clock(self) -> float:
         """The seconds since the trial began."""
-        return self._loop.time() - self.zero
+        return self._loop.time() - self.origin
 
     def begin(self) -> None:
         """Begin a round."""
@@ -97,6 +113,10 @@ class Traffic:
         self._counts.clear()
         self._retries.clear()
         self._event_of.clear()
+
+    def times_of(self, *apis: str) -> list[float]:
+        """When the requests of some kinds have come in this round."""
+        return [time for time, point in self.requests if point.api in apis]
 
     def note(self, text: str, lane: Lane = "process", names: tuple[str, ...] = ()) -> None:
         """Add to the story of the trial."""
@@ -143,12 +163,12 @@ class Traffic:
             self.fetched.add(topic)
             if topic not in self.task.inputs:
                 continue
-            place = topic, partition.number
+            topic_partition = topic, partition.number
             instance.is_ready = True
-            instance.positions[place] = offset
-            if place not in instance.resumed:
-                instance.resumed[place] = offset
-                self.resumptions.append((self.clock(), place, offset))
+            instance.positions[topic_partition] = offset
+            if topic_partition not in instance.resumed:
+                instance.resumed[topic_partition] = offset
+                self.resumptions.append(Resumption(self.clock(), topic_partition, offset))
             if fetch.body["isolation_level"] != READ_COMMITTED:
                 self.traits.add("read_uncommitted")
 
@@ -223,8 +243,8 @@ class Traffic:
             self.events[index] = event._replace(text=f"{event.text}; refused with {', '.join(errors)}")
 
 
-def errors_in(fields: Fields, topic: str = "") -> Iterator[tuple[str, str, str]]:
-    """The topic, the name and the message of each error anywhere in a response."""
+def errors_in(fields: Fields, topic: str = "") -> Iterator[ResponseError]:
+    """Each error anywhere in a response."""
     topic = fields.get("name") or fields.get("resource_name") or topic
     for key, value in fields.items():
         if isinstance(value, list):
@@ -232,7 +252,7 @@ def errors_in(fields: Fields, topic: str = "") -> Iterator[tuple[str, str, str]]
                 if isinstance(part, dict):
                     yield from errors_in(part, topic)
         elif value and key.endswith("error_code"):
-            yield topic, ErrorCode(int(value)).name.upper(), fields.get("error_message") or ""
+            yield ResponseError(topic, ErrorCode(int(value)).name.upper(), fields.get("error_message") or "")
 
 
 def batches_in(call: Call) -> list[RequestedPartition]:

@@ -14,7 +14,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory, mkdtemp
-from typing import Final
+from typing import Final, NamedTuple
 
 from logproof.checkers.results.verdict import UserError
 from logproof.systems.applications.aim import Aim
@@ -34,7 +34,7 @@ from logproof.systems.applications.faults import (
 from logproof.systems.applications.injector import FaultInjector
 from logproof.systems.applications.inputs import CommandInput, Input, TopicInput
 from logproof.systems.applications.instances import Instance
-from logproof.systems.applications.ledger import BrokenPromise, Due, Ledger, Output, due_like_input
+from logproof.systems.applications.ledger import BrokenPromise, ExpectedOutput, Ledger, Output, expected_like_input
 from logproof.systems.applications.patience import IDLE_SECONDS, STOPPED_SECONDS, Habits, Patience
 from logproof.systems.applications.payloads import Codec
 from logproof.systems.applications.process import CommandFailed, last_lines
@@ -66,7 +66,7 @@ class TrialResult:
     happened: Scenario
     violation: BrokenPromise | None
     messages: int
-    """How many outputs were due in the last round."""
+    """How many outputs were expected in the last round."""
     requests: Sequence[Point]
     events: Sequence[Event]
     printed: str
@@ -81,6 +81,14 @@ class TrialResult:
     """Where the trial's logs and topics are kept."""
     symptom: Symptom | None = None
     """What the application was doing, if it is stuck."""
+
+
+class FaultyRound(NamedTuple):
+    """The number of a round, the index of its first event, and the faults that have happened in it."""
+
+    number: int
+    first_event: int
+    happened: Scenario
 
 
 @asynccontextmanager
@@ -147,6 +155,7 @@ class Trial:
         self.rounds: list[Scenario] = []
         self.is_kept = False
         self.fed_at = 0.0
+        """When the application has got the messages of this round."""
         self.output_times: list[float] = []
         self.notes = dict[str, None]()
         """What the user should know although it breaks no promise."""
@@ -154,8 +163,8 @@ class Trial:
         self._effects: list[Output] = []
         self._next_effects_at = 0.0
         self._first_event = 0
-        self._last_faults: tuple[int, int, Scenario] | None = None
-        """The number of the last round in which faults happened, its first event, and these faults."""
+        self._last_faulty_round: FaultyRound | None = None
+        """The last round before this one in which faults happened."""
 
     @property
     def habits(self) -> Habits:
@@ -172,11 +181,13 @@ class Trial:
         await self.topics.create()
         for instance in self.instances:
             instance.listeners.intercept = partial(self.injector.intercept, instance)
-            instance.listeners.warn = lambda text: self.traffic.refusals.setdefault(
-                f"a request: {text.partition(': ')[2]}"
-            )
+            instance.listeners.warn = self._note_refusal
             await self.runtime.listen(instance.listeners, self.application.port)
-        self.traffic.zero += self.clock()  # the clock starts now
+        self.traffic.origin += self.clock()  # the clock starts now
+
+    def _note_refusal(self, warning: str) -> None:
+        _, _, reason = warning.partition(": ")
+        self.traffic.refusals.setdefault(f"a request: {reason}")
 
     async def close(self) -> None:
         """Kill the processes, and stop the cluster."""
@@ -196,11 +207,7 @@ class Trial:
 
     def outcome(self, violation: BrokenPromise | None) -> TrialResult:
         """What came of the trial so far."""
-        last_round, first_event, happened = self._last_faults or (len(self.rounds) - 1, self._first_event, ())
-        if self.injector.happened:
-            last_round = len(self.rounds) - 1
-            first_event = self._first_event
-            happened = tuple(self.injector.happened)
+        last_round, first_event, happened = self._reported_round()
         first = self.instances[0]
         if happened:
             printed = last_lines(self.injector.victim_output)
@@ -210,31 +217,39 @@ class Trial:
         if symptom is not None and symptom.printed:
             printed = symptom.printed
         return TrialResult(
-            Script(tuple(self.rounds[: last_round + 1]), self.transaction_version),
-            happened,
-            violation,
-            len(self.ledger.due),
-            [point for _, point in self.traffic.requests],
-            self.traffic.events[first_event:],
-            printed,
-            frozenset(self.traffic.traits),
-            self.injector.refused,
+            script=Script(tuple(self.rounds[: last_round + 1]), self.transaction_version),
+            happened=happened,
+            violation=violation,
+            messages=len(self.ledger.expected),
+            requests=[point for _, point in self.traffic.requests],
+            events=self.traffic.events[first_event:],
+            printed=printed,
+            traits=frozenset(self.traffic.traits),
+            refused=self.injector.refused,
             is_committed=self.input.is_skipping,
-            is_dropped=any(self._is_dropped(due) for due in self.ledger.missing),
+            is_dropped=any(self._is_dropped(output) for output in self.ledger.missing),
             directory=self.directory if self.is_kept else None,
             symptom=symptom,
         )
 
-    def _is_dropped(self, due: Due) -> bool:
-        if due.message not in self.topics.offsets:
+    def _reported_round(self) -> FaultyRound:
+        """The last round in which faults have happened, or else the current one."""
+        if self._last_faulty_round is not None and not self.injector.happened:
+            return self._last_faulty_round
+        return FaultyRound(len(self.rounds) - 1, self._first_event, tuple(self.injector.happened))
+
+    def _is_dropped(self, missing: ExpectedOutput) -> bool:
+        if missing.message not in self.topics.offsets:
             return False
-        writes = sum(due.name in event.names for event in self.traffic.events[self._first_event :])
+        writes = sum(missing.name in event.names for event in self.traffic.events[self._first_event :])
         if writes > 1:
             return False
-        place, offset = self.topics.offsets[due.message]
+        topic_partition, offset = self.topics.offsets[missing.message]
         return any(
-            resumed_at > self.injector.fault_began_at and resumed_place == place and resumed_offset <= offset
-            for resumed_at, resumed_place, resumed_offset in self.traffic.resumptions
+            resumption.seconds > self.injector.fault_began_at
+            and resumption.topic_partition == topic_partition
+            and resumption.offset <= offset
+            for resumption in self.traffic.resumptions
         )
 
     # -- the course of a round
@@ -246,12 +261,14 @@ class Trial:
             await self.wait(lambda: self.instances[0].is_ready)
             return True
         first = self.instances[0]
-        wanted = self.topics.places_of(self.task.messages).keys()
+        wanted = self.topics.messages_by_partition(self.task.messages).keys()
         await self.wait(lambda: first.is_ready or first.exits > 0 or gives_up())
         since = self.clock()
 
         def has_all() -> bool:
-            return first.positions.keys() >= wanted or self.patience.has_waited(since, 0, PARTITIONS_SECONDS)
+            return first.positions.keys() >= wanted or self.patience.has_waited(
+                since, seconds=0, slack=PARTITIONS_SECONDS
+            )
 
         await self.wait(lambda: first.exits > 0 or has_all() or gives_up())
         return first.is_ready or first.exits > 0
@@ -293,13 +310,13 @@ class Trial:
         if number and habits.awaits_commits:
             await self.wait(lambda: self.input.is_committed and self.is_quiet(QUIET_SECONDS))
         if "two instances" in actions:
-            await self._start_rival()
+            await self._start_second_instance()
         if injector.happened:
-            self._last_faults = number - 1, self._first_event, tuple(injector.happened)
+            self._last_faulty_round = FaultyRound(number - 1, self._first_event, tuple(injector.happened))
         messages = large_batch(self.task, number) if "large batch" in actions else self.task.messages_of_round(number)
         self.rounds.append(scenario)
         self._first_event = len(self.traffic.events) if number else 0
-        self.ledger.begin(self.due_for(messages, number))
+        self.ledger.begin(self.expected_for(messages, number))
         self.topics.begin(messages)
         self.traffic.begin()
         hold_seconds = 2 + 2 * habits.startup if "add instance" in actions else 0.7 + COMMIT_MARGIN * habits.commit
@@ -316,11 +333,11 @@ class Trial:
         self.fed_at = self.clock()
         self.patience.renew()
 
-    def due_for(self, messages: Sequence[Message], round_number: int) -> Sequence[Due]:
+    def expected_for(self, messages: Sequence[Message], round_number: int) -> Sequence[ExpectedOutput]:
         """The outputs for the messages of a round, as far as they are known."""
         if self.task.expect == "input":
-            return due_like_input(self.task, messages, self.topics.codec)
-        return self.habits.due[round_number] if round_number < len(self.habits.due) else ()
+            return expected_like_input(self.task, messages, self.topics.codec)
+        return self.habits.expected[round_number] if round_number < len(self.habits.expected) else ()
 
     async def _give_in_two_parts(self, messages: Sequence[Message], fault: Fault) -> None:
         injector = self.injector
@@ -365,14 +382,14 @@ class Trial:
                 self.notes[HEALTH_CHECK_NOTE] = None
                 self.traffic.note("the health check finds that the consumer has stopped: kill -9")
                 self.instances[0].kill()
-            elif self.patience.is_over and not self._stop_rival():
+            elif self.patience.is_over and not self._stop_second_instance():
                 if self.patience.is_in_crash_loop:
                     violation = self._stuck()
                 elif self.ledger.missing or self._has_stopped:
                     violation = await self._restart(is_stuck=not self._may_stop)
                 else:
                     break
-        self._stop_rival()
+        self._stop_second_instance()
         if self.ledger.dead_lettered:
             self.notes["it writes what it can't deliver to a dead-letter topic, which keeps its promise"] = None
         return violation
@@ -384,13 +401,13 @@ class Trial:
             self._symptom = crash_loop(crashes, self.topics, self.ledger)
         else:
             self._symptom = symptom_in_requests(self.traffic, self.input.error, has_stopped=self._has_stopped)
-        return BrokenPromise("stuck", tuple(due.name for due in self.ledger.missing))
+        return BrokenPromise("stuck", tuple(output.name for output in self.ledger.missing))
 
     async def _restart(self, *, is_stuck: bool) -> BrokenPromise | None:
         """See whether a new process makes up for what is missing."""
         first = self.instances[0]
         stuck = self._stuck() if is_stuck else None
-        self._stop_rival()
+        self._stop_second_instance()
         self.traffic.note("nothing more happens: kill -9, and a last restart")
         if is_stuck:
             first.note_places()
@@ -417,23 +434,23 @@ class Trial:
             stuck = stuck or self._stuck()
         return self.violation() or stuck
 
-    async def _start_rival(self) -> None:
+    async def _start_second_instance(self) -> None:
         """Wait until the second instance has partitions. There may be none for it."""
-        rival = self.instances[-1]
-        rival.is_wanted = True
+        second = self.instances[-1]
+        second.is_wanted = True
         since = self.clock()
         self.patience.renew()
         await self.wait(
-            lambda: bool(rival.positions) or self.patience.has_waited(since, self.habits.startup, STOPPED_SECONDS)
+            lambda: bool(second.positions) or self.patience.has_waited(since, self.habits.startup, STOPPED_SECONDS)
         )
 
-    def _stop_rival(self) -> bool:
+    def _stop_second_instance(self) -> bool:
         """Go on with one instance, since two may keep each other from working. Returns whether there were two."""
-        rival = self.instances[-1]
-        is_running = rival.number > 0 and rival.is_wanted
+        second = self.instances[-1]
+        is_running = second.number > 0 and second.is_wanted
         if is_running:
-            rival.is_wanted = False
-            rival.kill()
+            second.is_wanted = False
+            second.kill()
             self.patience.renew()
         return is_running
 
@@ -452,7 +469,8 @@ class Trial:
             instance.tend(before)
         seconds = self.runtime.tick_seconds(before - self.traffic.active_at)
         await asyncio.sleep(seconds)
-        self.traffic.zero += max(self.clock() - before - seconds - LAG_SECONDS, 0)
+        self.traffic.origin += max(self.clock() - before - seconds - LAG_SECONDS, 0)
+
         aim = self._aim_at_effects()
         if aim is not None or self.clock() >= self._next_effects_at:
             await self._read_effects()
@@ -461,16 +479,22 @@ class Trial:
             self.traffic.active_at = self.clock()
             self.output_times.append(self.clock())
         if aim is not None:
-            aim.see_effects(len(ledger.missing), len(ledger.due))
+            aim.see_effects(len(ledger.missing), len(ledger.expected))
         if missing_before and self.habits.written is not None:
-            dead_letter_topics = sorted(self.traffic.written.difference(self.habits.written))
-            if letters := [output.value for output in self.topics.read(dead_letter_topics)]:
-                ledger.see_dead_letters(letters, self.topics.messages, self.injector.refused)
+            self._read_dead_letters(usual_topics=self.habits.written)
+
         has_committed = self.input.tend()
-        if has_committed or len(ledger.missing) < missing_before or (is_changed and not ledger.due):
+        has_expected_output = len(ledger.missing) < missing_before
+        has_output_to_learn = is_changed and not ledger.expected
+        if has_committed or has_expected_output or has_output_to_learn:
             self.patience.renew()
         self.patience.tend()
         self.injector.tend(is_passed=self.input.is_skipping or bool(ledger.dead_lettered))
+
+    def _read_dead_letters(self, usual_topics: Collection[str]) -> None:
+        dead_letter_topics = sorted(self.traffic.written.difference(usual_topics))
+        if letters := [output.value for output in self.topics.read(dead_letter_topics)]:
+            self.ledger.see_dead_letters(letters, self.topics.messages, self.injector.refused)
 
     def _aim_at_effects(self) -> Aim | None:
         """A SIGTERM that was just sent to an application whose work no request shows."""
@@ -553,5 +577,5 @@ class Trial:
         """Whether the process has closed its consumer after a fault, which a health check would see."""
         if self.task.is_fed:
             return False
-        has_faults = bool(self.injector.happened or self._last_faults)
+        has_faults = bool(self.injector.happened or self._last_faulty_round)
         return has_faults and self.patience.is_consumer_silent

@@ -12,8 +12,10 @@ if __name__ == "__main__":
     folder = Path(__file__).resolve().parent
     sys.path[:] = [entry for entry in sys.path if Path(entry).resolve() != folder]
     # An empty package lets the guest be imported without the dependencies of logproof.
-    package = sys.modules["logproof"] = ModuleType("logproof")
-    package.__path__ = [str(folder.parents[2])]
+    package = ModuleType("logproof")
+    root = folder.parents[2]  # this folder is systems/applications/simulated in it
+    package.__path__ = [str(root)]
+    sys.modules["logproof"] = package
     guest = importlib.import_module("logproof.systems.applications.simulated.guest")
     # The application must not get that empty package if it imports logproof itself.
     for name in [name for name in sys.modules if name.partition(".")[0] == "logproof"]:

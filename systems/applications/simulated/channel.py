@@ -5,7 +5,7 @@ from __future__ import annotations
 import socket
 from enum import IntEnum, auto
 from struct import Struct
-from typing import Final
+from typing import Final, NamedTuple
 
 HEADER: Final = Struct("<Id")
 """The size of a message with this header, and its time."""
@@ -15,7 +15,7 @@ CHUNK_BYTES: Final = 1 << 16
 
 
 class Kind(IntEnum):
-    """What an item of a message says. An item also has a number and some bytes."""
+    """What an item of a message says."""
 
     START = auto()
     CONNECT = auto()
@@ -27,6 +27,14 @@ class Kind(IntEnum):
     MODULES = auto()
     EXIT = auto()
     DOUBT = auto()
+
+
+class Item(NamedTuple):
+    """A part of a message. By its `Kind`, the number is a connection, a port or an exit code."""
+
+    kind: int
+    number: int
+    data: bytes
 
 
 class Channel:
@@ -57,7 +65,7 @@ class Channel:
         self.send(0.0)
         self._items = waiting
 
-    def receive(self) -> tuple[float, list[tuple[int, int, bytes]]]:
+    def receive(self) -> tuple[float, list[Item]]:
         """The time and the items of the next message. Raises ConnectionError if the other end is gone."""
         message = b""
         # The first field of the header is the size of the whole message.
@@ -72,6 +80,6 @@ class Channel:
             kind, number, size = ITEM.unpack_from(message, position)
             start = position + ITEM.size
             position = start + size
-            items.append((kind, number, message[start:position]))
+            items.append(Item(kind, number, message[start:position]))
         _, seconds = HEADER.unpack_from(message)
         return seconds, items

@@ -27,7 +27,7 @@ from logproof.checkers.environment.event_loop.network import Network, Send
 from logproof.checkers.environment.event_loop.places import calling_line, is_users, is_users_frame, waiting_tasks
 from logproof.checkers.environment.event_loop.replacements import enter, replacements
 from logproof.checkers.environment.event_loop.world import World, choose_by_seed
-from logproof.systems.applications.simulated.channel import Channel, Kind
+from logproof.systems.applications.simulated.channel import Channel, Item, Kind
 
 FORK = b"F"
 PRELOAD = b"P"
@@ -85,8 +85,7 @@ class Guest:
     def __init__(self, channel: Channel) -> None:
         self.channel = channel
         now, items = self.receive()
-        _, _, payload = items[0]
-        self.settings: dict[str, Any] = json.loads(payload)
+        self.settings: dict[str, Any] = json.loads(items[0].data)  # the first item is START
         timing = choose_by_seed(self.settings["timing"])
         self.world = World(timing, self.settings["seed"], DELAY_MAX)
         self.world.now = now
@@ -123,7 +122,8 @@ class Guest:
         policy: Any = asyncio.unix_events._UnixDefaultEventLoopPolicy
         policy._loop_factory = new_loop
         if importlib.util.find_spec("uvloop") is not None:
-            uvloop = sys.modules["uvloop"] = ModuleType("uvloop")
+            uvloop = ModuleType("uvloop")
+            sys.modules["uvloop"] = uvloop
             vars(uvloop).update(run=asyncio.run, install=lambda: None, new_event_loop=new_loop, EventLoopPolicy=policy)
 
     def connect(self, port: int, to_client: Send) -> Send:
@@ -142,20 +142,20 @@ class Guest:
         with suppress(ConnectionError):
             self.channel.send(deadline)
         now, items = self.receive()
-        while items and items[0][0] == Kind.PLACES:
+        while items and items[0].kind == Kind.PLACES:
             self.channel.send_alone(Kind.PLACES, json.dumps(self.places()).encode())
             now, items = self.receive()
         WATCHED.world = self.world
         self.world.now = max(self.world.now, now)
         self.handle_items(items)
 
-    def receive(self) -> tuple[float, list[tuple[int, int, bytes]]]:
+    def receive(self) -> tuple[float, list[Item]]:
         try:
             return self.channel.receive()
         except ConnectionError:
             self.die()
 
-    def handle_items(self, items: list[tuple[int, int, bytes]]) -> None:
+    def handle_items(self, items: list[Item]) -> None:
         for kind, number, data in items:
             if kind == Kind.DATA:
                 self.connections[number](data)
@@ -164,7 +164,7 @@ class Guest:
             elif kind == Kind.CLOSED_PORTS:
                 self.network.closed.difference_update(self.settings["ports"])
                 self.network.closed.update(json.loads(data))
-        if any(kind == Kind.TERMINATE for kind, _, _ in items):  # last, since its handler may raise an exception
+        if any(item.kind == Kind.TERMINATE for item in items):  # last, since its handler may raise an exception
             if signal.getsignal(signal.SIGTERM) == signal.SIG_DFL:
                 self.exit(128 + signal.SIGTERM)  # the exit code that a shell reports for a signal
             signal.raise_signal(signal.SIGTERM)

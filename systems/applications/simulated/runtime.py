@@ -72,7 +72,7 @@ class VirtualTime:
         return 1.0
 
     async def listen(self, listeners: Listeners, port: int) -> None:
-        listeners.advertise(HOST, port or 1)
+        listeners.advertise(HOST, port or 1)  # 0 asks for any ports, and in a simulation all are free
 
     def start(
         self, command: Sequence[str], environment: Mapping[str, str], output: Path, listeners: Listeners
@@ -139,8 +139,7 @@ class SimulatedProcess:
         with suppress(OSError):
             self._channel.send_alone(Kind.PLACES)
             _, items = self._channel.receive()
-            _, _, payload = items[0]
-            return list(json.loads(payload))
+            return list(json.loads(items[0].data))
         return []
 
     def _wake(self) -> None:

@@ -56,7 +56,9 @@ class Schedules:
         likeliest = usual[:1]
         if "acks=1" in traits:  # no other fault shows what that setting can lose
             likeliest += (scenario for scenario in usual if kind_of(scenario) == "cut off leader")
-        for scenarios, share in ((likeliest, 1), (usual, 6), (thorough, 2), (list(timed_scenarios(baseline)), 3)):
+        timed = list(timed_scenarios(baseline))
+        # Each list gets its share of all runs, which its scenarios divide evenly.
+        for scenarios, share in ((likeliest, 1), (usual, 6), (thorough, 2), (timed, 3)):
             for scenario in scenarios:
                 if not has_one_instance or kind_of(scenario) != "two instances":
                     weights[scenario] += 1 + round(share * WEIGHT_SCALE / len(scenarios))
@@ -72,30 +74,31 @@ class Schedules:
         has_long_outages = choices.happens("outages of minutes", once_in=8)  # first, so that shrinking drops them first
         rounds = []
         for number in range(1, self._rounds + 1):
-            parts = self._draw_round(choices, number)
-            if parts:
-                rounds.append(parts)
-            if "aborted input" in map(kind_of, parts):  # fetches are different from then on
+            combined = self._draw_round(choices, number)
+            if combined:
+                rounds.append(combined)
+            if "aborted input" in map(kind_of, combined):  # fetches are different from then on
                 break
         if not has_long_outages:
-            rounds = [list(map(shorten_outage, parts)) for parts in rounds]
-        faults = tuple(tuple(fault for part in parts for fault in part) for parts in rounds)
+            rounds = [list(map(shorten_outage, combined)) for combined in rounds]
+        faults = tuple(tuple(fault for scenario in combined for fault in scenario) for combined in rounds)
         script = Script(faults or ((),), choices.pick(self._versions, "version of transactions"))
         return Schedule(script, choices.choose(TIMINGS, TIMING)), rounds
 
     def _draw_round(self, choices: Choices, number: int) -> list[Scenario]:
+        """Nearly always one scenario, in a third of the draws a second one, and sometimes two instances."""
         count = len(self.scenarios)
-        parts = []
+        combined = []
         for name, weight_of_none in (("faults", 1), ("more faults", 2 * sum(self._weights) + 1)):
             label = f"{name} of round {number}"
             index = choices.choose(count, label, [weight_of_none, *self._weights])
             if scenario := some_faults(choices, self.scenarios[index], label):
-                parts.append(scenario)
-        if len(parts) == 2 and not go_together(*parts):
-            parts.pop()
+                combined.append(scenario)
+        if len(combined) == 2 and not go_together(*combined):
+            combined.pop()
         if self._can_share and choices.happens(f"two instances in round {number}", once_in=6):
-            parts.append(TWO_INSTANCES)
-        return parts
+            combined.append(TWO_INSTANCES)
+        return combined
 
 
 def timed_scenarios(baseline: Baseline) -> Iterator[Scenario]:

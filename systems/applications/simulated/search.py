@@ -102,7 +102,7 @@ class SimulatedSearcher:
         self.script = options.script
         self.has_one_instance = has_one_instance
         self.fuzzer = Fuzzer(FUZZER, self.run)
-        self.parts: Sequence[Sequence[Scenario]] = ()
+        self.scenarios_by_round: Sequence[Sequence[Scenario]] = ()
         """The scenarios of each round of the latest run."""
         self.causes = set[tuple[str, str]]()
         self.deadline = clock.now() + (options.budget or inf)
@@ -112,7 +112,8 @@ class SimulatedSearcher:
         search = self.search
         self.options.progress(search, "a run without faults")
         rounds = max(ROUNDS, len(self.script.rounds) if self.script else 0) + 1  # and a last one without faults
-        baseline = search.baseline = self.trials.learn(rounds)
+        baseline = self.trials.learn(rounds)
+        search.baseline = baseline
         search.doubt = baseline.doubt
         search.notes |= {f"without a fault, the brokers refused {refusal}": None for refusal in baseline.refusals}
         if baseline.doubt:
@@ -138,7 +139,7 @@ class SimulatedSearcher:
 
     def run(self, choices: Choices, *, is_patient: bool = True, played: Run | None = None) -> Outcome:
         """One run of the fuzzer. Its schedule may have been `played` already."""
-        schedule, self.parts = self.draw(choices)
+        schedule, self.scenarios_by_round = self.draw(choices)
         self.latest = played or self.trials.play(schedule, is_patient=is_patient)
         result = self.latest.result
         violation = None
@@ -169,7 +170,8 @@ class SimulatedSearcher:
                 search.doubt = f"the budget of {self.options.budget:g} s was used up after {number} seeds"
                 return
             self.options.progress(search, f"{number} of {len(seeds)} seeds")
-            failure = run_seeds(Fuzzer(FUZZER, partial(self.run, played=next(runs))), [seed]).failure
+            fuzzer = Fuzzer(FUZZER, partial(self.run, played=next(runs)))
+            failure = run_seeds(fuzzer, [seed]).failure
             self.count(seed)
             if failure is not None and self.cause(self.latest.result) not in self.causes:
                 self.examine(failure)
@@ -186,13 +188,13 @@ class SimulatedSearcher:
         """Account for the latest run."""
         search = self.search
         for note in self.latest.notes:
-            if not any(known.startswith(note) for known in search.notes):
+            if not any(earlier.startswith(note) for earlier in search.notes):
                 search.notes[f"{note} (seed {seed})"] = None
         if self.latest.result.happened:
             search.simulated_runs += 1
-        for parts, happened in zip(self.parts, self.latest.happened, strict=False):
+        for scenarios, happened in zip(self.scenarios_by_round, self.latest.happened, strict=False):
             search.faults.update(fault.at.api for fault in happened)
-            for scenario in parts:
+            for scenario in scenarios:
                 if set(scenario) <= set(happened):
                     search.ran[kind_of(scenario)] += 1
                 elif self.script is not None:

@@ -21,7 +21,7 @@ from logproof.systems.applications.simulated.schedules import Schedule
 from logproof.systems.applications.trial import NO_FAULTS, Trial, TrialResult, open_trial
 
 T = TypeVar("T")
-TIME_OUTS_SECONDS: Final = 135.0
+TIMEOUTS_SECONDS: Final = 135.0
 """This is added to the patience. It outlasts the timeouts of a session, a request and a transaction in a row."""
 
 
@@ -88,7 +88,7 @@ class Trials:
 
         async def play_rounds(trial: Trial) -> Run:
             if is_patient:
-                trial.patience.time_outs = TIME_OUTS_SECONDS
+                trial.patience.extra_seconds = TIMEOUTS_SECONDS
             await trial.start()
             if doubt := doubt_before_input(trial):
                 raise NoVerdict(doubt)
@@ -100,7 +100,7 @@ class Trials:
                     break
             steps = [
                 *runtime.trace,
-                *(Step(event.seconds + trial.traffic.zero, event.text) for event in trial.traffic.events),
+                *(Step(event.seconds + trial.traffic.origin, event.text) for event in trial.traffic.events),
             ]
             steps.sort(key=lambda step: step.seconds)
             steps.append(Step(runtime.world.now, f"the run ends with {violation or 'no violation'}"))

@@ -11,7 +11,7 @@ from logproof.checkers.results.verdict import UserError
 from logproof.cli.main import main
 from logproof.systems.applications.application import Message, Task, identity_of
 from logproof.systems.applications.faults import Fault, Planner, Point, Script, in_the_order_of
-from logproof.systems.applications.ledger import Due, Ledger, Output, due_like_input
+from logproof.systems.applications.ledger import ExpectedOutput, Ledger, Output, expected_like_input
 from logproof.systems.applications.records import read_lines, with_input
 from logproof.systems.applications.scenario_file import load_scenario, save_scenario
 from logproof.systems.applications.topics import Topics
@@ -28,7 +28,7 @@ def task_with(promise="at-least-once", **more):
 
 def ledger_after(task, outputs, due=None):
     ledger = Ledger(task)
-    ledger.begin(due or due_like_input(task, MESSAGES))
+    ledger.begin(due or expected_like_input(task, MESSAGES))
     ledger.see(outputs)
     return ledger
 
@@ -50,31 +50,33 @@ def test_violations_are_those_of_the_definitions():
 
 def test_an_output_of_an_earlier_round_does_not_count_again():
     ledger = ledger_after(task := task_with("exactly-once"), outputs_of("abcd"))
-    ledger.begin(due_like_input(task, MESSAGES))
+    ledger.begin(expected_like_input(task, MESSAGES))
     ledger.see(outputs_of("abcdabc"))
     assert ([it.name for it in ledger.missing], ledger.violation()) == (["d"], None)
-    ledger.begin([Due("e", None)])
+    ledger.begin([ExpectedOutput("e", None)])
     ledger.see(outputs_of("abcdabcea"))
     assert ledger.violation()[:2] == ("repeated", ("a",))
 
 
 def test_a_copy_in_one_topic_does_not_make_up_for_another():
     task, right = task_with(expect="baseline"), [Output(topic, 0, b"k", b"a") for topic in ("out", "audit")]
-    ledger = ledger_after(task, [right[0], right[0]], ledger_after(task, right).as_due())
+    ledger = ledger_after(task, [right[0], right[0]], ledger_after(task, right).as_expected())
     assert [it.name for it in ledger.missing] == ["audit[k] = a"]
 
 
 @pytest.mark.parametrize(("promise", "kind"), [("exactly-once", "unexpected"), ("at-least-once", None)])
 def test_an_output_that_the_baseline_lacks_breaks_exactly_once(promise, kind):
     task = task_with(promise, expect="baseline")
-    found = ledger_after(task, outputs_of("1234"), ledger_after(task, outputs_of("123")).as_due()).violation()
+    found = ledger_after(task, outputs_of("1234"), ledger_after(task, outputs_of("123")).as_expected()).violation()
     assert (found and found.kind) == kind
 
 
 @pytest.mark.parametrize(("values", "found"), [("123", None), ("3", None), ("1234", "4"), ("12", "2")])
 def test_only_the_last_value_of_a_key_counts(values, found):
     task = task_with("exactly-once", expect="last-per-key")
-    ledger = ledger_after(task, outputs_of(values, key=b"k"), ledger_after(task, outputs_of("13", key=b"k")).as_due())
+    ledger = ledger_after(
+        task, outputs_of(values, key=b"k"), ledger_after(task, outputs_of("13", key=b"k")).as_expected()
+    )
     wrong = ledger.loss_of(ledger.missing) if ledger.missing else None
     assert wrong == (found and ("wrong", ("out[k] = 3",), (f"out[k] = {found}",)))
 
@@ -90,7 +92,7 @@ def test_only_the_last_value_of_a_key_counts(values, found):
 )
 def test_a_dead_letter_must_have_its_message(letter, is_tolerated):
     task, messages = task_with(id_field="id"), [Message("in", None, b'{"id": 1}')]
-    ledger = ledger_after(task, [], due_like_input(task, messages))
+    ledger = ledger_after(task, [], expected_like_input(task, messages))
     ledger.see_dead_letters([letter], messages, ["1"])
     assert (not ledger.missing) == is_tolerated
 
