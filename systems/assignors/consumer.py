@@ -12,7 +12,7 @@ from __future__ import annotations
 import asyncio
 import mmap
 import zlib
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
@@ -91,12 +91,14 @@ class ConsumerProcess:
             f"{dialect.first['version']}. After it is removed from its group, it returns {with_or_without} claims."
         )
         gap = "" if dialect.user_data else "its user data has an unknown format, so no member could claim anything"
-        is_cooperative = True if "cooperative" in dialect.protocol else None
+        is_cooperative: bool | None = False
+        if dialect.has_owned:  # unless the assignor's name tells, only its assignments can
+            is_cooperative = True if "cooperative" in dialect.protocol else None
         return Traits(
-            is_cooperative if dialect.has_owned else False,
-            keeps_claims,
-            (note,),
-            gap,
+            is_cooperative=is_cooperative,
+            keeps_claims=keeps_claims,
+            notes=(note,),
+            gap=gap,
             claims_unsubscribed=not dialect.has_owned,  # by KIP-429, it revokes them before it joins
             older_members=tuple(dialect.older_members),
         )
@@ -135,7 +137,8 @@ class ConsumerProcess:
             missing = [topic for topic in group.subscribed_topics() if topic.name not in assigned]
             # A cooperative leader withholds claimed partitions that move. One more try will do, unless it is hasty.
             may_be_withheld = all(claimed.issuperset(topic.each_partition()) for topic in missing)
-            if not missing or (pause > 0 and may_be_withheld and not self._is_hasty):
+            has_tried_enough = pause > 0 and may_be_withheld and not self._is_hasty
+            if not missing or has_tried_enough:
                 break
             await asyncio.sleep(pause)
             assignment = await self._lead(group)
@@ -143,26 +146,20 @@ class ConsumerProcess:
 
     async def _lead(self, group: Group) -> Assignment:
         """Make the consumer the leader of a group once, and return its assignment with the original topic names."""
-        assert self._dialect is not None
         leader, names = self._publish(group)
-        members = []
-        for member in self._with_new_generations(group):
-            owned = tuple(TopicPartition(names[partition.topic], partition.partition) for partition in member.owned)
-            renamed = replace(member, topics=tuple(names[name] for name in member.topics), owned=owned)
-            metadata = self._dialect.write(renamed)
-            members.append({"member_id": member.id, "group_instance_id": member.instance, "metadata": metadata})
+        members = [self._join_entry(member, names) for member in self._with_new_generations(group)]
         join = await self._next_join_soon()
         seconds = LARGE_FACTOR * self._patience if is_large(group) else self._patience
         sync = await self._elect(join, leader, members, seconds)
         sync.respond({"error_code": self._sync_errors[0]})
-        originals = {name: original for original, name in names.items()}
-        assigned: dict[str, list[TopicPartition]] = {member.id: [] for member in group.members}
-        for entry in sync.call.body["assignments"]:
-            partitions = read_partitions(bytes(entry["assignment"]))
-            assigned[entry["member_id"]] = [
-                replace(partition, topic=originals.get(partition.topic, partition.topic)) for partition in partitions
-            ]
-        return Assignment.of(assigned)
+        return assignment_in(sync, group, names)
+
+    def _join_entry(self, member: Member, names: Mapping[str, str]) -> Fields:
+        """A member as JoinGroup lists it for the leader, with the topics under their published names."""
+        assert self._dialect is not None
+        owned = tuple(TopicPartition(names[partition.topic], partition.partition) for partition in member.owned)
+        renamed = replace(member, topics=tuple(names[name] for name in member.topics), owned=owned)
+        return {"member_id": member.id, "group_instance_id": member.instance, "metadata": self._dialect.write(renamed)}
 
     def _with_new_generations(self, group: Group) -> list[Member]:
         """The members with generations in the same order, after all so far. A leader may remember the latest one."""
@@ -176,11 +173,13 @@ class ConsumerProcess:
 
     def _publish(self, group: Group) -> tuple[str, dict[str, str]]:
         """Put the topics of a group into the metadata. Returns the leader, and the name that each topic has there."""
-        if any(rack not in RACKS for topic in group.topics for racks in topic.racks for rack in racks):
+        replica_racks = (racks for topic in group.topics for racks in topic.racks)
+        if not all(set(racks).issubset(RACKS) for racks in replica_racks):
             raise UnplayableGroup(f"the brokers are in the racks {', '.join(RACKS)}")
-        mentioned = [
-            name for member in group.members for name in (*member.topics, *(claim.topic for claim in member.owned))
-        ]
+        mentioned = list[str]()
+        for member in group.members:
+            mentioned += member.topics
+            mentioned += (claim.topic for claim in member.owned)
         topics = {name: Topic(name, partitions=0) for name in mentioned} | {topic.name: topic for topic in group.topics}
         names = {
             name: f"{name}--{topic.partitions}-{zlib.crc32(repr(topic.racks).encode())}"
@@ -202,7 +201,7 @@ class ConsumerProcess:
         join = await self._next_join()
         protocol = join.call.body["protocols"][0]["name"]
         first = subscription_in(join)
-        self._dialect = Dialect(protocol, first, None, has_owned=False, has_generation=False)
+        self._dialect = Dialect(protocol, first, user_data=None, has_owned=False, has_generation=False)
         for topic in first["topics"]:
             await self._coordinator.create_topic(topic)
         for _ in range(3):  # its first assignment may precede its metadata
@@ -236,7 +235,7 @@ class ConsumerProcess:
         self._coordinator.heartbeat_error = error
         join = await self._next_join()
         self._coordinator.heartbeat_error = ErrorCode.none
-        return Member("a", (), read_partitions(assignment), self._generation), join
+        return Member("a", topics=(), owned=read_partitions(assignment), generation=self._generation), join
 
     async def _elect(self, join: Pending, leader: str, members: list[Fields], seconds: float) -> Pending:
         """Make the consumer the leader of some members, and return its SyncGroup. Raises AssignorError."""
@@ -322,6 +321,18 @@ class ConsumerProcess:
     def _last_output(self) -> str:
         lines = last_lines(self._output).strip().splitlines()
         return f"; its last output is: {' | '.join(lines[-2:])}" if lines else ""
+
+
+def assignment_in(sync: Pending, group: Group, names: Mapping[str, str]) -> Assignment:
+    """The assignment in a leader's SyncGroup, with the topics under their original names. Raises AssignorError."""
+    originals = {name: original for original, name in names.items()}
+    assigned: dict[str, list[TopicPartition]] = {member.id: [] for member in group.members}
+    for entry in sync.call.body["assignments"]:
+        partitions = read_partitions(bytes(entry["assignment"]))
+        assigned[entry["member_id"]] = [
+            replace(partition, topic=originals.get(partition.topic, partition.topic)) for partition in partitions
+        ]
+    return Assignment.of(assigned)
 
 
 def subscription_in(join: Pending) -> Fields:

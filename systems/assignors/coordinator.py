@@ -113,8 +113,8 @@ class ScriptedCoordinator:
 def describe_topic(name: str, topic: Topic) -> Fields:
     """A topic in a Metadata response. Without racks, it has replicas everywhere, so that no member is nearer."""
     partitions = []
-    for number in range(topic.partitions):
-        nodes = [RACKS.index(rack) for rack in (topic.racks[number] if topic.racks else RACKS)]
+    for partition in range(topic.partitions):
+        nodes = [RACKS.index(rack) for rack in (topic.racks[partition] if topic.racks else RACKS)]
         replicas = {"leader_id": nodes[0], "replica_nodes": nodes, "isr_nodes": nodes}
-        partitions.append({"partition_index": number, "leader_epoch": 0, **replicas})
+        partitions.append({"partition_index": partition, "leader_epoch": 0, **replicas})
     return {"name": name, "topic_id": uuid5(NAMESPACE_OID, name), "partitions": partitions}

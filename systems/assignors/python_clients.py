@@ -34,12 +34,12 @@ def client_of(assignor: object) -> str | None:
     return None
 
 
-def numbers_by_topic(partitions: tuple[TopicPartition, ...]) -> list[tuple[str, list[int]]]:
+def partitions_by_topic(partitions: tuple[TopicPartition, ...]) -> list[tuple[str, list[int]]]:
     """Partitions as the consumer protocol lists them."""
-    numbers = defaultdict(list)
+    by_topic = defaultdict(list)
     for partition in partitions:
-        numbers[partition.topic].append(partition.partition)
-    return list(numbers.items())
+        by_topic[partition.topic].append(partition.partition)
+    return list(by_topic.items())
 
 
 class ClientAssignor:
@@ -123,11 +123,13 @@ class ClientAssignor:
             user_data = self._user_data.get((member.id, frozenset(member.owned)), b"")
             if self._user_data and not user_data:
                 raise UnplayableGroup("its assignments carry user data, which can't be made up for other claims")
-            last = self._assignment.decode(as_bytes(self._assignment(0, numbers_by_topic(member.owned), user_data)))
+            version = 0
+            sent = self._assignment(version, partitions_by_topic(member.owned), user_data)
+            last_assignment = self._assignment.decode(as_bytes(sent))
             if self._is_version_3:
-                assignor.on_assignment(last, member.generation)
+                assignor.on_assignment(last_assignment, member.generation)
             else:
-                assignor.on_assignment(last)
+                assignor.on_assignment(last_assignment)
             if hasattr(assignor, "on_generation_assignment"):
                 assignor.on_generation_assignment(member.generation)
         # The clients pass a set, which has another order in each process. This one has the member's order.
@@ -149,16 +151,20 @@ class ClientAssignor:
     def _cluster(self, group: Group) -> Any:
         """The client's own ClusterMetadata, with a broker in each rack. The fields have the names of all versions."""
         cluster = import_module(f"{self._package}.cluster").ClusterMetadata()
-        racks = [None, *sorted({rack for topic in group.topics for replicas in topic.racks for rack in replicas})]
+        used_racks = set[str]()
+        for topic in group.topics:
+            used_racks.update(*topic.racks)
+        racks = [None, *sorted(used_racks)]  # broker 0 has no rack, and gets the topics without racks
         for node, rack in enumerate(racks):
             cluster._brokers[node] = SimpleNamespace(nodeId=node, node_id=node, host="broker", port=0, rack=rack)
         for topic in group.subscribed_topics():
-            partitions = cluster._partitions[topic.name] = {}
-            for number in range(topic.partitions):
-                nodes = [racks.index(rack) for rack in topic.racks[number]] if topic.racks else [0]
-                old = {"topic": topic.name, "partition": number, "leader": nodes[0], "replicas": nodes, "isr": nodes}
-                new = {"partition_index": number, "leader_id": nodes[0], "replica_nodes": nodes, "isr_nodes": nodes}
-                partitions[number] = SimpleNamespace(**old, **new, leader_epoch=0)
+            partitions = {}
+            for partition in range(topic.partitions):
+                nodes = [racks.index(rack) for rack in topic.racks[partition]] if topic.racks else [0]
+                old = {"topic": topic.name, "partition": partition, "leader": nodes[0], "replicas": nodes, "isr": nodes}
+                new = {"partition_index": partition, "leader_id": nodes[0], "replica_nodes": nodes, "isr_nodes": nodes}
+                partitions[partition] = SimpleNamespace(**old, **new, leader_epoch=0)
+            cluster._partitions[topic.name] = partitions
         return cluster
 
 

@@ -63,7 +63,7 @@ class PythonProcess:
         theirs.close()
         self._child = pid, ours
         try:
-            response = self._receive(worker.LOAD_SECONDS, 2 * worker.LOAD_SECONDS)
+            response = self._receive(cpu_seconds=worker.LOAD_SECONDS, wait_seconds=2 * worker.LOAD_SECONDS)
         except AssignorDied as error:
             raise UserError(f"{self._target}: can't be loaded: {error}") from error
         if response.traits is None:
@@ -94,7 +94,9 @@ class PythonProcess:
 
     def prove(self, rules: Sequence[str], traits: Traits) -> ProofAttempt:
         """Run Z3. The child is replaced afterwards, since the function may have kept symbolic values."""
-        request = Request(self._patience, None, tuple(rules), bool(traits.is_cooperative), self._factor)
+        request = Request(
+            self._patience, rules=tuple(rules), is_cooperative=bool(traits.is_cooperative), factor=self._factor
+        )
         try:
             return self._exchange(request, worker.LOAD_SECONDS * self._factor).attempt or ProofAttempt()
         except AssignorError as error:
@@ -141,7 +143,8 @@ class PythonProcess:
             nowhere = os.open(os.devnull, os.O_RDWR)
             for standard in range(3):  # stdin, stdout and stderr
                 os.dup2(nowhere, standard)
-            sys.stdout = sys.stderr = os.fdopen(nowhere, "w")
+            sys.stdout = os.fdopen(nowhere, "w")
+            sys.stderr = sys.stdout
             stack = os.open(self._stack_file, os.O_WRONLY | os.O_CREAT | os.O_TRUNC)
             if isinstance(self._target, str):
                 descriptors = connection.fileno(), stack

@@ -18,7 +18,7 @@ from typing import Any, Final
 from logproof.checkers.assignors.subject import AssignorError, UnplayableGroup
 from logproof.model.group.assignors.assignment import Member, TopicPartition
 from logproof.model.group.assignors.ownership import NO_GENERATION, generation_of
-from logproof.systems.assignors.python_clients import numbers_by_topic
+from logproof.systems.assignors.python_clients import partitions_by_topic
 from logproof.systems.wire.codec import ASSIGNMENT, Fields, decode_for_consumers
 from logproof.systems.wire.coders import entity_coder
 
@@ -49,16 +49,16 @@ def read_partitions(assignment: bytes) -> tuple[TopicPartition, ...]:
     if not fields:
         raise AssignorError(f"it sends {assignment[:40]!r}, which is no assignment of the consumer protocol")
     topics = fields["assigned_partitions"]
-    return tuple(TopicPartition(topic["topic"], number) for topic in topics for number in topic["partitions"])
+    return tuple(TopicPartition(topic["topic"], partition) for topic in topics for partition in topic["partitions"])
 
 
 def claims_data(member: Member) -> bytes:
     """The claims of a member, as the user data of the sticky assignors begins."""
-    topics = numbers_by_topic(member.owned)
+    topics = partitions_by_topic(member.owned)
     parts = [len(topics).to_bytes(4)]
-    for topic, numbers in topics:
+    for topic, partitions in topics:
         name = topic.encode()
-        parts.append(struct.pack(f">h{len(name)}si{len(numbers)}i", len(name), name, len(numbers), *numbers))
+        parts.append(struct.pack(f">h{len(name)}si{len(partitions)}i", len(name), name, len(partitions), *partitions))
     return b"".join(parts)
 
 
@@ -82,9 +82,12 @@ class Dialect:
 
     protocol: str
     first: Fields
+    """The consumer's first subscription, before it owned anything."""
     user_data: UserData | None
     has_owned: bool
+    """Whether it writes its claims into the field `owned_partitions`."""
     has_generation: bool
+    """Whether it writes the generation of its claims into the field `generation_id`."""
 
     @staticmethod
     def learn(protocol: str, first: Fields, second: Fields, owner: Member) -> Dialect:
@@ -116,8 +119,8 @@ class Dialect:
         if self.protocol == "rack-affinity":
             fields["user_data"] = (member.rack or "").encode()
         if self.has_owned:
-            claims = numbers_by_topic(member.owned)
-            fields["owned_partitions"] = [{"topic": topic, "partitions": numbers} for topic, numbers in claims]
+            claims = partitions_by_topic(member.owned)
+            fields["owned_partitions"] = [{"topic": topic, "partitions": partitions} for topic, partitions in claims]
         version = self.older_members.get(member.id, int(self.first["version"]))
         return version.to_bytes(VERSION_BYTES) + entity_coder(schema_of(version)).bytes_of(fields)
 

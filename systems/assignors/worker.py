@@ -67,8 +67,8 @@ def find(target: str) -> object:
         sys.path.insert(0, str(Path(place).resolve().parent))
         _, module, _ = run_subject_file(target, "assignor", "mine.py:assign")
         if not hasattr(module, name):
-            known = [key for key, value in vars(module).items() if callable(value)]
-            raise UserError(f"{place}: has no {name}; it has {', '.join(known) or 'no function or class'}")
+            callables = [key for key, value in vars(module).items() if callable(value)]
+            raise UserError(f"{place}: has no {name}; it has {', '.join(callables) or 'no function or class'}")
         return getattr(module, name)
     sys.path.insert(0, str(Path.cwd()))
     return resolve_name(target)
@@ -171,4 +171,5 @@ def serve(target: object, connection: Connection, stack_descriptor: int) -> None
 
 
 if __name__ == "__main__":
-    serve(sys.argv[1], Connection(int(sys.argv[2])), int(sys.argv[3]))
+    target_name, connection_text, stack_text = sys.argv[1:]
+    serve(target_name, Connection(int(connection_text)), stack_descriptor=int(stack_text))

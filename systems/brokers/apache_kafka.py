@@ -127,6 +127,7 @@ class ApacheKafka:
         if fault == "cut_peers":
             self._nodes.cut(lambda link: leader in (link.node, link.peer))
             return f"cut node {leader}, the leader of {key}, off from the other nodes"
+        # The remaining fault is pause_last_replica.
         self._nodes.cut(lambda link: link.peer == leader and link.listener == "INTERNAL")
         wait_for_isr(self.endpoint, key, {leader}, START_SECONDS)
         sleep(ALONE_SECONDS)

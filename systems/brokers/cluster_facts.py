@@ -33,17 +33,29 @@ def read_cluster(endpoint: Endpoint, names: Sequence[str] = (), seconds: float =
         may_read_acls = admin_library().AclOperation.DESCRIBE in (cluster.authorized_operations or ())
     topics = list(read_topics(admin, metadata, list(dict.fromkeys(names or metadata.topics)), seconds))
     unread = [] if names else list(hidden_topics(admin, seconds, may_read_acls=may_read_acls))
-    features = None
+    features, features_problem = features_of_any_broker(endpoint, metadata, seconds)
+    return ClusterFacts(
+        racks=racks,
+        topics=topics,
+        features=features,
+        has_modern_groups=has_modern_groups(admin, seconds),
+        unread=unread,
+        cluster_id=metadata.cluster_id or "",
+        features_problem=features_problem,
+    )
+
+
+def features_of_any_broker(
+    endpoint: Endpoint, metadata: Foreign, seconds: float
+) -> tuple[Mapping[str, int] | None, str]:
+    """The features of the first broker that reports them, and the last error before that."""
     problem = ""
     for broker in metadata.brokers.values():
         try:
-            features = read_features(broker.host, broker.port, endpoint.settings, seconds)
-            break
+            return read_features(broker.host, broker.port, endpoint.settings, seconds), problem
         except (OSError, ValueError) as error:
             problem = str(endpoint.error(error))
-    return ClusterFacts(
-        racks, topics, features, has_modern_groups(admin, seconds), unread, metadata.cluster_id or "", problem
-    )
+    return None, problem
 
 
 def read_topics(admin: Foreign, metadata: Foreign, names: Sequence[str], seconds: float) -> Iterator[TopicFacts]:
@@ -53,25 +65,27 @@ def read_topics(admin: Foreign, metadata: Foreign, names: Sequence[str], seconds
         resources = [admin_library().ConfigResource("topic", name) for name in batch if name in metadata.topics]
         if resources:
             for resource, future in admin.describe_configs(resources, request_timeout=seconds).items():
-                partitions = [
-                    Placement(
-                        tuple(partition.replicas),
-                        tuple(node for node in partition.isrs if node in metadata.brokers and partition.leader >= 0),
-                    )
-                    for partition in metadata.topics[resource.name].partitions.values()
-                ]
-                if error := error_of(future):
-                    reason = "this needs the permission DescribeConfigs" if error == DENIED else error
-                    yield TopicFacts(resource.name, partitions, problem=f"the settings can't be read: {reason}")
-                else:
-                    config = {
-                        name: entry.value
-                        for name, entry in future.result().items()
-                        if name in AUDITED_SETTINGS and entry.value
-                    }
-                    yield TopicFacts(resource.name, partitions, config)
+                yield topic_facts(resource.name, metadata, future)
         missing = (name for name in batch if name not in metadata.topics)
         yield from (TopicFacts(name, problem="there is no such topic, or it may not be described") for name in missing)
+
+
+def topic_facts(topic: str, metadata: Foreign, described_configs: Foreign) -> TopicFacts:
+    """The facts of a topic, from the metadata and from the future of its DescribeConfigs."""
+    partitions = [placement_of(partition, metadata) for partition in metadata.topics[topic].partitions.values()]
+    if error := error_of(described_configs):
+        reason = "this needs the permission DescribeConfigs" if error == DENIED else error
+        return TopicFacts(topic, partitions, problem=f"the settings can't be read: {reason}")
+    entries = described_configs.result()
+    config = {name: entry.value for name, entry in entries.items() if name in AUDITED_SETTINGS and entry.value}
+    return TopicFacts(topic, partitions, config)
+
+
+def placement_of(partition: Foreign, metadata: Foreign) -> Placement:
+    """The replicas of a partition. Only live ones count as in sync, and none does without a leader."""
+    has_leader = partition.leader >= 0
+    in_sync = tuple(node for node in partition.isrs if node in metadata.brokers and has_leader)
+    return Placement(tuple(partition.replicas), in_sync)
 
 
 def hidden_topics(admin: Foreign, seconds: float, *, may_read_acls: bool) -> Iterator[str]:

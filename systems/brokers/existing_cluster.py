@@ -64,6 +64,7 @@ class Cluster:
         self._admin: Foreign = None
         self._layout: Layout | None = None
         self._brokers = frozenset[int]()
+        """All brokers that were ever seen."""
 
     @property
     def prefix(self) -> str:
@@ -88,17 +89,18 @@ class Cluster:
             for name in self._created_topics:  # a large cluster should not be asked for all topics again and again
                 metadata = self._admin.list_topics(self.prefix + name, timeout=1)
                 topics[name] = metadata.topics[self.prefix + name]
-            parts = {
-                format_key(name, number): partition
+            partitions = {
+                format_key(name, index): partition
                 for name, topic in topics.items()
-                for number, partition in topic.partitions.items()
+                for index, partition in topic.partitions.items()
             }
-            is_in_sync = all(len(part.isrs) == len(part.replicas) for part in parts.values())
-            self._layout = layout = Layout(
-                frozenset(metadata.brokers), {key: parts[key].leader for key in sorted(parts)}, is_in_sync
-            )
+            is_in_sync = all(len(partition.isrs) == len(partition.replicas) for partition in partitions.values())
+            leaders = {key: partitions[key].leader for key in sorted(partitions)}
+            layout = Layout(frozenset(metadata.brokers), leaders, is_in_sync)
+            self._layout = layout
             self._brokers |= layout.brokers
-            return layout.changes_since(before or layout), is_in_sync and layout.brokers == self._brokers
+            is_whole = is_in_sync and layout.brokers == self._brokers
+            return layout.changes_since(before or layout), is_whole
         return [], False
 
     def start(self) -> None:

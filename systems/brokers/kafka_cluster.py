@@ -150,20 +150,27 @@ class KafkaCluster:
         try:
             if self._plugin is not None:
                 compile_java(self._plugin, jars, classes)
-            for number, port, node_settings, options in plan():
-                settings = {**node_settings, "node.id": number, "log.dirs": folder / f"data-{number}"}
-                text = "".join(f"{name}={value}\n" for name, value in settings.items())
-                text = text.replace("{node}", str(number))  # for a setting that differs, such as broker.rack
-                path = folder / f"node-{number}.properties"
-                path.write_text(text.replace("{folder}", str(folder)), encoding="utf-8")
-                run_tool([*tool, "format", "--cluster-id", CLUSTER_ID, "--config", str(path)])
-                command = [program, *options, "-cp", f"{jars}/*:{classes}", "kafka.Kafka", str(path)]
-                self.nodes.services[number] = Broker(number, port, command, folder / f"node-{number}.log")
+            for node in plan():
+                properties = self._write_properties(node)
+                run_tool([*tool, "format", "--cluster-id", CLUSTER_ID, "--config", str(properties)])
+                command = [program, *node.options, "-cp", f"{jars}/*:{classes}", "kafka.Kafka", str(properties)]
+                log = folder / f"node-{node.number}.log"
+                self.nodes.services[node.number] = Broker(node.number, node.port, command, log)
             self.wait_until_up()
         except BaseException:
             self.stop()
             raise
         return self
+
+    def _write_properties(self, node: Node) -> Path:
+        """Write the settings of a node to a file, with their placeholders filled."""
+        settings = {**node.settings, "node.id": node.number, "log.dirs": self.folder / f"data-{node.number}"}
+        text = "".join(f"{name}={value}\n" for name, value in settings.items())
+        text = text.replace("{node}", str(node.number))  # for a setting that differs, such as broker.rack
+        text = text.replace("{folder}", str(self.folder))
+        path = self.folder / f"node-{node.number}.properties"
+        path.write_text(text, encoding="utf-8")
+        return path
 
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
@@ -198,10 +205,10 @@ class KafkaCluster:
     def wait_until_up(self) -> None:
         """Resume and start all nodes, and wait until every broker responds and knows all others."""
         self.nodes.start()
-        end = now() + START_SECONDS
+        deadline = now() + START_SECONDS
         for broker in self.brokers:
             while not self._is_up(broker):
-                if now() > end or not broker.is_running:
+                if now() > deadline or not broker.is_running:
                     raise UserError(f"Apache Kafka {self.version} does not start: {broker.log.tail()}")
                 sleep(LOOK_SECONDS)
 
@@ -241,8 +248,8 @@ class KafkaCluster:
 
         A topic that the broker doesn't know has no partitions.
         """
-        end = now() + seconds
-        while now() < end:
+        deadline = now() + seconds
+        while now() < deadline:
             with suppress(OSError, Refused):
                 _, partitions = requests.describe_topic(through.port, topic)
                 if is_reached(partitions):

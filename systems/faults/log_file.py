@@ -33,8 +33,8 @@ class LogFile:
 
     def wait_for(self, pattern: str, since: int = 0, seconds: float = 60.0) -> str:
         """Wait for the first line after a position that matches a pattern. Raises TimeoutError if none appears."""
-        end = now() + seconds
-        while now() < end:
+        deadline = now() + seconds
+        while now() < deadline:
             if lines := self.lines(pattern, since):
                 return lines[0]
             sleep(LOOK_SECONDS)

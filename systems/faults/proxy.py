@@ -17,7 +17,7 @@ import asyncio
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from threading import Event, Thread
-from typing import Any, TypeVar
+from typing import Any, NamedTuple, TypeVar
 
 from logproof.systems.faults.process import LOOPBACK, require_free_port
 
@@ -26,6 +26,13 @@ CHUNK_BYTES = 1 << 16
 SIZE_BYTES = 4
 API_KEY = slice(SIZE_BYTES, SIZE_BYTES + 2)
 """A request begins with its size and its API key."""
+
+
+class HeldRequest(NamedTuple):
+    """A request that is held back, and the connection to the target on which it will be delivered."""
+
+    writer: asyncio.StreamWriter
+    data: bytes
 
 
 class Proxy:
@@ -40,7 +47,7 @@ class Proxy:
         self._target = target
         self._is_kafka = is_kafka
         self._api_key_to_hold: int | None = None
-        self._held: tuple[asyncio.StreamWriter, bytes] | None = None
+        self._held: HeldRequest | None = None
         self._has_held = Event()
         self._is_refusing = False
         self._api_key_to_mute: int | None = None
@@ -135,18 +142,18 @@ class Proxy:
         if self._is_refusing:
             return
         with suppress(OSError):
-            far_reader, far_writer = await asyncio.open_connection(LOOPBACK, self._target)
-            responses = asyncio.ensure_future(self._carry_responses(far_reader, sender))
+            target_reader, target_writer = await asyncio.open_connection(LOOPBACK, self._target)
+            responses = asyncio.ensure_future(self._carry_responses(target_reader, sender))
             try:
-                await self._carry_requests(reader, far_writer, sender)
-                if self._held is not None and self._held[0] is far_writer:  # stay open for the held request
+                await self._carry_requests(reader, target_writer, sender)
+                if self._held is not None and self._held.writer is target_writer:  # stay open for the held request
                     await responses
                 await self._is_uncut.wait()
-                far_writer.close()
-                await far_writer.wait_closed()
+                target_writer.close()
+                await target_writer.wait_closed()
             finally:
                 responses.cancel()
-                far_writer.transport.abort()
+                target_writer.transport.abort()
                 self._muted_senders.discard(sender)
 
     async def _carry_requests(
@@ -163,7 +170,7 @@ class Proxy:
                     self._muted_senders.add(sender)
                 if api_key == self._api_key_to_hold:
                     self._api_key_to_hold = None
-                    self._held = writer, request
+                    self._held = HeldRequest(writer, request)
                     self._has_held.set()
                 else:
                     await self._forward(writer, request)

@@ -19,16 +19,19 @@ from contextlib import suppress
 
 PR_SET_CHILD_SUBREAPER = 36
 POLL_SECONDS = 0.05
+CHUNK_BYTES = 1 << 16
+PIPE_BYTES_MAX = 1 << 20
+"""By default, Linux lets no pipe hold more."""
 
 
-def keep(output: int, kept_bytes: int, data: bytes) -> None:
+def append_output(output: int, kept_bytes: int, data: bytes) -> None:
     """Append to a file, as far as the disk has room. Beyond twice `kept_bytes`, cut it to its last `kept_bytes`."""
     with suppress(OSError):
         os.write(output, data)
         if (size := os.fstat(output).st_size) > 2 * kept_bytes:
-            end = os.pread(output, kept_bytes, size - kept_bytes)
+            tail = os.pread(output, kept_bytes, size - kept_bytes)
             os.ftruncate(output, 0)
-            os.write(output, end)
+            os.write(output, tail)
 
 
 def children() -> list[int]:
@@ -37,31 +40,35 @@ def children() -> list[int]:
     for name in filter(str.isdigit, os.listdir("/proc") if sys.platform == "linux" else ()):
         with suppress(OSError, IndexError), open(f"/proc/{name}/stat", "rb") as file:
             # The file begins with "PID (COMMAND) STATE PARENT", and the command may have spaces and brackets.
-            parent = int(file.read().rpartition(b")")[2].split()[1])
+            _, _, after_command = file.read().rpartition(b")")
+            parent = int(after_command.split()[1])
             if parent == os.getpid():
                 pids.append(int(name))
     return pids
 
 
-def send(group: int, number: int) -> None:
+def signal_group(group: int, number: int) -> None:
     """Send a signal to a process group, if it still exists."""
     with suppress(ProcessLookupError, PermissionError):
         os.killpg(group, number)
 
 
 def watch(child: int, control: int, pipe: int, output: int, kept_bytes: int) -> int:
-    """Wait until it is time to kill what is left. After SIGTERM, a wrapper may end before its program."""
+    """Copy the output until it is time to kill what is left, and return the exit code.
+
+    After SIGTERM, a wrapper may end before its program.
+    """
     code = None
     is_terminating = False
     while code is None or is_terminating:
-        ready = select.select([control, pipe], [], [], POLL_SECONDS)[0]
+        ready, _, _ = select.select([control, pipe], [], [], POLL_SECONDS)
         if control in ready:
             if os.read(control, 1) != b"T":
                 break
             is_terminating = True
-            send(child, signal.SIGTERM)
+            signal_group(child, signal.SIGTERM)
         if pipe in ready:
-            keep(output, kept_bytes, os.read(pipe, 1 << 16))
+            append_output(output, kept_bytes, os.read(pipe, CHUNK_BYTES))
         try:
             pid, status = os.waitpid(-1, os.WNOHANG)
         except ChildProcessError:
@@ -72,6 +79,16 @@ def watch(child: int, control: int, pipe: int, output: int, kept_bytes: int) -> 
     if code is None:
         return 128 + signal.SIGKILL
     return code if code >= 0 else 128 - code
+
+
+def kill_all(child: int) -> None:
+    """Kill the group of the child, and then each orphan that comes back to this process, until none is left."""
+    signal_group(child, signal.SIGKILL)
+    with suppress(ChildProcessError, PermissionError):
+        while True:
+            for pid in children():
+                os.kill(pid, signal.SIGKILL)
+            os.wait()
 
 
 def supervise(control: int, kept_bytes: int, path: str, command: list[str]) -> int:
@@ -93,16 +110,13 @@ def supervise(control: int, kept_bytes: int, path: str, command: list[str]) -> i
     with suppress(OSError):  # the socket is closed
         os.write(control, child.to_bytes(4))
         code = watch(child, control, pipe, output, kept_bytes)
-    send(child, signal.SIGKILL)
-    with suppress(ChildProcessError, PermissionError):
-        while True:
-            for pid in children():
-                os.kill(pid, signal.SIGKILL)
-            os.wait()
-    if select.select([pipe], [], [], 0)[0]:
-        keep(output, kept_bytes, os.read(pipe, 1 << 20))
+    kill_all(child)
+    has_unread_output, _, _ = select.select([pipe], [], [], 0)
+    if has_unread_output:
+        append_output(output, kept_bytes, os.read(pipe, PIPE_BYTES_MAX))
     return code
 
 
 if __name__ == "__main__":
-    sys.exit(supervise(int(sys.argv[1]), int(sys.argv[2]), sys.argv[3], sys.argv[4:]))
+    socket_text, kept_bytes_text, output_path, *arguments = sys.argv[1:]
+    sys.exit(supervise(int(socket_text), int(kept_bytes_text), output_path, arguments))
