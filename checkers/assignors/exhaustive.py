@@ -66,36 +66,37 @@ def even_by_topic(_assignor: Assignor, group: Group, assignment: Assignment) -> 
 
 def even_where_equal(_assignor: Assignor, group: Group, assignment: Assignment) -> str:
     """ASSIGN-2, except for range: if all members subscribe to the same topics, their loads differ by at most one."""
-    sizes = loads(group, assignment)  # ascending
-    uneven = has_equal_subscriptions(group) and sizes[-1] - sizes[0] > 1
-    return f"loads are {sizes}" if uneven else ""
+    ascending_loads = loads(group, assignment)
+    is_uneven = has_equal_subscriptions(group) and ascending_loads[-1] - ascending_loads[0] > 1
+    return f"loads are {ascending_loads}" if is_uneven else ""
 
 
 def fewest_moves_where_equal(_assignor: Assignor, group: Group, assignment: Assignment) -> str:
     """ASSIGN-3: if all members subscribe to the same topics, no more partitions move than even loads require."""
     if not has_equal_subscriptions(group):
         return ""
-    count = moves(group, assignment)
+    moved = moves(group, assignment)
     least = least_moves_of_equal_subscriptions(group)
-    return f"{count} partitions move, {least} must" if count != least else ""
+    return f"{moved} partitions move, {least} must" if moved != least else ""
 
 
 def nothing_moves_where_balanced(_assignor: Assignor, group: Group, assignment: Assignment) -> str:
     """ASSIGN-3: if subscriptions differ, and no single move would make the loads more even, nothing moves."""
-    former = former_owners(group)
-    if has_equal_subscriptions(group) or len(former) < sum(topic.partitions for topic in group.subscribed_topics()):
+    owners = former_owners(group)
+    partition_count = sum(topic.partitions for topic in group.subscribed_topics())
+    if has_equal_subscriptions(group) or len(owners) < partition_count:
         return ""
-    former_loads = Counter(former.values())
+    former_loads = Counter(owners.values())
     subscribers = {
         topic.name: [member.id for member in group.members if topic.name in member.topics] for topic in group.topics
     }
-    balanced = all(
+    is_balanced = all(
         former_loads[owner] <= former_loads[other] + 1
-        for partition, owner in former.items()
+        for partition, owner in owners.items()
         for other in subscribers[partition.topic]
     )
-    count = moves(group, assignment)
-    return f"{count} partitions move, though no move would even things out" if balanced and count else ""
+    moved = moves(group, assignment)
+    return f"{moved} partitions move, though no move would even things out" if is_balanced and moved else ""
 
 
 def stays_put(assignor: Assignor, group: Group, assignment: Assignment) -> str:
@@ -115,7 +116,14 @@ def compare_orders(
     """Describe an order of the members that changes the result. All other lists are reversed."""
     for members in orders:
         reversed_members = tuple(
-            Member(member.id, member.topics[::-1], member.owned[::-1], member.generation, member.instance, member.rack)
+            Member(
+                member.id,
+                topics=member.topics[::-1],
+                owned=member.owned[::-1],
+                generation=member.generation,
+                instance=member.instance,
+                rack=member.rack,
+            )
             for member in members
         )
         other = assignor(Group(reversed_members, group.topics[::-1]))

@@ -42,26 +42,31 @@ def every_group(sizes: Sizes) -> Iterator[Group]:
 
 
 def shapes_up_to(sizes: Sizes) -> list[tuple[int, tuple[int, ...]]]:
-    """The number of members and the partitions of each topic, the smaller ones first."""
+    """Pairs of a number of members and a shape, the smaller ones first. A shape has each topic's partition count."""
     shapes = [
-        (members, shape)
-        for members in range(1, sizes.members + 1)
+        shape
         for topics in range(1, sizes.topics + 1)
         for shape in itertools.combinations_with_replacement(range(1, sizes.partitions + 1), topics)
         if sum(shape) <= sizes.partitions
     ]
-    by_size = sorted((members + sum(shape), members, shape) for members, shape in shapes)
-    return [(members, shape) for _, members, shape in by_size]
+    member_counts = range(1, sizes.members + 1)
+    by_size = sorted((members + sum(shape), members, shape) for members in member_counts for shape in shapes)
+    return [(members, shape) for _size, members, shape in by_size]
+
+
+def topics_of_shape(shape: Sequence[int]) -> tuple[Topic, ...]:
+    """The topics t0, t1 and so on, with these numbers of partitions."""
+    return tuple(Topic(f"t{i}", count, uuid=i) for i, count in enumerate(shape))
 
 
 def groups_of_shape(members: int, shape: Sequence[int]) -> Iterator[Group]:
     """Every group with this number of members, and topics with these numbers of partitions."""
-    topics = tuple(Topic(f"t{i}", count, uuid=i) for i, count in enumerate(shape))
+    topics = topics_of_shape(shape)
     names = [topic.name for topic in topics]
     partitions = [partition for topic in topics for partition in topic.each_partition()]
-    for wanted in itertools.product(subscriptions_to(names), repeat=members):
+    for subscriptions in itertools.product(subscriptions_to(names), repeat=members):
         for owners in itertools.product(range(NO_OWNER, members), repeat=len(partitions)):
-            yield Group(tuple(members_of(wanted, owners, partitions)), topics)
+            yield Group(tuple(members_of(subscriptions, owners, partitions)), topics)
 
 
 def groups_with_claims(sizes: Sizes, *, equal: bool) -> Iterator[Group]:
@@ -71,31 +76,38 @@ def groups_with_claims(sizes: Sizes, *, equal: bool) -> Iterator[Group]:
     they behave like those of generation 1.
     """
     for members, shape in shapes_up_to(sizes):
-        topics = tuple(Topic(f"t{i}", count, uuid=i) for i, count in enumerate(shape))
-        partitions = [partition for topic in topics for partition in topic.each_partition()]
+        topics = topics_of_shape(shape)
         subsets = subscriptions_to([topic.name for topic in topics])
-        wanted = [(subset,) * members for subset in subsets] if equal else itertools.product(subsets, repeat=members)
+
+        # Each of these choices is a tuple with an item for each member.
+        all_subscriptions = (
+            [(subset,) * members for subset in subsets] if equal else itertools.product(subsets, repeat=members)
+        )
+        all_claims = itertools.product(possible_claims(topics), repeat=members)
         all_generations = [
             generations for generations in itertools.product((1, 2), repeat=members) if min(generations) == 1
         ]
-        claims = [
-            claim for number in range(len(partitions) + 1) for claim in itertools.combinations(partitions, number)
-        ]
-        all_claims = itertools.product(claims, repeat=members)
-        for subscriptions, owned, generations in itertools.product(wanted, all_claims, all_generations):
+
+        for subscriptions, owned, generations in itertools.product(all_subscriptions, all_claims, all_generations):
             yield Group(tuple(map(Member, LETTERS, subscriptions, owned, generations)), topics)
+
+
+def possible_claims(topics: Sequence[Topic]) -> list[tuple[TopicPartition, ...]]:
+    """All subsets of the partitions of some topics, the empty one first."""
+    partitions = [partition for topic in topics for partition in topic.each_partition()]
+    return [claim for size in range(len(partitions) + 1) for claim in itertools.combinations(partitions, size)]
 
 
 def subscriptions_to(names: Sequence[str]) -> list[tuple[str, ...]]:
     """All non-empty subsets of the topics."""
-    return [subset for number in range(1, len(names) + 1) for subset in itertools.combinations(names, number)]
+    return [subset for size in range(1, len(names) + 1) for subset in itertools.combinations(names, size)]
 
 
 def members_of(
-    wanted: Sequence[tuple[str, ...]], owners: Sequence[int], partitions: Sequence[TopicPartition]
+    subscriptions: Sequence[tuple[str, ...]], owners: Sequence[int], partitions: Sequence[TopicPartition]
 ) -> Iterator[Member]:
     """Members with the given subscriptions. `owners` has the index of each partition's former owner, or NO_OWNER."""
-    for i, topics in enumerate(wanted):
+    for i, topics in enumerate(subscriptions):
         owned = tuple(partition for partition, owner in zip(partitions, owners, strict=True) if owner == i)
         yield Member(LETTERS[i], topics, owned, generation=1)
 
@@ -104,9 +116,9 @@ def new_groups(sizes: Sizes) -> Iterator[Group]:
     """Every group up to these sizes in which nobody claims anything, with the sizes of the topics in any order."""
     for members, ascending in shapes_up_to(sizes):
         for shape in sorted(set(itertools.permutations(ascending))):
-            topics = tuple(Topic(f"t{i}", count, uuid=i) for i, count in enumerate(shape))
-            for wanted in itertools.product(subscriptions_to([topic.name for topic in topics]), repeat=members):
-                yield Group(tuple(map(Member, LETTERS, wanted)), topics)
+            topics = topics_of_shape(shape)
+            for subscriptions in itertools.product(subscriptions_to([topic.name for topic in topics]), repeat=members):
+                yield Group(tuple(map(Member, LETTERS, subscriptions)), topics)
 
 
 def groups_with_static_members(sizes: Sizes) -> Iterator[Group]:
@@ -187,55 +199,64 @@ def typical_groups() -> Iterator[Group]:
     for racks in itertools.permutations((("x",), ("y",))):
         yield Group((Member("a", one_topic, rack="x"), Member("b", one_topic, rack="y")), (Topic("t0", 2, racks),))
     yield Group((Member("a", one_topic), Member("b", one_topic, instance="i1"), Member("c", one_topic)), twins[:1])
-    for wanted in ((both, both), (both, one_topic), (one_topic, ("t1",), both)):
-        yield Group(tuple(map(Member, LETTERS, wanted)), twins)
+    for subscriptions in ((both, both), (both, one_topic), (one_topic, ("t1",), both)):
+        yield Group(tuple(map(Member, LETTERS, subscriptions)), twins)
 
 
 def hard_groups() -> Iterator[Group]:
-    """Groups of the kinds at which real assignors have failed, and which a short search could miss.
+    """Groups of the kinds at which real assignors have failed, and which a short search could miss."""
+    only_t0 = ("t0",)
+    only_t1 = ("t1",)
+    both = only_t0 + only_t1
 
-    A member returns with a claim of a topic that it has left; each member has one of several uneven topics; a topic
-    does not exist; members have racks, but the replicas of one or all topics have none.
-    """
-    one_topic = ("t0",)
-    other = ("t1",)
-    both = one_topic + other
+    # Member b returns with a claim of a topic that it has left, and a has taken over everything.
     for count in (1, 2):
-        topics = Topic("t0", count), Topic("t1", partitions=1, uuid=1)
+        topics = topics_of_shape((count, 1))
         everything = tuple(partition for topic in topics for partition in topic.each_partition())
-        for wanted in (one_topic, both):
-            returning = Member("b", other, everything[:count], generation=1)
-            yield Group((Member("a", both, everything, generation=2), returning, Member("c", wanted)), topics)
-    uneven = Topic("t0", partitions=2), Topic("t1", partitions=2, uuid=1), Topic("t2", partitions=6, uuid=2)
-    yield Group(tuple(map(Member, LETTERS, [one_topic, other, ("t2",)] * 2)), uneven)
-    topics = Topic("t0", partitions=2), Topic("t1", partitions=1, uuid=1)
+        for subscription in (only_t0, both):
+            returning = Member("b", only_t1, everything[:count], generation=1)
+            yield Group((Member("a", both, everything, generation=2), returning, Member("c", subscription)), topics)
+
+    # Each member subscribes to one of several uneven topics.
+    yield Group(tuple(map(Member, LETTERS, [only_t0, only_t1, ("t2",)] * 2)), topics_of_shape((2, 2, 6)))
+
+    # Member b returns in the same way, but a owns only one of the topics.
+    topics = topics_of_shape((2, 1))
     t0_partitions, t1_partitions = (tuple(topic.each_partition()) for topic in topics)
-    for wanted, owned in ((both, t1_partitions), (one_topic, t0_partitions)):
-        returning = Member("b", other, t0_partitions, generation=1)
-        yield Group((Member("a", wanted, owned, generation=2), returning, Member("c", wanted)), topics)
-    yield Group((Member("a", both), Member("b", one_topic)), (Topic("t0", partitions=2),))
+    for subscription, owned in ((both, t1_partitions), (only_t0, t0_partitions)):
+        returning = Member("b", only_t1, t0_partitions, generation=1)
+        yield Group((Member("a", subscription, owned, generation=2), returning, Member("c", subscription)), topics)
+
+    # The topic t1 does not exist.
+    yield Group((Member("a", both), Member("b", only_t0)), (Topic("t0", partitions=2),))
+
+    # The members have racks, but the replicas of one or all topics have none.
     in_racks = Member("a", both, rack="x"), Member("b", both, rack="y")
     for racks in ((), (("y",), ("x",))):
-        yield Group(in_racks, (Topic("t0", 2, racks), Topic("t1", partitions=1, uuid=1)))
+        yield Group(in_racks, (Topic("t0", partitions=2, racks=racks), Topic("t1", partitions=1, uuid=1)))
 
 
 def hard_handovers() -> Iterator[Group]:
-    """Groups in which real assignors have moved partitions too early, too late or needlessly.
+    """Groups in which real assignors have moved partitions too early, too late or needlessly."""
+    only_t0 = ("t0",)
+    only_t1 = ("t1",)
 
-    A newcomer is in the better rack; an outdated claim meets an owner that has left the topic; two outdated claims tie;
-    two members with a topic each join the owner of both.
-    """
-    one_topic = ("t0",)
-    other = ("t1",)
-    in_racks = Topic("t0", 2, (("x",), ("y",)))
+    # A newcomer is in the better rack.
+    in_racks = Topic("t0", partitions=2, racks=(("x",), ("y",)))
     owned = tuple(in_racks.each_partition())
-    owner = Member("a", one_topic, owned, generation=1, rack="x")
-    yield Group((owner, Member("b", one_topic, rack="y")), (in_racks,))
-    topics = Topic("t0", partitions=1), Topic("t1", partitions=1, uuid=1)
-    outdated = Member("a", one_topic, owned[:1], generation=1)
-    yield Group((outdated, Member("b", other, owned[:1], generation=2)), topics)
-    yield Group((outdated, replace(outdated, id="b"), Member("c", one_topic, owned[:1], generation=2)), topics[:1])
-    topics = Topic("t0", partitions=5), Topic("t1", partitions=4, uuid=1)
+    owner = Member("a", only_t0, owned, generation=1, rack="x")
+    yield Group((owner, Member("b", only_t0, rack="y")), (in_racks,))
+
+    # An outdated claim meets an owner that has left the topic.
+    topics = topics_of_shape((1, 1))
+    outdated = Member("a", only_t0, owned[:1], generation=1)
+    yield Group((outdated, Member("b", only_t1, owned[:1], generation=2)), topics)
+
+    # Two outdated claims tie.
+    yield Group((outdated, replace(outdated, id="b"), Member("c", only_t0, owned[:1], generation=2)), topics[:1])
+
+    # Two members with a topic each join the owner of both.
+    topics = topics_of_shape((5, 4))
     everything = tuple(partition for topic in topics for partition in topic.each_partition())
-    owner = Member("b", one_topic + other, everything, generation=1)
-    yield Group((Member("a", other), owner, Member("c", one_topic)), topics)
+    owner = Member("b", only_t0 + only_t1, everything, generation=1)
+    yield Group((Member("a", only_t1), owner, Member("c", only_t0)), topics)

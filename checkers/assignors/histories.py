@@ -25,6 +25,9 @@ from logproof.model.group.assignors.ownership import NO_GENERATION
 Kind = Literal["join", "leave", "drop", "return", "subscribe", "grow", "rebalance"]
 CHANGES: Final[tuple[Kind, ...]] = ("join", "join", "join", "leave", "drop", "drop", "subscribe", "subscribe", "grow")
 """The events to draw between rebalances. A kind is repeated to make it more likely."""
+RACKS: Final = ("x", "y", "z")
+REBALANCES_MAX: Final = 8
+"""The rebalances of a drawn history. One without members has no effect."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,8 +53,9 @@ class LivingGroup:
         self.story: list[str] = []
         self._subject = subject
         self._members: dict[str, Member] = {}
-        self._absent: dict[str, Member] = {}
-        self._partitions: dict[str, int] = {}
+        self._stalled: dict[str, Member] = {}
+        """The members that were removed from the group, and may return."""
+        self._partition_counts: dict[str, int] = {}
         self._generation = 0
 
     def rebalances(self, history: History) -> Iterator[tuple[History, Rebalance]]:
@@ -70,8 +74,8 @@ class LivingGroup:
         members = tuple(self._members.values())
         has_racks = any(member.rack for member in members)
         topics = []
-        for number, (name, count) in enumerate(sorted(self._partitions.items())):
-            racks = tuple(("xyz"[index % 3],) for index in range(count)) if has_racks else ()
+        for number, (name, count) in enumerate(sorted(self._partition_counts.items())):
+            racks = tuple((RACKS[index % len(RACKS)],) for index in range(count)) if has_racks else ()
             topics.append(Topic(name, count, racks, uuid=number))
         return Group(members, tuple(topics))
 
@@ -87,21 +91,20 @@ class LivingGroup:
     def _resubscribe(self, member: Member, topics: tuple[str, ...]) -> Member:
         if self._subject.traits.claims_unsubscribed:
             return replace(member, topics=topics)
-        return replace(
-            member, topics=topics, owned=tuple(partition for partition in member.owned if partition.topic in topics)
-        )
+        owned = tuple(partition for partition in member.owned if partition.topic in topics)
+        return replace(member, topics=topics, owned=owned)
 
     def _apply(self, event: Event) -> str:
         """Apply an event, and return its line of the story, or "" if it is impossible."""
         name = event.name
         for topic in event.topics:
-            self._partitions.setdefault(topic, 1)
+            self._partition_counts.setdefault(topic, 1)
         line = ""
         match event.kind:
-            case "grow" if event.partitions > self._partitions.get(name, 0):
-                self._partitions[name] = event.partitions
+            case "grow" if event.partitions > self._partition_counts.get(name, 0):
+                self._partition_counts[name] = event.partitions
                 line = f"{name} {'grows to' if self._generation else 'has'} {quantity(event.partitions, 'partition')}"
-            case "join" if name not in self._members and name not in self._absent:
+            case "join" if name not in self._members and name not in self._stalled:
                 self._members[name] = Member(name, event.topics, instance=event.instance, rack=event.rack)
                 line = f"{name} joins, and subscribes to {', '.join(event.topics)}"
             case "subscribe" if name in self._members and self._members[name].topics != event.topics:
@@ -111,22 +114,22 @@ class LivingGroup:
                 del self._members[name]
                 line = f"{name} leaves"
             case "drop" if name in self._members:
-                self._absent[name] = self._members.pop(name)
+                self._stalled[name] = self._members.pop(name)
                 line = f"{name} stalls, and is removed from the group"
-            case "return" if name in self._absent and self._subject.traits.keeps_claims:
-                self._members[name] = self._absent.pop(name)
+            case "return" if name in self._stalled and self._subject.traits.keeps_claims:
+                self._members[name] = self._stalled.pop(name)
                 line = f"{name} returns, and claims what it had"
-            case "return" if name in self._absent:
-                self._members[name] = replace(self._absent.pop(name), owned=(), generation=None)
+            case "return" if name in self._stalled:
+                self._members[name] = replace(self._stalled.pop(name), owned=(), generation=None)
                 line = f"{name} returns without claims"
         return line
 
 
-def draw_event(kind: Kind, names: str, topics: list[str], random: np.random.Generator) -> Event:
+def draw_event(kind: Kind, member_ids: str, topics: list[str], random: np.random.Generator) -> Event:
     """An event of a kind, for one of some members or topics."""
     if kind == "grow":
         return Event(kind, topics[random.integers(len(topics))], partitions=int(random.integers(2, 9)))
-    name = names[random.integers(len(names))]
+    name = member_ids[random.integers(len(member_ids))]
     if kind not in ("join", "subscribe"):
         return Event(kind, name)
     chosen = random.permutation(len(topics))[: random.integers(len(topics)) + 1]
@@ -134,24 +137,28 @@ def draw_event(kind: Kind, names: str, topics: list[str], random: np.random.Gene
 
 
 def draw_history(random: np.random.Generator) -> History:
-    """A history of up to 6 members and 3 topics, with up to 8 rebalances."""
+    """A history of up to 6 members and 3 topics."""
     topics = [f"t{number}" for number in range(random.integers(1, 4))]
-    names = LETTERS[: random.integers(2, 7)]
+    member_ids = LETTERS[: random.integers(2, 7)]
     has_equal_subscriptions, has_static, has_racks = random.random(3) < 0.2
 
     def draw(kind: Kind) -> Event:
-        event = draw_event(kind, names, topics, random)
+        event = draw_event(kind, member_ids, topics, random)
         if has_equal_subscriptions and event.topics:
             event = replace(event, topics=tuple(topics))
         if kind != "join":
             return event
         # Instance ids sort in the reverse order of the member ids.
-        instance = f"i{9 - names.index(event.name)}" if has_static and random.random() < 0.5 else None
-        return replace(event, instance=instance, rack="xyz"[random.integers(3)] if has_racks else None)
+        instance = f"i{9 - member_ids.index(event.name)}" if has_static and random.random() < 0.5 else None
+        rack = RACKS[random.integers(len(RACKS))] if has_racks else None
+        return replace(event, instance=instance, rack=rack)
 
+    # The topics get their sizes, and the first members join.
     events = [Event("grow", topic, partitions=int(random.integers(1, 6))) for topic in topics]
     events += [draw("join") for _ in range(random.integers(1, 5))]
-    for _ in range(7):
+
+    # After each rebalance but the last, stalled members may return, and a few other things happen.
+    for _ in range(REBALANCES_MAX - 1):
         events.append(REBALANCE)
         for name in sorted({event.name for event in events if event.kind == "drop"}):
             if random.random() < 0.6:

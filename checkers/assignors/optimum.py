@@ -29,24 +29,30 @@ class Optimum:
 
 def optimum(group: Group) -> Optimum:
     """The optimum for a group, independent of any assignor."""
-    former = former_owners(group)
+    owners = former_owners(group)
     partitions = [partition for topic in group.subscribed_topics() for partition in topic.each_partition()]
-    kinds = Counter((partition.topic, former.get(partition)) for partition in partitions)
+    # The sources of the flow: for each topic and former owner, the number of such partitions.
+    supplies = Counter((partition.topic, owners.get(partition)) for partition in partitions)
     load_weight = len(partitions) + 1  # more than all moves together cost
     network: nx.DiGraph[object] = nx.DiGraph()
     network.add_node("sink", demand=len(partitions))
     for member in group.members:
-        subscribed = [(topic, owner) for topic, owner in kinds if topic in member.topics]
-        for number in range(1, sum(kinds[kind] for kind in subscribed) + 1):
-            place = ("place", member.id, number)
-            network.add_edge(("member", member.id), place, capacity=1, weight=load_weight * (2 * number - 1))
+        sources = [(topic, owner) for topic, owner in supplies if topic in member.topics]
+
+        # From the member to the sink: a path for each partition that it may get, each dearer than the one before.
+        for load in range(1, sum(supplies[source] for source in sources) + 1):
+            place = ("place", member.id, load)
+            network.add_edge(("member", member.id), place, capacity=1, weight=load_weight * (2 * load - 1))
             network.add_edge(place, "sink", capacity=1, weight=0)
-        for kind in subscribed:
-            _, former_owner = kind
+
+        # From the sources to the member: a partition costs 1 if it leaves another member.
+        for source in sources:
+            _topic, former_owner = source
             move_cost = 0 if former_owner in (None, member.id) else 1
-            network.add_node(kind, demand=-kinds[kind])
-            network.add_edge(kind, ("member", member.id), weight=move_cost)
-    cost, _ = nx.network_simplex(network)
+            network.add_node(source, demand=-supplies[source])
+            network.add_edge(source, ("member", member.id), weight=move_cost)
+
+    cost, _flows = nx.network_simplex(network)
     squares, moves = divmod(int(cost), load_weight)
     return Optimum(squares, moves)
 
@@ -59,6 +65,6 @@ def least_moves_of_equal_subscriptions(group: Group) -> int:
     """
     quota, remainder = divmod(sum(topic.partitions for topic in group.subscribed_topics()), len(group.members))
     former_loads = Counter(former_owners(group).values())
-    kept = sum(min(count, quota) for count in former_loads.values())
+    kept_within_quota = sum(min(count, quota) for count in former_loads.values())
     members_above_quota = sum(count > quota for count in former_loads.values())
-    return sum(former_loads.values()) - kept - min(remainder, members_above_quota)
+    return sum(former_loads.values()) - kept_within_quota - min(remainder, members_above_quota)

@@ -21,6 +21,8 @@ from logproof.model.theory.hash_balance import Balance, chi_square_p_value
 SEED = 1
 P_VALUE_MIN = 0.001
 """A distribution counts as uneven if it is less likely than this by chance."""
+DEVIATIONS_MAX = 4
+"""By how many standard deviations the number of keys that move may miss its expected value."""
 RECORD_BYTES_MAX = 100
 Hash = Callable[[bytes], int]
 Words = NDArray[np.uint32]
@@ -46,15 +48,15 @@ def murmur2_of_many(keys: NDArray[np.uint8]) -> Words:
     return mixed ^ (mixed >> np.uint32(15))
 
 
-def wrong_hashes(hashed: Hash, lengths: Iterable[int], keys_each: int) -> str:
+def wrong_hashes(hash_of: Hash, lengths: Iterable[int], keys_each: int) -> str:
     """PART-1: the hash of a random key that is not its murmur2 hash."""
     random = np.random.default_rng(SEED)
     for length in lengths:
         keys = random.integers(0, 256, (keys_each, length), np.uint8)
-        for row, expected in zip(keys, murmur2_of_many(keys).view(np.int32).tolist(), strict=True):
-            actual = hashed(row.tobytes())
+        for key, expected in zip(keys, murmur2_of_many(keys).view(np.int32).tolist(), strict=True):
+            actual = hash_of(key.tobytes())
             if actual != expected:
-                return f"the hash of {row.tobytes()!r} is {actual}, not {expected}"
+                return f"the hash of {key.tobytes()!r} is {actual}, not {expected}"
     return ""
 
 
@@ -72,21 +74,21 @@ def uneven_turns(sticky: StickyBytes, records: int, partitions: int) -> str:
     current batch is not ready to be sent.
     """
     random = np.random.default_rng(SEED)
-    sent: Counter[int] = Counter()
+    sent_bytes: Counter[int] = Counter()
     turns: Counter[int] = Counter()
     for size in random.integers(1, RECORD_BYTES_MAX + 1, records).tolist():
         partition = sticky.partition
         sticky = sticky.after_append(
             size, range(partitions), lambda: int(random.integers(1 << 31)), may_switch=bool(size % 2)
         )
-        sent[partition] += size
+        sent_bytes[partition] += size
         if sticky.produced_bytes == 0:
             turns[partition] += 1
     for partition in range(partitions):
         least = turns[partition] * sticky.batch_bytes
         most = (turns[partition] + 1) * (2 * sticky.batch_bytes + RECORD_BYTES_MAX)
-        if not least <= sent[partition] < most:
-            return f"partition {partition} had {turns[partition]} turns and {sent[partition]:,} bytes"
+        if not least <= sent_bytes[partition] < most:
+            return f"partition {partition} had {turns[partition]} turns and {sent_bytes[partition]:,} bytes"
     return ""
 
 
@@ -97,7 +99,7 @@ def wrong_moves(balance: Balance) -> str:
     deviation = (keys * share * (1 - share)) ** 0.5
     if balance.moved_between_old:
         return f"{balance.scheme}: {balance.moved_between_old} keys move between old nodes"
-    if abs(balance.moved_to_new - keys * share) > 4 * deviation:
+    if abs(balance.moved_to_new - keys * share) > DEVIATIONS_MAX * deviation:
         return f"{balance.scheme}: {balance.moved_to_new} of {keys:,} keys move to the new node, not {keys * share:.0f}"
     return ""
 
@@ -117,11 +119,11 @@ def wrong_placement(place: Callable[[StripedPlacer, int], list[int]], racks: int
         for _ in range(5 * len(rack_of)):
             replication_factor = 1 + seed % len(rack_of)
             replicas = place(placer, replication_factor)
-            used = Counter(rack_of[broker] for broker in replicas)
+            replicas_by_rack = Counter(rack_of[broker] for broker in replicas)
             if len(set(replicas)) < len(replicas):
                 return f"{replicas} has a broker twice"
-            if max(used.values()) - min(used[str(rack)] for rack in range(racks)) > 1:
-                return f"{replicas} has racks {dict(used)}"
+            if max(replicas_by_rack.values()) - min(replicas_by_rack[str(rack)] for rack in range(racks)) > 1:
+                return f"{replicas} has racks {dict(replicas_by_rack)}"
             leaders[replicas[0]] += 1
         if racks == 1 and max(leaders.values()) - min(leaders.values()) > 1:
             return f"partitions led by each broker: {dict(leaders)}"

@@ -85,9 +85,9 @@ class PlainFunction:
             return self.function(counts, members)
         self.fields_read.add("rack")
         racks = {
-            Pair(topic.name, number): list(topic.racks[number]) if topic.racks else []
+            Pair(topic.name, partition): list(topic.racks[partition]) if topic.racks else []
             for topic in topics
-            for number in range(topic.partitions)
+            for partition in range(topic.partitions)
         }
         return self.function(counts, members, racks=racks)
 

@@ -37,9 +37,8 @@ def to_plain(group: Group) -> dict[str, Any]:
         owned = [(partition.topic, partition.partition) for partition in member.owned]
         members[member.id] = PlainMember(list(member.topics), owned, member.generation, member.rack, member.instance)
     racks = {topic.name: list(map(list, topic.racks)) for topic in group.topics if topic.racks}
-    return dict(
-        msgspec.to_builtins(PlainGroup({topic.name: topic.partitions for topic in group.topics}, members, racks))
-    )
+    partition_counts = {topic.name: topic.partitions for topic in group.topics}
+    return dict(msgspec.to_builtins(PlainGroup(partition_counts, members, racks)))
 
 
 def from_plain(value: object, place: str) -> Group:
@@ -59,5 +58,6 @@ def from_plain(value: object, place: str) -> Group:
     for name, member in plain.members.items():
         owned = tuple(TopicPartition(*pair) for pair in member.owned)
         generation = 1 if owned and member.generation is None else member.generation
-        members.append(Member(name, tuple(member.topics), owned, generation, member.instance_id, member.rack))
+        subscription = tuple(member.topics)
+        members.append(Member(name, subscription, owned, generation, instance=member.instance_id, rack=member.rack))
     return Group(tuple(members), tuple(topics))

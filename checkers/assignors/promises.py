@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from functools import cached_property
 from itertools import combinations
-from typing import Final
+from typing import Final, NamedTuple
 
 from logproof.checkers.assignors import exhaustive, quality
 from logproof.checkers.assignors.optimum import least_moves_of_equal_subscriptions
@@ -24,6 +24,14 @@ from logproof.model.group.assignors.catalogue import Assignor
 from logproof.model.group.assignors.ownership import generation_of
 
 ROUNDS_MAX: Final = 8
+
+
+class RemoteRead(NamedTuple):
+    """A member reads a partition of `topic` from a leader in another rack."""
+
+    topic: str
+    reader_rack: str | None
+    leader_rack: str | None
 
 
 class Rebalance:
@@ -126,9 +134,8 @@ def balanced_overall(rebalance: Rebalance) -> str:
         subscribers = [member.id for member in rebalance.group.members if topic.name in member.topics]
         lightest = min(subscribers, key=loads.__getitem__)
         for member in subscribers:
-            if loads[member] > loads[lightest] + 1 and any(
-                partition.topic == topic.name for partition in assigned[member]
-            ):
+            is_overloaded = loads[member] > loads[lightest] + 1
+            if is_overloaded and any(partition.topic == topic.name for partition in assigned[member]):
                 counts = f"{member} has {loads[member]} partitions and {lightest} has {loads[lightest]}"
                 return f"{counts}, though it could take one of {topic.name}"
     return ""
@@ -173,7 +180,8 @@ def needless_moves(group: Group, assignment: Assignment) -> str:
     else:
         owned = Counter(quality.former_owners(group).values())
         loads = [owned[member.id] for member in group.members]
-        if sum(loads) < sum(topic.partitions for topic in group.subscribed_topics()) or max(loads) > min(loads) + 1:
+        has_unowned_partitions = sum(loads) < sum(topic.partitions for topic in group.subscribed_topics())
+        if has_unowned_partitions or max(loads) > min(loads) + 1:
             return ""
         needed = 0
     moved = quality.moves(group, assignment)
@@ -225,20 +233,20 @@ def rack_aware(rebalance: Rebalance) -> str | None:
     if not has_racks or not quality.has_equal_subscriptions(group) or twin_topics(group):
         return None
     assigned = rebalance.final.by_member()
-    racks = {
+    replica_racks = {
         partition: topic.racks[partition.partition] for topic in topics.values() for partition in topic.each_partition()
     }
-    # The reads across racks so far, by topic, rack of the reader, and rack of the leader.
-    remote_reads: dict[tuple[str, str | None, str | None], str] = {}
+    remote_reads: dict[RemoteRead, str] = {}  # those so far, each with its description
     for member in group.members:
         for partition in assigned.get(member.id, ()):
-            if partition not in racks or member.rack in racks[partition] or partition in member.owned:
+            if partition not in replica_racks or member.rack in replica_racks[partition] or partition in member.owned:
                 continue
-            leader_rack = racks[partition][0]
+            leader_rack = replica_racks[partition][0]
             reading = f"{member.id} reads {format_partition(partition)} from rack {leader_rack}"
-            if opposite := remote_reads.get((partition.topic, leader_rack, member.rack)):
+            opposite = remote_reads.get(RemoteRead(partition.topic, reader_rack=leader_rack, leader_rack=member.rack))
+            if opposite:
                 return f"{opposite} and {reading}; after a swap, both would read in their own racks"
-            remote_reads[partition.topic, member.rack, leader_rack] = reading
+            remote_reads[RemoteRead(partition.topic, member.rack, leader_rack)] = reading
     return ""
 
 

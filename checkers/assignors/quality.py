@@ -29,12 +29,12 @@ def subscription_faults(group: Group, assignment: Assignment) -> tuple[str, ...]
     """ASSIGN-1: partitions whose owner does not subscribe to them, and owners that are not members."""
     faults: list[str] = []
     existing = {partition for topic in group.topics for partition in topic.each_partition()}
-    topics = {member.id: member.topics for member in group.members}
+    subscriptions = {member.id: member.topics for member in group.members}
     for member, owned in assignment.owned:
-        if member not in topics:
+        if member not in subscriptions:
             faults.append(f"{member} is no member")
         for partition in owned:
-            if partition.topic not in topics.get(member, ()):
+            if partition.topic not in subscriptions.get(member, ()):
                 faults.append(f"{member} owns {format_partition(partition)}, which it doesn't subscribe to")
             elif partition not in existing:
                 faults.append(f"{member} owns {format_partition(partition)}, which does not exist")
@@ -54,26 +54,26 @@ def handover_faults(group: Group, assignment: Assignment) -> tuple[str, ...]:
 
 def latest_claimants(group: Group) -> dict[TopicPartition, tuple[str, ...]]:
     """For each claimed partition, the members that claim it from the latest generation."""
-    latest: dict[TopicPartition, int] = {}
+    latest_generations: dict[TopicPartition, int] = {}
     claimants: dict[TopicPartition, tuple[str, ...]] = {}
     for member in group.members:
         generation = generation_of(member)
         for partition in member.owned:
-            if partition not in claimants or generation > latest[partition]:
-                latest[partition] = generation
+            if partition not in claimants or generation > latest_generations[partition]:
+                latest_generations[partition] = generation
                 claimants[partition] = (member.id,)
-            elif generation == latest[partition]:
+            elif generation == latest_generations[partition]:
                 claimants[partition] = (*claimants[partition], member.id)
     return claimants
 
 
 def former_owners(group: Group) -> dict[TopicPartition, str]:
     """The former owner of each partition that has one."""
-    topics = {member.id: member.topics for member in group.members}
+    subscriptions = {member.id: member.topics for member in group.members}
     return {
         partition: claimants[0]
         for partition, claimants in latest_claimants(group).items()
-        if len(claimants) == 1 and partition.topic in topics[claimants[0]]
+        if len(claimants) == 1 and partition.topic in subscriptions[claimants[0]]
     }
 
 

@@ -90,20 +90,31 @@ def fill_in(outline: Outline, random: np.random.Generator) -> Group:
     if "missing" in outline.oddities and random.random() < 0.3:
         # One topic was deleted, and another was created again with fewer partitions.
         partitions += [TopicPartition(MISSING_TOPIC, 0), TopicPartition(topics[0].name, topics[0].partitions)]
+    return Group(with_claims(outline, members, partitions, random), topics)
+
+
+def with_claims(
+    outline: Outline, members: list[Member], partitions: list[TopicPartition], random: np.random.Generator
+) -> tuple[Member, ...]:
+    """The members, with the claims of these partitions that the oddities of an outline ask for."""
     generation = int(random.choice((3, 10, 70_000)))
+    # The first few members share all partitions. The others are newcomers.
     owner_count = random.integers(outline.members) + 1
     owners = random.integers(owner_count, size=len(partitions))
-    for number, member in enumerate(members):
+
+    claimants = list(members)
+    for index, member in enumerate(members):
         is_outdated = "outdated" in outline.oddities and random.random() < 0.3
-        if is_outdated or ("double" in outline.oddities and random.random() < 0.2):
+        claims_at_random = is_outdated or ("double" in outline.oddities and random.random() < 0.2)
+        if claims_at_random:
             owned = tuple(partition for partition in partitions if random.random() < 0.4)
         elif "owners" in outline.oddities:
-            owned = tuple(partition for partition, owner in zip(partitions, owners, strict=True) if owner == number)
+            owned = tuple(partition for partition, owner in zip(partitions, owners, strict=True) if owner == index)
         else:
             continue
         age = int(random.integers(1, 3)) if is_outdated else 0
-        members[number] = replace(member, owned=owned, generation=generation - age)
-    return Group(tuple(members), topics)
+        claimants[index] = replace(member, owned=owned, generation=generation - age)
+    return tuple(claimants)
 
 
 def draw_topic(outline: Outline, number: int, random: np.random.Generator) -> Topic:
@@ -112,24 +123,26 @@ def draw_topic(outline: Outline, number: int, random: np.random.Generator) -> To
     count = outline.partitions[0 if is_twin_of_first else number]
     if "racks" not in outline.oddities:
         return Topic(name, count, uuid=number)
-    replicas = random.integers(1, 3)
-    racks = tuple(tuple(RACKS[index] for index in random.permutation(len(RACKS))[:replicas]) for _ in range(count))
+    replication_factor = random.integers(1, 3)
+    racks = tuple(
+        tuple(RACKS[index] for index in random.permutation(len(RACKS))[:replication_factor]) for _ in range(count)
+    )
     return Topic(name, count, racks, uuid=number)
 
 
 def draw_member(outline: Outline, number: int, topics: tuple[Topic, ...], random: np.random.Generator) -> Member:
     """A member without claims. The ids begin at m8, so that m10 sorts before m9 even in a small group."""
-    names = [topics[index].name for index in random.permutation(len(topics))]
+    subscription = [topics[index].name for index in random.permutation(len(topics))]
     if "missing" in outline.oddities and random.random() < 0.2:
-        names.insert(0, MISSING_TOPIC)
+        subscription.insert(0, MISSING_TOPIC)
     if "subscriptions" in outline.oddities:
-        names = names[: random.integers(len(names)) + 1]
+        subscription = subscription[: random.integers(len(subscription)) + 1]
     member_id = f"consumer-{number}-{random.bytes(4).hex()}" if "names" in outline.oddities else f"m{number + 8}"
     is_static = "static" in outline.oddities and random.random() < 0.5
     has_rack = "racks" in outline.oddities and random.random() < 0.95
     return Member(
         member_id,
-        tuple(names),
+        tuple(subscription),
         instance=f"i{outline.members - number}" if is_static else None,
         rack=RACKS[random.integers(len(RACKS))] if has_rack else None,
     )

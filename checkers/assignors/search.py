@@ -69,10 +69,10 @@ def check_assignor(subject: Subject, promises: Sequence[str], effort: Effort) ->
     # Each stage may use a share of the time that is left when it begins.
     stages: list[tuple[float, Callable[[], None]]] = [
         (0.9, partial(search.sample, "fixed group", (*typical_groups(), *hard_groups(), *hard_handovers()))),
-        (0.5, partial(search.approach, hard_handovers())),
+        (0.5, partial(search.follow_histories_towards, hard_handovers())),
         (0.5, search.prove),
         (0.2, partial(search.enumerate, small_groups(deep=effort.deep))),
-        (0.35, partial(search.live, HISTORIES * factor, effort.seed)),
+        (0.35, partial(search.follow_random_histories, HISTORIES * factor, effort.seed)),
         (0.4, partial(search.sample, "odd group", odd)),
         (0.4, partial(search.sample, "large group", large_groups(effort.seed))),
         (0.5, search.mix_versions),
@@ -105,8 +105,8 @@ def lacks_a_topic(group: Group) -> bool:
 def withholds_to_move(assign: Callable[[Group], Assignment]) -> bool:
     """Whether an assignor acts as a cooperative one when a member joins, and when an owner unsubscribes."""
     topics = Topic("t0", partitions=4), Topic("t1", partitions=1, uuid=1)
-    for wanted in ("t0", "t1"):
-        owner = Member("a", (wanted,), tuple(topics[0].each_partition()), generation=1)
+    for subscribed_topic in ("t0", "t1"):
+        owner = Member("a", (subscribed_topic,), tuple(topics[0].each_partition()), generation=1)
         rebalance = Rebalance(assign, Group((owner, Member("b", ("t0",))), topics), is_cooperative=False)
         try:
             violation = cooperative(rebalance)
@@ -206,12 +206,12 @@ class Search:
             except AssignorError:
                 pass  # it is raised again below, and becomes a refutation
             sizes.append(size)
-            for refutation in self._refute(rebalance, (), is_counted=True) or ():
+            for refutation in self._refute(rebalance, rule_names=(), is_counted=True) or ():
                 self._record(refutation)
         if sizes:
             self.result.sampled.append(f"ends and valid at the constants of its code, up to {sizes[-1]} partitions")
 
-    def live(self, count: int, seed: int) -> None:
+    def follow_random_histories(self, count: int, seed: int) -> None:
         """Take groups through random histories."""
         random = np.random.default_rng(seed)
         before = self.result.rules["ends"].groups
@@ -220,15 +220,15 @@ class Search:
         if rebalances := self.result.rules["ends"].groups - before:
             self.result.sampled.append(f"{quantity(rebalances, 'rebalance')} in histories of up to 6 members")
 
-    def approach(self, groups: Iterable[Group]) -> None:
+    def follow_histories_towards(self, groups: Iterable[Group]) -> None:
         """Follow a history towards each of some groups. A smaller refutation without a history would hide them."""
         for group in self._while_allowed(groups):
             self.follow(history_towards(group))
 
     def follow(self, history: History) -> None:
         """Take a group through one history."""
-        names = [name for name, rule in self.result.rules.items() if rule.reached is None]
-        for refutation in self._refute_history(history, names, is_counted=True):
+        rule_names = [name for name, rule in self.result.rules.items() if rule.reached is None]
+        for refutation in self._refute_history(history, rule_names, is_counted=True):
             self._record(refutation)
 
     def shrink(self) -> None:
@@ -300,19 +300,21 @@ class Search:
         """Check the rules for which a group would be the smallest refutation. Returns whether it was examined."""
         size = size_of(group)
         rules = self.result.rules
-        names = [name for name, rule in rules.items() if rule.smallest is None or size < size_of(rule.smallest.group)]
-        refutations = self._refute(self._rebalance(group), names, is_counted=True)
+        rule_names = [
+            name for name, rule in rules.items() if rule.smallest is None or size < size_of(rule.smallest.group)
+        ]
+        refutations = self._refute(self._rebalance(group), rule_names, is_counted=True)
         for refutation in refutations or ():
             self._record(refutation)
         return refutations is not None
 
     def _refute(
-        self, rebalance: Rebalance, names: Sequence[str], *, is_counted: bool = False
+        self, rebalance: Rebalance, rule_names: Sequence[str], *, is_counted: bool = False
     ) -> list[Refutation] | None:
         """The violations in a rebalance, or None if it can't be examined. An invalid result breaks no other rule."""
         refutations = []
         try:
-            for name in dict.fromkeys((*ALWAYS, *names)):
+            for name in dict.fromkeys((*ALWAYS, *rule_names)):
                 problem = self._rules[name](rebalance)
                 if problem is not None and is_counted:
                     self.result.rules[name].groups += 1
@@ -326,7 +328,8 @@ class Search:
             return refutations or None
         except AssignorError as error:
             if isinstance(error, AssignorDied):
-                self._deaths += DEATHS_OF_SEARCH if isinstance(error, AssignorTimeout | AssignorOutOfMemory) else 1
+                is_costly = isinstance(error, AssignorTimeout | AssignorOutOfMemory)
+                self._deaths += DEATHS_OF_SEARCH if is_costly else 1
             if isinstance(error, AssignorTimeout) and is_large(rebalance.group):
                 members = quantity(len(rebalance.group.members), "member")
                 self.result.rules["ends"].gap = f"for a large group of {members}, {error}; try a longer --patience"
@@ -334,19 +337,18 @@ class Search:
             refutations.append(Refutation("ends", str(error), self._last_group))
         return refutations
 
-    def _refute_history(self, history: History, names: Sequence[str], *, is_counted: bool = False) -> list[Refutation]:
+    def _refute_history(
+        self, history: History, rule_names: Sequence[str], *, is_counted: bool = False
+    ) -> list[Refutation]:
         living = LivingGroup(self._subject)
         new_refutations: list[Refutation] = []
         for events, rebalance in living.rebalances(history):
-            refutations = self._refute(rebalance, names, is_counted=is_counted)
+            refutations = self._refute(rebalance, rule_names, is_counted=is_counted)
             new_refutations += [
                 replace(refutation, history=events, story=tuple(living.story)) for refutation in refutations or ()
             ]
-            if (
-                refutations is None
-                or any(refutation.rule in ALWAYS for refutation in refutations)
-                or now() > self._deadline
-            ):
+            has_no_valid_result = refutations is None or any(refutation.rule in ALWAYS for refutation in refutations)
+            if has_no_valid_result or now() > self._deadline:
                 break
         return new_refutations
 

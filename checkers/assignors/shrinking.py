@@ -51,37 +51,50 @@ def simpler_groups(group: Group) -> Iterator[Group]:
 
 def candidate_groups(group: Group) -> Iterator[Group]:
     """Variations of a group, of which some are unchanged or have no members."""
+    yield from coarse_variations(group)
+    if len(group.members) <= len(LETTERS):  # the finer steps wait until each member can have a letter
+        yield from fine_variations(group)
+        yield from tidier_groups(group)
+
+
+def coarse_variations(group: Group) -> Iterator[Group]:
+    """The group with only its subscriptions; with fewer topics, partitions or members; and without racks."""
     members = group.members
     topics = group.topics
-    yield Group(
-        tuple(Member(member.id, member.topics) for member in members),
-        tuple(replace(topic, racks=()) for topic in topics),
-    )
+    topics_without_racks = tuple(replace(topic, racks=()) for topic in topics)
+    yield Group(tuple(Member(member.id, member.topics) for member in members), topics_without_racks)
     for fewer_topics in shorter(topics):
         yield with_topics(group, fewer_topics)
     for index, topic in enumerate(topics):
-        for step in halvings(topic.partitions - 1):
-            smaller = replace(topic, partitions=topic.partitions - step, racks=topic.racks[:-step])
+        for removed in halvings(topic.partitions - 1):
+            smaller = replace(topic, partitions=topic.partitions - removed, racks=topic.racks[:-removed])
             yield with_topics(group, with_item(topics, index, smaller))
     for fewer_members in shorter(members):
         yield Group(fewer_members, topics)
-    yield Group(
-        tuple(replace(member, rack=None) for member in members), tuple(replace(topic, racks=()) for topic in topics)
-    )
-    if len(members) > len(LETTERS):  # the finer steps wait until each member can have a letter
-        return
-    for topic in topics:
+    yield Group(tuple(replace(member, rack=None) for member in members), topics_without_racks)
+
+
+def fine_variations(group: Group) -> Iterator[Group]:
+    """The group without a single partition, or with one member that is simpler."""
+    for topic in group.topics:
         if 1 < topic.partitions <= REMOVALS_MAX:
-            yield from (without_partition(group, topic, number) for number in range(topic.partitions - 1))
-    for index, member in enumerate(members):
+            yield from (without_partition(group, topic, partition) for partition in range(topic.partitions - 1))
+    for index, member in enumerate(group.members):
         for simpler in simpler_members(member):
-            yield Group(with_item(members, index, simpler), topics)
+            yield Group(with_item(group.members, index, simpler), group.topics)
+
+
+def tidier_groups(group: Group) -> Iterator[Group]:
+    """The group with letters as ids; with its members in order; and with generations that count from 1."""
+    members = group.members
     ids = sorted(member.id for member in members)
-    yield Group(tuple(replace(member, id=LETTERS[ids.index(member.id)]) for member in members), topics)
-    yield Group(tuple(sorted(members, key=lambda member: member.id)), topics)
+    yield Group(tuple(replace(member, id=LETTERS[ids.index(member.id)]) for member in members), group.topics)
+
+    yield Group(tuple(sorted(members, key=lambda member: member.id)), group.topics)
+
     generations = sorted({member.generation for member in members if member.generation is not None})
     ranks: dict[int | None, int] = {generation: rank for rank, generation in enumerate(generations, 1)}
-    yield Group(tuple(replace(member, generation=ranks.get(member.generation)) for member in members), topics)
+    yield Group(tuple(replace(member, generation=ranks.get(member.generation)) for member in members), group.topics)
 
 
 def simpler_members(member: Member) -> Iterator[Member]:
@@ -92,39 +105,40 @@ def simpler_members(member: Member) -> Iterator[Member]:
     yield from (replace(member, topics=topics) for topics in shorter(member.topics))
 
 
-def without_partition(group: Group, topic: Topic, number: int) -> Group:
+def without_partition(group: Group, topic: Topic, partition: int) -> Group:
     """The group without one partition of a topic. The later ones move down, with their claims and racks."""
     members = []
     for member in group.members:
         owned = []
         for claim in member.owned:
-            if claim.topic != topic.name or claim.partition < number:
+            if claim.topic != topic.name or claim.partition < partition:
                 owned.append(claim)
-            elif claim.partition > number:
+            elif claim.partition > partition:
                 owned.append(replace(claim, partition=claim.partition - 1))
         members.append(replace(member, owned=tuple(owned)))
-    smaller = replace(topic, partitions=topic.partitions - 1, racks=topic.racks[:number] + topic.racks[number + 1 :])
+    racks = topic.racks[:partition] + topic.racks[partition + 1 :]
+    smaller = replace(topic, partitions=topic.partitions - 1, racks=racks)
     return Group(tuple(members), with_item(group.topics, group.topics.index(topic), smaller))
 
 
 def with_topics(group: Group, topics: tuple[Topic, ...]) -> Group:
     """The group with fewer topics or partitions, and without the subscriptions and claims of those that are gone."""
     gone_topics = {topic.name for topic in group.topics} - {topic.name for topic in topics}
-    gone = {partition for topic in group.topics for partition in topic.each_partition()}
-    gone -= {partition for topic in topics for partition in topic.each_partition()}
+    gone_partitions = {partition for topic in group.topics for partition in topic.each_partition()}
+    gone_partitions -= {partition for topic in topics for partition in topic.each_partition()}
     members = []
     for member in group.members:
-        if wanted := tuple(name for name in member.topics if name not in gone_topics):
-            owned = tuple(partition for partition in member.owned if partition not in gone)
-            members.append(replace(member, topics=wanted, owned=owned))
+        if subscription := tuple(name for name in member.topics if name not in gone_topics):
+            owned = tuple(partition for partition in member.owned if partition not in gone_partitions)
+            members.append(replace(member, topics=subscription, owned=owned))
     return Group(tuple(members), topics)
 
 
 def simpler_histories(history: History) -> Iterator[History]:
     """The history without a member, a topic or an event, or with a simpler event."""
     for name in sorted({name for event in history for name in (event.name, *event.topics) if name}):
-        kept = (event for event in history if event.name != name and event.topics != (name,))
-        yield tuple(replace(event, topics=tuple(topic for topic in event.topics if topic != name)) for event in kept)
+        others = (event for event in history if event.name != name and event.topics != (name,))
+        yield tuple(replace(event, topics=tuple(topic for topic in event.topics if topic != name)) for event in others)
     for index in reversed(range(len(history) - 1)):  # the final rebalance stays
         yield history[:index] + history[index + 1 :]
     for index, event in enumerate(history):

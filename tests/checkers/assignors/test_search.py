@@ -67,7 +67,7 @@ def test_a_double_claim_has_a_history_only_if_members_return_with_claims(keeps_c
     subject = Subject("it", PlainFunction(functions.believes_all_claims), Traits(keeps_claims=keeps_claims))
     search = Search(subject, (), rules_for(["valid"]))
     search.sample("group", typical_groups())
-    search.live(20, seed=0)
+    search.follow_random_histories(20, seed=0)
     search.shrink()
     smallest = search.finish().rules["valid"].smallest
     assert (len(smallest.group.members), [topic.partitions for topic in smallest.group.topics]) == (2, [1])
@@ -158,7 +158,7 @@ def test_the_third_round_of_cooperative_sticky_is_told_by_a_history():
     subject = Subject("it", ASSIGNORS["cooperative-sticky"], Traits(is_cooperative=True, keeps_claims=False))
     search = Search(subject, (), rules_for(["cooperative"]))
     search.sample("group", hard_handovers())
-    search.approach(hard_handovers())
+    search.follow_histories_towards(hard_handovers())
     rule = search.finish().rules["cooperative"]
     assert not rule.smallest.is_reached
     assert len(rule.reached.rounds) == 3
