@@ -87,7 +87,7 @@ def survival_of(assessment: Assessment) -> str:
 
 def cell_of(assessment: Assessment, harm: Harm, result: SettingsAudit) -> str:
     """Whether a harm can happen, and whether --fail-on lets that count."""
-    text = assessment.says(harm)
+    text = assessment.can_happen(harm)
     if harm == "lost" and assessment.needs_elr:
         return "without ELR"
     if text == "unknown" and assessment.is_topic_known and "lost" not in result.fail_on:
@@ -272,7 +272,7 @@ def assessment_as_json(assessment: Assessment, topics: Sequence[str], client: Cl
         "min_insync_replicas": setup.min_insync_replicas if assessment.is_topic_known else None,
         "unclean_elections": setup.is_unclean if assessment.is_topic_known else None,
         "lost_only_without_elr": assessment.needs_elr,
-        **{harm: assessment.says(harm) for harm in HARMS},
+        **{harm: assessment.can_happen(harm) for harm in HARMS},
         "writes_survive": survival if assessment.is_topic_known else None,
         "risks": [risk._asdict() for risk in risks_of(assessment)],
         "set": advice_for(assessment, client),

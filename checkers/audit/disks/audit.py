@@ -7,6 +7,7 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from logproof.checkers.audit.disks.copies import Copy
 from logproof.checkers.audit.disks.copy_audit import CopyAudit
@@ -20,6 +21,9 @@ from logproof.checkers.results.verdict import VerdictName, worst
 from logproof.model.log.disk.checkpoints import CLEANER
 from logproof.model.log.disk.file_names import OFFSET_MAX, TopicPartition
 from logproof.model.protocol import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
+
+if TYPE_CHECKING:
+    from logproof.checkers.audit.disks.committed_offsets import Commit
 
 TRANSACTION_TIMEOUT_MS = 15 * 60_000
 """Apache Kafka's default of transaction.max.timeout.ms."""
@@ -59,8 +63,8 @@ class PartitionAudit:
     @property
     def committed(self) -> int:
         """The highest high watermark. If none is known, the end of the longest copy that nothing speaks against."""
-        known = [audit.high_watermark for audit in self.audits if audit.high_watermark is not None]
-        return max(known or [audit.end for audit in self.audits if audit.findings.is_faithful], default=0)
+        high_watermarks = [audit.high_watermark for audit in self.audits if audit.high_watermark is not None]
+        return max(high_watermarks or [audit.end for audit in self.audits if audit.findings.is_faithful], default=0)
 
     @property
     def whole(self) -> list[Path]:
@@ -70,8 +74,8 @@ class PartitionAudit:
 
     def diverges_early(self, audit: CopyAudit) -> bool:
         """Whether the tail that a copy has to truncate begins below what is committed."""
-        tails = (finding.offset or 0 for finding in audit.findings.shown if finding.kind == "uncommitted tail")
-        return any(offset < self.committed for offset in tails)
+        tail_starts = (finding.offset or 0 for finding in audit.findings.shown if finding.kind == "uncommitted tail")
+        return any(offset < self.committed for offset in tail_starts)
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,33 +106,48 @@ def audit_disks(paths: Sequence[Path], options: AuditOptions) -> DiskAudit:
     discovery = Discovery(paths)
     copies = discovery.copies
     directories = list(discovery.directories.values())
-    total = sum(copy.size_bytes for copy in copies)
-    done = 0
+    size_bytes = sum(copy.size_bytes for copy in copies)
 
-    def on_bytes(count: int) -> None:
-        nonlocal done
-        done += count
-        options.progress(min(done, total), total)
-
-    is_tiered = any(copy.partition.topic == REMOTE_METADATA_TOPIC for copy in copies) or any(
-        os.path.lexists(directory.path / REMOTE_CACHE) for directory in directories
-    )
+    # Read the copies of each partition side by side.
+    is_tiered = has_tiered_storage(copies, directories)
     comparisons = [
         Comparison([CopyAudit(copy, may_be_tiered=is_tiered) for copy in replicas])
         for replicas in copies_by_partition(copies)
     ]
-    for comparison in comparisons:
-        comparison.run(on_bytes)
+    run_comparisons(comparisons, size_bytes, options.progress)
+
+    # Only now is it known which topics are compacted, and where each log ends.
     audits = [audit for comparison in comparisons for audit in comparison.audits]
     compacted = {*options.compacted, *(audit.copy.partition.topic for audit in audits if is_compacted(audit))}
     partitions = [conclude(comparison, compacted, options) for comparison in comparisons]
     check_commits(partitions)
+
     for directory in directories:
         check_directory(directory, [copy for copy in copies if copy.directory is directory])
     directory_findings = (*(directory.findings for directory in directories), discovery.outside)
-    brokers = sum(directory.is_of_broker for directory in directories)
-    conclusion = conclusion_of(partitions, directory_findings, brokers)
-    return DiskAudit(tuple(partitions), directory_findings, total, conclusion)
+    directory_count = sum(directory.is_of_broker for directory in directories)
+    conclusion = conclusion_of(partitions, directory_findings, directory_count)
+    return DiskAudit(tuple(partitions), directory_findings, size_bytes, conclusion)
+
+
+def has_tiered_storage(copies: Sequence[Copy], directories: Sequence[LogDirectory]) -> bool:
+    """Whether a topic or a folder shows that the cluster has tiered storage."""
+    if any(copy.partition.topic == REMOTE_METADATA_TOPIC for copy in copies):
+        return True
+    return any(os.path.lexists(directory.path / REMOTE_CACHE) for directory in directories)
+
+
+def run_comparisons(comparisons: Sequence[Comparison], size_bytes: int, progress: Callable[[int, int], None]) -> None:
+    """Read all copies, and report to `progress` how many of their `size_bytes` are done."""
+    done_bytes = 0
+
+    def on_bytes(count: int) -> None:
+        nonlocal done_bytes
+        done_bytes += count
+        progress(min(done_bytes, size_bytes), size_bytes)
+
+    for comparison in comparisons:
+        comparison.run(on_bytes)
 
 
 def check_directory(directory: LogDirectory, copies: Sequence[Copy]) -> None:
@@ -142,7 +161,7 @@ def check_directory(directory: LogDirectory, copies: Sequence[Copy]) -> None:
 
 
 def conclusion_of(
-    partitions: Sequence[PartitionAudit], directory_findings: Sequence[Findings], directories: int
+    partitions: Sequence[PartitionAudit], directory_findings: Sequence[Findings], directory_count: int
 ) -> Conclusion:
     """The verdict, with what was examined and what was not."""
     audits = [audit for partition in partitions for audit in partition.audits]
@@ -153,16 +172,17 @@ def conclusion_of(
     single_copies = (partition for partition in partitions if len(partition.audits) == 1)
     for unreplicated in single_copies:
         unread.skip(unreplicated.partition.directory, "single")
-    findings = (*directory_findings, *(audit.findings for audit in audits), unread)
+    all_findings = (*directory_findings, *(audit.findings for audit in audits), unread)
     examined = (
-        Examined(directories, "log directory", plural="log directories"),
+        Examined(directory_count, "log directory", plural="log directories"),
         Examined(sum(bool(audit.segments) for audit in audits), "replica"),
         Examined(sum(len(audit.segments) for audit in audits), "segment"),
         Examined(sum(audit.batches for audit in audits), "batch", plural="batches"),
-        Examined(sum(finding.snapshots for finding in findings), "snapshot"),
+        Examined(sum(findings.snapshots for findings in all_findings), "snapshot"),
     )
-    scope = Scope(examined, (*(omission for finding in findings for omission in finding.not_examined), NEVER_KNOWN))
-    return Conclusion(scope, is_violated=any(finding.has("damage") for finding in findings))
+    omissions = [omission for findings in all_findings for omission in findings.not_examined]
+    scope = Scope(examined, (*omissions, NEVER_KNOWN))
+    return Conclusion(scope, is_violated=any(findings.has("damage") for findings in all_findings))
 
 
 def copies_by_partition(copies: Sequence[Copy]) -> Iterator[list[Copy]]:
@@ -189,14 +209,14 @@ def conclude(comparison: Comparison, compacted: Collection[str], options: AuditO
     result = PartitionAudit(comparison.audits[0].copy.partition, tuple(comparison.audits))
     topic = result.partition.topic
     comparison.report(is_compacted=topic in compacted)
-    cleaned = max(max(audit.cleaned_end, audit.copy.checkpoint(CLEANER) or 0) for audit in result.audits)
+    cleaned_end = max(max(audit.cleaned_end, audit.copy.checkpoint(CLEANER) or 0) for audit in result.audits)
     for audit in result.audits:
         if audit.last_gap is not None:
-            compacted_to = OFFSET_MAX if topic in options.compacted else cleaned
-            report_gaps(audit, compacted_to if topic in compacted else None)
+            compacted_to = OFFSET_MAX if topic in options.compacted else cleaned_end
+            report_gaps(audit, cleaned_end=compacted_to if topic in compacted else None)
         if audit.end < result.committed and audit.findings.is_faithful:
             text = f"it ends {result.committed - audit.end:,} offsets before the high watermark of another copy"
-            audit.findings.add(DiskFinding("behind", audit.copy.path, text, None, audit.end))
+            audit.findings.add(DiskFinding("behind", audit.copy.path, text, offset=audit.end))
     best = best_copy(result.audits)
     if best.findings.is_faithful:  # or else the marker may be in what is damaged
         for finding in best.producers.open_transactions(options.transaction_timeout_ms + LATE_MS):
@@ -209,51 +229,58 @@ def best_copy(audits: Sequence[CopyAudit]) -> CopyAudit:
     return max(audits, key=lambda audit: (audit.findings.is_faithful, audit.epoch, audit.end))
 
 
-def report_gaps(audit: CopyAudit, cleaned: int | None) -> None:
-    """Report offsets without a batch. `cleaned` is how far any copy is known to be compacted, if its topic is."""
+def report_gaps(audit: CopyAudit, cleaned_end: int | None) -> None:
+    """Report offsets without a batch. `cleaned_end` is how far any copy is compacted, or None if its topic is not."""
     copy = audit.copy
-    last = audit.last_gap
+    last_gap = audit.last_gap
     hint = f"if compaction explains that, add --compacted {copy.partition.topic}"
-    if cleaned is None:
-        is_known = copy.is_metadata or (copy.directory.offsets[CLEANER] is not None and not copy.has_changed)
+    if cleaned_end is None:
+        has_cleaner_checkpoint = copy.directory.offsets[CLEANER] is not None
+        is_known_uncompacted = copy.is_metadata or (has_cleaner_checkpoint and not copy.has_changed)
         for gap in audit.gaps.shown:
             text = gap.text if copy.is_metadata else f"{gap.text}; {hint}"
-            audit.findings.add(replace(gap, kind=gap.kind if is_known else "not decided", text=text))
-    elif last is not None and (last.offset or 0) >= cleaned:  # a follower may have the gap from its leader
-        audit.findings.add(
-            replace(last, kind="not decided", text=f"{last.text}, and no copy is compacted so far; {hint}")
-        )
+            audit.findings.add(replace(gap, kind=gap.kind if is_known_uncompacted else "not decided", text=text))
+    elif last_gap is not None and (last_gap.offset or 0) >= cleaned_end:  # a follower may have the gap from its leader
+        text = f"{last_gap.text}, and no copy is compacted so far; {hint}"
+        audit.findings.add(replace(last_gap, kind="not decided", text=text))
     else:
         audit.findings.skip(copy.path, "compacted")
 
 
 def check_commits(partitions: Sequence[PartitionAudit]) -> None:
     """Report committed offsets beyond the end of all copies. A group would skip the next records that are written."""
-    by_name: dict[TopicPartition, list[CopyAudit]] = defaultdict(list)
+    logs_by_partition: dict[TopicPartition, list[CopyAudit]] = defaultdict(list)
     for audited in partitions:
-        by_name[audited.partition] += audited.audits
+        logs_by_partition[audited.partition] += audited.audits
     for audited in partitions:
         if audited.partition.topic != OFFSETS_TOPIC:
             continue
         from logproof.checkers.audit.disks.committed_offsets import commits_in  # noqa: PLC0415 - it loads slowly
 
-        source = best_copy(audited.audits)
-        for commit in commits_in(source.copy):
-            logs = by_name.get(commit.partition, [])
-            logs = [
-                log
-                for log in logs
-                if None in (commit.topic_id, log.copy.topic_id) or commit.topic_id == log.copy.topic_id
-            ]
-            end = max((log.end for log in logs), default=commit.offset)
-            if commit.offset > end:
-                where = f"{commit.partition.directory}, which ends at {end}"
-                text = f"group {commit.group} has committed {commit.offset} for {where}"
-                is_certain = any(is_complete_at(log, commit.time_ms) for log in logs if log.end == end)
-                kind = "committed offset beyond the log" if is_certain else "not decided"
-                why = "" if is_certain else ", but its copies may be older than that commit"
-                path, position, offset = commit.place
-                source.findings.add(DiskFinding(kind, path, text + why, position, offset))
+        offsets_log = best_copy(audited.audits)
+        for commit in commits_in(offsets_log.copy):
+            if finding := commit_beyond_end(commit, logs_by_partition.get(commit.partition, [])):
+                offsets_log.findings.add(finding)
+
+
+def commit_beyond_end(commit: Commit, logs_of_name: Sequence[CopyAudit]) -> DiskFinding | None:
+    """The finding, if a commit is beyond the end of all logs of its partition. One with another topic id is ignored."""
+    logs = [
+        log
+        for log in logs_of_name
+        if None in (commit.topic_id, log.copy.topic_id) or commit.topic_id == log.copy.topic_id
+    ]
+    log_end = max((log.end for log in logs), default=commit.offset)
+    if commit.offset <= log_end:
+        return None
+    where = f"{commit.partition.directory}, which ends at {log_end}"
+    text = f"group {commit.group} has committed {commit.offset} for {where}"
+    if any(is_complete_at(log, commit.time_ms) for log in logs if log.end == log_end):
+        kind = "committed offset beyond the log"
+    else:
+        kind = "not decided"
+        text += ", but its copies may be older than that commit"
+    return DiskFinding(kind, commit.record.file, text, commit.record.position, commit.record.offset)
 
 
 def is_complete_at(audit: CopyAudit, time_ms: int) -> bool:

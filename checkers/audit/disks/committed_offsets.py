@@ -23,12 +23,20 @@ from logproof.model.log.records.control import ControlType
 from logproof.model.log.records.corruption import CorruptBatch
 from logproof.model.log.records.header import CONTROL_BIT, LENGTH_AT, LENGTH_END, TRANSACTIONAL_BIT
 
-KEY_TYPES: Final = (b"\0\0", b"\0\1")
+KEY_VERSIONS: Final = (b"\0\0", b"\0\1")
 """How the key of a committed offset begins."""
-Stored = tuple[bytes | None, Path, int, int]
-"""A value, with its file, the position of its batch, and its offset."""
-STORED_OFFSET: Final = 3
-"""The index of the offset in a `Stored`."""
+VERSION_BYTES: Final = 2
+
+
+@dataclass(slots=True)
+class StoredRecord:
+    """The value of a record, and where the record is."""
+
+    value: bytes | None
+    file: Path
+    position: int
+    """The position of its batch in the file."""
+    offset: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,53 +48,53 @@ class Commit:
     topic_id: str | None
     offset: int
     time_ms: int
-    place: tuple[Path, int, int]
-    """The file of its record, the position of the batch, and the offset of the record."""
+    record: StoredRecord
 
 
 def commits_in(copy: Copy) -> Iterator[Commit]:
     """The committed offsets. What can't be decoded is added to the findings of the copy."""
-    for key, (value, path, position, record_offset) in latest_values(copy).items():
+    for key, stored in latest_records(copy).items():
         try:
-            record = decode_record(key, value)
+            record = decode_record(key, stored.value)
         except CorruptBatch as error:
-            copy.findings.add(DiskFinding("not read", path, str(error), position, record_offset))
+            copy.findings.add(DiskFinding("not read", stored.file, str(error), stored.position, stored.offset))
             continue
         if isinstance(record.value, dict):
             topic_id = id_text(record.value["topic_id"]) if record.value["topic_id"].int else None
             partition = TopicPartition(record.key["topic"], record.key["partition"])
             offset = record.value["offset"]
             time_ms = record.value["commit_timestamp"]
-            yield Commit(record.key["group_id"], partition, topic_id, offset, time_ms, (path, position, record_offset))
+            yield Commit(record.key["group_id"], partition, topic_id, offset, time_ms, stored)
 
 
-def latest_values(copy: Copy) -> dict[bytes, Stored]:
-    """The last committed value of each key of an offset."""
-    latest: dict[bytes, Stored] = {}
-    pending: dict[int, dict[bytes, Stored]] = defaultdict(dict)
+def latest_records(copy: Copy) -> dict[bytes, StoredRecord]:
+    """The last committed record of each key of an offset."""
+    latest: dict[bytes, StoredRecord] = {}
+    pending_by_producer: dict[int, dict[bytes, StoredRecord]] = defaultdict(dict)  # the records of open transactions
     for path, row, data in batches_of(copy):
         if row[ATTRIBUTES] & CONTROL_BIT:
-            written = pending.pop(row[PRODUCER], {})
+            written = pending_by_producer.pop(row[PRODUCER], {})
             if row[MARKER] == ControlType.COMMIT:  # of two commits, the later record counts, not the later marker
                 latest |= {
-                    key: entry
-                    for key, entry in written.items()
-                    if key not in latest or latest[key][STORED_OFFSET] < entry[STORED_OFFSET]
+                    key: stored
+                    for key, stored in written.items()
+                    if key not in latest or latest[key].offset < stored.offset
                 }
             continue
-        target = pending[row[PRODUCER]] if row[ATTRIBUTES] & TRANSACTIONAL_BIT else latest
+        target = pending_by_producer[row[PRODUCER]] if row[ATTRIBUTES] & TRANSACTIONAL_BIT else latest
         try:
             for record in records(data):
-                if record.key is not None and record.key[:2] in KEY_TYPES:
+                if record.key is not None and record.key[:VERSION_BYTES] in KEY_VERSIONS:
                     # Both versions of a key mean the same group and partition.
-                    target[KEY_TYPES[1] + record.key[2:]] = record.value, path, row[POSITION], record.offset
+                    key = KEY_VERSIONS[1] + record.key[VERSION_BYTES:]
+                    target[key] = StoredRecord(record.value, path, row[POSITION], record.offset)
         except CorruptBatch as error:
             copy.findings.add(DiskFinding("damaged batch", path, str(error), row[POSITION], row[BASE]))
     return latest
 
 
 def batches_of(copy: Copy) -> Iterator[tuple[Path, list[int], bytes]]:
-    """The sound batches of a copy, with their bytes. What can't be read has been reported before."""
+    """Each sound batch of a copy: its file, row and bytes. What can't be read has been reported before."""
     reader = SegmentReader(lambda _: None)
     for base_offset in copy.segments:
         path = copy.file(base_offset)

@@ -30,9 +30,12 @@ from logproof.model.log.disk.checkpoints import LOG_START, RECOVERY_POINT, parse
 from logproof.model.log.disk.file_names import DELETED, LOG, OFFSET_MAX, SNAPSHOT, SWAP
 from logproof.model.log.leader_epochs import LEADER_EPOCH_CHECKPOINT
 from logproof.model.log.producers.snapshot import CorruptSnapshot, decode_snapshot
+from logproof.model.log.records.varint import INT32_MAX
 
 ENTRY_EPOCH, ENTRY_START = range(2)
 """The columns of `epoch_starts`: a leader epoch, and its first offset."""
+GAPS_NOTED_MAX = 10
+"""How many of the first gaps in a table are noted, so that some can be shown. Its last gap is noted, too."""
 
 
 class CopyAudit:
@@ -99,7 +102,8 @@ class CopyAudit:
         """Check a segment, and yield its sound batches whose offsets rise. Raises OSError."""
         path = self.copy.file(base_offset)
         is_sound = True
-        is_open = base_offset == self.segments[-1] and not self.copy.directory.is_clean
+        is_last_segment = base_offset == self.segments[-1]
+        is_open = is_last_segment and not self.copy.directory.is_clean
         indexes = Indexes(self.copy, base_offset, self.search_end, is_open=is_open)
         with open_regular(path) as file:
             self.written_ms = path.stat().st_mtime * 1000
@@ -118,49 +122,51 @@ class CopyAudit:
                     indexes.compare(rising, self.producers.follow(rising))
                     yield rising
         if is_sound:  # or else the damage explains why the indexes don't fit
-            indexes.finish(self.end, None if base_offset == self.segments[-1] else self.segment_end(base_offset))
+            indexes.finish(self.end, next_segment=None if is_last_segment else self.segment_end(base_offset))
             self.search_end = indexes.search_end
-        if base_offset == self.segments[-1] and base_offset > self.end:
-            self.note_gap(path, 0, self.end, base_offset)
+        if is_last_segment and base_offset > self.end:
+            self.note_gap(path, position=0, first=self.end, end=base_offset)
             self.end = base_offset
 
     def report(self, kind: str, table: Table, bad_rows: Table, text: str) -> None:
         """Report the first of some rows of a table, and count the others."""
         row = table[bad_rows[0]].tolist()
-        self.findings.add(
-            DiskFinding(kind, self.copy.file(row[SEGMENT]), text, row[POSITION], row[BASE]), more=len(bad_rows) - 1
-        )
+        finding = DiskFinding(kind, self.copy.file(row[SEGMENT]), text, row[POSITION], row[BASE])
+        self.findings.add(finding, more=len(bad_rows) - 1)
 
     def check_offsets(self, table: Table, base_offset: int) -> Table:
         """Note gaps, report batches that go back, and return the others."""
         self.batches += len(table)
         if self.cleaned_end <= base_offset and is_rewritten(table).any():
             self.cleaned_end = self.segment_end(base_offset)
-        expected = np.concatenate(([self.end], table[:-1, LAST] + 1))
         is_after_break = self.is_after_break
         self.is_after_break = False
-        if (table[:, BASE] == expected).all() and table[0, BASE] >= base_offset:
+
+        # Usually each batch begins where the one before it ends.
+        expected_bases = np.concatenate(([self.end], table[:-1, LAST] + 1))
+        if (table[:, BASE] == expected_bases).all() and table[0, BASE] >= base_offset:
             self.end = int(table[-1, LAST]) + 1
             return table
+
         # Indexes store offsets relative to the base offset, as signed 32-bit numbers.
-        is_outside = (table[:, BASE] < base_offset) | (table[:, LAST] - base_offset >= 1 << 31)
-        bad_rows = np.flatnonzero((table[:, BASE] < expected) | is_outside)
+        is_outside = (table[:, BASE] < base_offset) | (table[:, LAST] - base_offset > INT32_MAX)
+        bad_rows = np.flatnonzero((table[:, BASE] < expected_bases) | is_outside)
         if len(bad_rows):
-            text = (
-                f"the batches before it end at offset {expected[bad_rows[0]] - 1}, and the file is for {base_offset} on"
-            )
+            previous_offset = expected_bases[bad_rows[0]] - 1
+            text = f"the batches before it end at offset {previous_offset}, and the file is for {base_offset} on"
             self.report("offsets go back", table, bad_rows, text)
         table = table[~is_outside]
-        # Where the log ends before each batch, and after the last.
-        reached = np.maximum.accumulate(np.concatenate(([self.end], table[:, LAST] + 1)))
-        gaps = np.flatnonzero(table[:, BASE] > reached[:-1])
-        for row in (*gaps[:10].tolist(), *gaps[10:][-1:].tolist()):  # the first few to show, and `last_gap`
+
+        # A batch that begins beyond the end of the log so far leaves a gap.
+        log_ends = np.maximum.accumulate(np.concatenate(([self.end], table[:, LAST] + 1)))
+        ends_before = log_ends[:-1]
+        gaps = np.flatnonzero(table[:, BASE] > ends_before)
+        for row in (*gaps[:GAPS_NOTED_MAX].tolist(), *gaps[GAPS_NOTED_MAX:][-1:].tolist()):
             if row > 0 or not is_after_break:
-                self.note_gap(
-                    self.copy.file(base_offset), int(table[row, POSITION]), int(reached[row]), int(table[row, BASE])
-                )
-        self.end = int(reached[-1])
-        rising: Table = table[table[:, BASE] >= reached[:-1]]
+                path = self.copy.file(base_offset)
+                self.note_gap(path, int(table[row, POSITION]), first=int(ends_before[row]), end=int(table[row, BASE]))
+        self.end = int(log_ends[-1])
+        rising: Table = table[table[:, BASE] >= ends_before]
         return rising
 
     def note_gap(self, path: Path, position: int, first: int, end: int) -> None:
@@ -176,15 +182,15 @@ class CopyAudit:
     def read_epochs(self) -> Table:
         """The leader epochs that the broker has noted, each with its first offset."""
         path = self.copy.path / LEADER_EPOCH_CHECKPOINT
-        rows = read_checkpoint(path, self.findings, lambda data, name: parse_lines(data, name, numbers=2)) or []
-        starts = np.array([[int(word) for word in row[-2:]] for row in rows], np.int64).reshape(-1, 2)
+        lines = read_checkpoint(path, self.findings, lambda data, name: parse_lines(data, name, numbers=2)) or []
+        starts = np.array([[int(word) for word in words[-2:]] for words in lines], np.int64).reshape(-1, 2)
         falls = np.flatnonzero((np.diff(starts[:, ENTRY_EPOCH]) <= 0) | (np.diff(starts[:, ENTRY_START]) < 0))
         if len(falls):
             row = falls[0] + 1
             epoch, start_offset = starts[row]
             line = row + 3  # the first two lines have the version and the number of entries
             text = f"line {line} has epoch {epoch}, after {starts[row - 1, ENTRY_EPOCH]}"
-            self.findings.add(DiskFinding("epochs go back", path, text, None, int(start_offset)))
+            self.findings.add(DiskFinding("epochs go back", path, text, offset=int(start_offset)))
             return starts[:0]  # no entry can be trusted
         return starts
 
@@ -196,21 +202,21 @@ class CopyAudit:
         """Leader epochs must not go back, and must be those of the checkpoint. The CRC does not cover them."""
         if (table[:, EPOCH] == self.epoch).all():
             # The epoch has not changed, so it is enough to look up the first and the last batch.
-            first, last = self.epoch_entries(table[(0, -1), BASE])
-            if first == last and (first < 0 or self.epoch_starts[first, ENTRY_EPOCH] == self.epoch):
+            first_entry, last_entry = self.epoch_entries(table[(0, -1), BASE])
+            first_agrees = first_entry < 0 or self.epoch_starts[first_entry, ENTRY_EPOCH] == self.epoch
+            if first_agrees and first_entry == last_entry:
                 return
-        if table[:, EPOCH].min() < 0:
+        if table[:, EPOCH].min() < 0:  # such a batch has no epoch
             table = table[table[:, EPOCH] >= 0]
         if not len(table):
             return
         epochs = table[:, EPOCH]
-        before = np.concatenate(([self.epoch], epochs[:-1]))
+        previous_epochs = np.concatenate(([self.epoch], epochs[:-1]))
         self.epoch = int(epochs[-1])
-        bad_rows = np.flatnonzero(leader_epoch_goes_back(epochs, before))
+        bad_rows = np.flatnonzero(leader_epoch_goes_back(epochs, previous_epochs))
         if len(bad_rows):
-            self.report(
-                "epochs go back", table, bad_rows, f"leader epoch {epochs[bad_rows[0]]} follows {before[bad_rows[0]]}"
-            )
+            text = f"leader epoch {epochs[bad_rows[0]]} follows {previous_epochs[bad_rows[0]]}"
+            self.report("epochs go back", table, bad_rows, text)
         elif len(self.epoch_starts):
             entries = self.epoch_entries(table[:, BASE])
             checkpoint_epochs = self.epoch_starts[entries, ENTRY_EPOCH]
@@ -219,8 +225,8 @@ class CopyAudit:
             bad_rows = np.flatnonzero((entries >= 0) & (checkpoint_epochs != epochs) & ~is_newer)
             if len(bad_rows):
                 epoch = epochs[bad_rows[0]]
-                other = checkpoint_epochs[bad_rows[0]]
-                text = f"the batch has leader epoch {epoch}, but {LEADER_EPOCH_CHECKPOINT} says {other}"
+                checkpoint_epoch = checkpoint_epochs[bad_rows[0]]
+                text = f"the batch has leader epoch {epoch}, but {LEADER_EPOCH_CHECKPOINT} says {checkpoint_epoch}"
                 self.report("wrong index", table, bad_rows, text)
 
     def check_start(self) -> None:
@@ -230,18 +236,23 @@ class CopyAudit:
         """
         copy = self.copy
         log_start = self.copy.checkpoint(LOG_START)
-        first = int(self.epoch_starts[0, ENTRY_START]) if len(self.epoch_starts) else self.start
-        noted_start = first if log_start is None else min(first, log_start)
+        first_epoch_start = int(self.epoch_starts[0, ENTRY_START]) if len(self.epoch_starts) else self.start
+        noted_start = first_epoch_start if log_start is None else min(first_epoch_start, log_start)
         if copy.is_metadata or noted_start >= self.start:
             return
-        is_tiered = log_start is not None and log_start < self.start and (self.may_be_tiered or log_start == 0)
+        starts_before_segments = log_start is not None and log_start < self.start
+        is_tiered = starts_before_segments and (self.may_be_tiered or log_start == 0)
+        has_deleted_files = any(file.stage == DELETED for file in copy.files)
         if is_tiered or (copy.path / REMOTE_SNAPSHOT).exists():
             self.findings.skip(copy.path, "tiered")
         elif copy.directory.is_clean:
-            self.note_gap(copy.file(self.start), 0, noted_start, self.start)
-        elif max(first, log_start or 0) < self.start and not any(file.stage == DELETED for file in copy.files):
-            text = f"its leader epochs begin at offset {first}, but no segment does; retention may just have removed it"
-            self.findings.add(DiskFinding("not decided", copy.file(self.start), text, None, first))
+            self.note_gap(copy.file(self.start), position=0, first=noted_start, end=self.start)
+        elif max(first_epoch_start, log_start or 0) < self.start and not has_deleted_files:
+            text = (
+                f"its leader epochs begin at offset {first_epoch_start}, but no segment does; "
+                "retention may just have removed it"
+            )
+            self.findings.add(DiskFinding("not decided", copy.file(self.start), text, offset=first_epoch_start))
 
     def check_end(self) -> None:
         """The log must reach every offset that the broker has noted."""
@@ -250,28 +261,28 @@ class CopyAudit:
         path = copy.file(self.segments[-1]) if self.segments else copy.path
         checkpoints = {"high watermark": self.high_watermark, "recovery point": copy.checkpoint(RECOVERY_POINT)}
         noted = {name: offset for name, offset in checkpoints.items() if offset is not None}
-        name = max(noted, key=noted.__getitem__, default="")
-        offset = noted.get(name)
-        snapshot = max((file.offset for file in copy.files if (file.kind, file.stage) == (SNAPSHOT, "")), default=0)
+        highest_name = max(noted, key=noted.__getitem__, default="")
+        noted_end = noted.get(highest_name)
+        snapshots = [file for file in copy.files if (file.kind, file.stage) == (SNAPSHOT, "")]
+        snapshot_offset = max((file.offset for file in snapshots), default=0)
         if self.is_after_break and self.findings.has("unknown"):
             return
-        if offset is not None and offset > self.end:
-            text = f"the log ends at offset {self.end}, below its {name} {offset}"
+        if noted_end is not None and noted_end > self.end:
+            text = f"the log ends at offset {self.end}, below its {highest_name} {noted_end}"
             # A running broker may have rolled the last segment that was listed, and compacted its end away.
             kind = "not decided" if not is_clean and copy.has_changed else "records are missing"
             if not is_clean:
                 text += " (if the broker ran while this was copied, copy its checkpoints first)"
-            self.findings.add(DiskFinding(kind, path, text, None, self.end))
-        elif snapshot > self.end:
-            text = f"the log ends at offset {self.end}, below its snapshot of producers at {snapshot}"
-            self.findings.add(
-                DiskFinding("records are missing" if is_clean else "not decided", path, text, None, self.end)
-            )
+            self.findings.add(DiskFinding(kind, path, text, offset=self.end))
+        elif snapshot_offset > self.end:
+            text = f"the log ends at offset {self.end}, below its snapshot of producers at {snapshot_offset}"
+            kind = "records are missing" if is_clean else "not decided"
+            self.findings.add(DiskFinding(kind, path, text, offset=self.end))
         elif not self.segments:
             self.findings.add(DiskFinding("not decided", path, "it has no segment, though a broker always keeps one"))
-        elif copy.is_metadata or (offset is None and not (copy.directory.path / META).exists()):
+        elif copy.is_metadata or (noted_end is None and not (copy.directory.path / META).exists()):
             self.findings.skip(copy.path, "metadata" if copy.is_metadata else "alone")
-        elif offset is None:
+        elif noted_end is None:
             self.findings.add(DiskFinding("not decided", copy.path, "no checkpoint says where its log should end"))
         elif None in checkpoints.values():
             name = HIGH_WATERMARK if self.high_watermark is None else RECOVERY_POINT
@@ -280,13 +291,12 @@ class CopyAudit:
     def check_other_files(self) -> None:
         """An index must have its segment, and a snapshot of producers must be sound."""
         copy = self.copy
-        logs = {file.offset for file in copy.files if file.kind == LOG}
+        bases_with_log = {file.offset for file in copy.files if file.kind == LOG}
         snapshots = [file for file in copy.files if (file.kind, file.stage) == (SNAPSHOT, "")]
-        base_offsets = {file.offset for file in copy.files if file.kind != SNAPSHOT and not file.stage}
-        for offset in sorted(base_offsets - logs):
-            self.findings.add(
-                DiskFinding("records are missing", copy.file(offset), "its index is there, but it is not", 0, offset)
-            )
+        bases_with_any_file = {file.offset for file in copy.files if file.kind != SNAPSHOT and not file.stage}
+        for offset in sorted(bases_with_any_file - bases_with_log):
+            text = "its index is there, but it is not"
+            self.findings.add(DiskFinding("records are missing", copy.file(offset), text, position=0, offset=offset))
         for file in snapshots:
             path = copy.path / file.name
             try:
@@ -296,6 +306,7 @@ class CopyAudit:
             except CorruptSnapshot as error:
                 is_unfinished = file is snapshots[-1] and not copy.directory.is_clean and "CRC" not in str(error)
                 kind = "unfinished tail" if is_unfinished else "damaged file"
-                self.findings.add(DiskFinding(kind, path, str(error).removeprefix(": "), 0, file.offset))
+                text = str(error).removeprefix(": ")
+                self.findings.add(DiskFinding(kind, path, text, position=0, offset=file.offset))
             except OSError as error:
                 self.findings.add(DiskFinding("not read", path, str(error.strerror)))

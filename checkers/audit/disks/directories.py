@@ -60,7 +60,7 @@ class LogDirectory:
             return None
         return properties.get("cluster.id") or None
 
-    def noted(self, partition: TopicPartition) -> int | None:
+    def noted_end(self, partition: TopicPartition) -> int | None:
         """The offset up to which the checkpoints say that the log of a partition has records."""
         offsets = ((self.offsets[name] or {}).get(partition) for name in (HIGH_WATERMARK, RECOVERY_POINT))
         return max((offset for offset in offsets if offset is not None), default=None)

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
@@ -26,7 +26,7 @@ from logproof.checkers.results.verdict import UserError
 from logproof.model.log.disk.checkpoints import RECOVERY_POINT
 from logproof.model.log.disk.file_names import TopicPartition
 
-PARTITION: Final = re.compile(r"([A-Za-z0-9._-]+)-([0-9]{1,9})")
+PARTITION: Final = re.compile(r"(?P<topic>[A-Za-z0-9._-]+)-(?P<partition>[0-9]{1,9})")
 SET_ASIDE: Final = re.compile(rf"{PARTITION.pattern}\.[0-9a-f]{{32}}-(delete|future|stray)")
 ARCHIVE: Final = re.compile(r".*\.(tar|tgz|gz|zip|zst|xz|bz2|7z|rar)", re.IGNORECASE)
 DEPTH_MAX: Final = 8
@@ -64,7 +64,7 @@ class Discovery:
         if is_partition(names):  # whatever its name
             match = PARTITION.fullmatch(path.name) or PARTITION.fullmatch(real.name)
             parent = path.parent if PARTITION.fullmatch(path.name) else real.parent
-            partition = TopicPartition(match[1], int(match[2])) if match else TopicPartition(real.name, 0)
+            partition = partition_in(match) if match else TopicPartition(real.name, 0)
             self._add_copy(path, partition, self._directory(parent))
         elif not self._walk(path, depth=0):
             raise UserError(
@@ -126,8 +126,10 @@ class Discovery:
         if match := PARTITION.fullmatch(path.name):
             inside = names_in(path)
             is_log_directory = not OWN_FILES.isdisjoint(inside) or any(PARTITION.fullmatch(name) for name in inside)
-            if is_partition(inside) or (directory.is_of_broker and not is_log_directory and not path.is_file()):
-                self._add_copy(path, TopicPartition(match[1], int(match[2])), directory)
+            # In a broker's directory, the name is enough: the files of the partition may be lost.
+            is_name_enough = directory.is_of_broker and not is_log_directory
+            if is_partition(inside) or (is_name_enough and not path.is_file()):
+                self._add_copy(path, partition_in(match), directory)
                 return True
         if SET_ASIDE.fullmatch(path.name):
             directory.findings.skip(path, "set aside")
@@ -153,17 +155,17 @@ class Discovery:
         A broker that deletes a partition renames its directory, and removes its recovery point at once. It rewrites the
         high watermarks later, and never if no partition is left.
         """
-        set_aside = {match[1] + "-" + match[2] for name in names if (match := SET_ASIDE.fullmatch(name))}
+        set_aside = {f"{match['topic']}-{match['partition']}" for match in map(SET_ASIDE.fullmatch, names) if match}
         present = set_aside | {name for name in names if directory.path.resolve() / name in self._copies}
         high_watermarks = directory.offsets[HIGH_WATERMARK] or {}
         recovery_points = directory.offsets[RECOVERY_POINT]
-        is_stale = recovery_points is not None and not any(
+        are_watermarks_stale = recovery_points is not None and not any(
             partition.directory in present for partition in high_watermarks
         )
         for partition in missing_from(present, high_watermarks, recovery_points or {}):
             path = directory.path / partition.directory
-            offset = directory.noted(partition)
-            may_be_deleted = is_stale and partition not in (recovery_points or {})
+            offset = directory.noted_end(partition)
+            may_be_deleted = are_watermarks_stale and partition not in (recovery_points or {})
             if may_be_deleted and directory.is_clean:
                 directory.findings.skip(path, "deleted")
                 continue
@@ -175,11 +177,14 @@ class Discovery:
             )
 
 
-def missing_from(present: set[str], *checkpoints: dict[TopicPartition, int]) -> Iterator[TopicPartition]:
-    """The partitions of some checkpoints whose names are not there, in order."""
-    return iter(
-        sorted({partition for offsets in checkpoints for partition in offsets if partition.directory not in present})
-    )
+def partition_in(match: re.Match[str]) -> TopicPartition:
+    """The partition that a match of `PARTITION` names."""
+    return TopicPartition(match["topic"], int(match["partition"]))
+
+
+def missing_from(present: set[str], *checkpoints: dict[TopicPartition, int]) -> list[TopicPartition]:
+    """The partitions of some checkpoints whose directories are not among the `present` names, in order."""
+    return sorted({partition for offsets in checkpoints for partition in offsets if partition.directory not in present})
 
 
 def is_partition(names: Sequence[str]) -> bool:

@@ -9,23 +9,26 @@ Source: Apache Kafka's OffsetIndex, TimeIndex, TransactionIndex, LogSegment.appe
 from __future__ import annotations
 
 import os
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import numpy as np
 
 from logproof.checkers.audit.disks.copies import Copy
 from logproof.checkers.audit.disks.findings import DiskFinding
+from logproof.checkers.audit.disks.producers import TransactionBounds
 from logproof.checkers.audit.disks.segments import BASE, LAST, MARKER, POSITION, PRODUCER, TIME, Table, is_rewritten
 from logproof.model.log.disk.file_names import OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX
 from logproof.model.log.records.control import ControlType
 
-ENTRIES: Final = {
+ENTRY_TYPES: Final = {
     OFFSET_INDEX: np.dtype([("offset", ">i4"), ("position", ">i4")]),
     TIME_INDEX: np.dtype([("time", ">i8"), ("offset", ">i4")]),
     TRANSACTION_INDEX: np.dtype(
         [("version", ">i2"), *((name, ">i8") for name in ("producer", "first", "offset", "stable"))]
     ),
 }
+"""An entry of the transaction index has the `first` offset of a transaction, the `offset` of its abort marker, and the
+last `stable` offset of the log at that marker."""
 BYTES_MAX: Final = 1 << 30
 
 
@@ -36,26 +39,43 @@ class Index:
         """An open segment is one to which a broker may have been writing."""
         self.path = copy.file(base_offset, kind)
         self.findings = copy.findings
-        self.entry_bytes = ENTRIES[kind].itemsize
-        is_absent = kind == TRANSACTION_INDEX and not os.path.lexists(self.path)  # as in segments without aborts
-        data = b"" if is_absent else without_zeros(self.findings.read(self.path, BYTES_MAX) or b"", self.entry_bytes)
-        self.is_read = is_absent or self.path.is_file()
-        if len(data) % self.entry_bytes and not is_open:
-            self.report(len(data) // self.entry_bytes, f"it ends within an entry of {self.entry_bytes} bytes")
-        self.entries = np.frombuffer(data, ENTRIES[kind], len(data) // self.entry_bytes)
-        self.offsets = self.entries["offset"].astype(np.int64) + (0 if kind == TRANSACTION_INDEX else base_offset)
-        self.is_confirmed = np.zeros(len(self.entries), np.bool_)
-        rising = [self.entries[name] for name in ("position", "time") if name in self.names]
-        if kind != TIME_INDEX:  # only there may an offset repeat
-            rising.append(self.offsets)
-        falls = np.flatnonzero(np.any([column[1:] <= column[:-1] for column in rising], axis=0))
-        self.is_sorted = not len(falls) and bool((np.diff(self.offsets) >= 0).all())
-        if not self.is_sorted:
-            slot = int(falls[0] if len(falls) else np.argmax(np.diff(self.offsets) < 0)) + 1
+        self.entry_bytes = ENTRY_TYPES[kind].itemsize
+
+        # A segment without aborts has no transaction index, which is as good as an empty one.
+        has_no_aborts = kind == TRANSACTION_INDEX and not os.path.lexists(self.path)
+        data = b"" if has_no_aborts else self.read_used_bytes()
+        self.is_read = has_no_aborts or self.path.is_file()
+
+        entry_count, leftover_bytes = divmod(len(data), self.entry_bytes)
+        if leftover_bytes and not is_open:
+            self.report(entry_count, f"it ends within an entry of {self.entry_bytes} bytes")
+        self.entries = np.frombuffer(data, ENTRY_TYPES[kind], entry_count)
+        self.offsets = self.entries["offset"].astype(np.int64)
+        if kind != TRANSACTION_INDEX:  # the other indexes store offsets relative to the segment
+            self.offsets += base_offset
+        self.is_confirmed = np.zeros(entry_count, np.bool_)
+
+        slot = self.slot_out_of_order(may_repeat_offsets=kind == TIME_INDEX)
+        self.is_sorted = slot is None
+        if slot is not None:
             self.report(slot, "its entries go back", int(self.offsets[slot]))
 
+    def read_used_bytes(self) -> bytes:
+        """The file without the zeros at its end. Empty if it can't be read, which goes to the findings."""
+        return without_zeros(self.findings.read(self.path, BYTES_MAX) or b"", self.entry_bytes)
+
+    def slot_out_of_order(self, *, may_repeat_offsets: bool) -> int | None:
+        """The slot of an entry that does not follow the one before it, or None if all are in order."""
+        rising_columns = [self.entries[field] for field in ("position", "time") if field in self.fields]
+        if not may_repeat_offsets:
+            rising_columns.append(self.offsets)
+        falls = np.flatnonzero(np.any([column[1:] <= column[:-1] for column in rising_columns], axis=0))
+        if not len(falls):
+            falls = np.flatnonzero(np.diff(self.offsets) < 0)
+        return int(falls[0]) + 1 if len(falls) else None
+
     @property
-    def names(self) -> tuple[str, ...]:
+    def fields(self) -> tuple[str, ...]:
         """The fields of an entry."""
         return self.entries.dtype.names or ()
 
@@ -63,25 +83,28 @@ class Index:
         """Say what is wrong with an entry."""
         self.findings.add(DiskFinding("wrong index", self.path, text, slot * self.entry_bytes, offset), more)
 
-    def report_stable(self, slot: int, says: str) -> None:
+    def report_stable(self, slot: int, problem: str) -> None:
         """Say what is wrong with the last stable offset in an entry of a transaction index."""
-        self.report(slot, f"its last stable offset {self.entries['stable'][slot]} {says}", int(self.offsets[slot]))
+        self.report(slot, f"its last stable offset {self.entries['stable'][slot]} {problem}", int(self.offsets[slot]))
 
-    def within(self, table: Table, lasts: Table) -> tuple[slice, Table]:
-        """The entries whose offsets are within a table, and the batch of each. `lasts` is the table's column LAST."""
+    def within(self, table: Table, last_offsets: Table) -> tuple[slice, Table]:
+        """The slots of the entries whose offsets are within a table, and the batch of each.
+
+        `last_offsets` is the table's column LAST.
+        """
         first, end = np.searchsorted(self.offsets, (table[0, BASE], table[-1, LAST] + 1))
-        return slice(first, end), table[rows_reaching(lasts, self.offsets[first:end])]
+        return slice(first, end), table[rows_reaching(last_offsets, self.offsets[first:end])]
 
-    def finish(self, end_offset: int | None, says: str) -> None:
-        """Report the entries that no batch has confirmed, up to an offset. `says` is filled in with their fields."""
+    def report_unconfirmed(self, end_offset: int | None, template: str) -> None:
+        """Report the entries that no batch has confirmed, up to an offset. Their fields fill in the `template`."""
         is_bad = ~self.is_confirmed
         if end_offset is not None:
             is_bad &= self.offsets < end_offset
         bad_slots = np.flatnonzero(is_bad)
         if len(bad_slots) and self.is_sorted:
-            entry = self.entries[bad_slots[0]]
-            text = says.format(**{name: entry[name] for name in self.names})
-            self.report(int(bad_slots[0]), text, int(self.offsets[bad_slots[0]]), more=len(bad_slots) - 1)
+            slot = int(bad_slots[0])
+            text = template.format(**{field: self.entries[slot][field] for field in self.fields})
+            self.report(slot, text, int(self.offsets[slot]), more=len(bad_slots) - 1)
 
 
 def rows_reaching(column: Table, values: Table) -> Table:
@@ -105,6 +128,20 @@ class SearchEnd(NamedTuple):
     slot: int
 
 
+class HiddenAbort(NamedTuple):
+    """An aborted transaction that the search does not always reach, because it ends at an earlier entry."""
+
+    search_end: SearchEnd
+    first_offset: int
+
+
+class UnlistedAbort(NamedTuple):
+    """An aborted transaction that is not in the transaction index."""
+
+    marker_offset: int
+    first_offset: int
+
+
 class Indexes:
     """The three indexes of a segment."""
 
@@ -113,127 +150,174 @@ class Indexes:
         self.is_open = is_open
         self.search_end = search_end
         """The highest one so far, in this segment or an earlier one."""
-        self.hidden: list[tuple[SearchEnd, int]] = []
-        """The first offsets of aborted transactions that the search does not always reach, and where it ends."""
-        self.by_offset, self.by_time, self.aborted = (
-            Index(copy, base_offset, kind, is_open=is_open) for kind in ENTRIES
-        )
+        self.by_offset = Index(copy, base_offset, OFFSET_INDEX, is_open=is_open)
+        self.by_time = Index(copy, base_offset, TIME_INDEX, is_open=is_open)
+        self.aborted = Index(copy, base_offset, TRANSACTION_INDEX, is_open=is_open)
         self.positions = self.by_offset.entries["position"].astype(np.int64)
         self.is_start = np.zeros(len(self.positions), np.bool_)
         """For each entry of the offset index, whether a batch begins at its position, and not after its offset."""
         self.transaction_starts = np.full(len(self.aborted.entries), -1, np.int64)
         """For each entry of the transaction index, the first offset of its transaction in the log, or -1."""
-        self.unlisted: list[tuple[int, int]] = []
-        """The offsets of the abort markers that are not in the index, each with the first offset of its transaction."""
+        self.hidden: list[HiddenAbort] = []
+        self.unlisted: list[UnlistedAbort] = []
 
-    def compare(self, table: Table, transactions: Any) -> None:
-        """Confirm the entries of some batches. `transactions` is what `Producers.follow` returns for them."""
+    def compare(self, table: Table, transactions: TransactionBounds) -> None:
+        """Confirm the entries of some batches, and note the aborts among them that a fetch can miss."""
+        last_offsets = np.ascontiguousarray(table[:, LAST])  # or each search would copy it
+        self.compare_positions(table)
+        self.compare_offsets(table, last_offsets)
+        slots, batches = self.by_time.within(table, last_offsets)
+        self.by_time.is_confirmed[slots] = batches[:, TIME] == self.by_time.entries["time"][slots]
+        self.compare_aborts(table, last_offsets, transactions)
+
+    def compare_positions(self, table: Table) -> None:
+        """Fill in `is_start` for the entries of the offset index whose positions are within a table."""
         first, end = np.searchsorted(self.positions, (table[0, POSITION], table[-1, POSITION] + 1))
-        rows = table[rows_reaching(table[:, POSITION], self.positions[first:end])]
+        positions = self.positions[first:end]
+        batches = table[rows_reaching(table[:, POSITION], positions)]
         # A follower appends several batches at once, and notes the start of the first with the offset of the last.
-        self.is_start[first:end] = (rows[:, POSITION] == self.positions[first:end]) & (
-            rows[:, BASE] <= self.by_offset.offsets[first:end]
-        )
-        lasts = np.ascontiguousarray(table[:, LAST])  # or each search would copy it
-        slots, rows = self.by_offset.within(table, lasts)
-        # Up to 3.9.0, the cleaner notes the last record that it keeps. Before 2.0, brokers note the first of a batch.
+        is_early_enough = batches[:, BASE] <= self.by_offset.offsets[first:end]
+        self.is_start[first:end] = (batches[:, POSITION] == positions) & is_early_enough
+
+    def compare_offsets(self, table: Table, last_offsets: Table) -> None:
+        """Confirm the entries of the offset index. An entry usually has the last offset of a batch."""
+        slots, batches = self.by_offset.within(table, last_offsets)
         offsets = self.by_offset.offsets[slots]
-        is_within = (rows[:, BASE] <= offsets) & is_rewritten(rows)
-        is_first = (rows[:, BASE] == offsets) & (rows[:, POSITION] == self.positions[slots])
-        self.by_offset.is_confirmed[slots] = self.is_start[slots] & ((rows[:, LAST] == offsets) | is_within | is_first)
-        slots, rows = self.by_time.within(table, lasts)
-        self.by_time.is_confirmed[slots] = rows[:, TIME] == self.by_time.entries["time"][slots]
-        self.compare_aborts(table, lasts, transactions)
+        is_last = batches[:, LAST] == offsets
+        # Up to 3.9.0, the cleaner notes the last record that it keeps. Before 2.0, brokers note the first of a batch.
+        is_within = (batches[:, BASE] <= offsets) & is_rewritten(batches)
+        is_first = (batches[:, BASE] == offsets) & (batches[:, POSITION] == self.positions[slots])
+        self.by_offset.is_confirmed[slots] = self.is_start[slots] & (is_last | is_within | is_first)
 
-    def compare_aborts(self, table: Table, lasts: Table, transactions: Any) -> None:
-        """Confirm the entries of the transaction index. The log may have lost the first batches of a transaction."""
-        slots, rows = self.aborted.within(table, lasts)
+    def compare_aborts(self, table: Table, last_offsets: Table, transactions: TransactionBounds) -> None:
+        """Confirm the entries of the transaction index, and note the aborts that it hides or lacks."""
+        slots, markers = self.aborted.within(table, last_offsets)
         entries = self.aborted.entries[slots]
-        transaction_starts, _ = transactions
-        starts, previous_markers = transactions[:, rows_reaching(lasts, entries["offset"])]
-        is_marker = (rows[:, MARKER] == ControlType.ABORT) & (rows[:, PRODUCER] == entries["producer"])
-        latest_starts = np.where(starts < 0, rows[:, BASE], starts)
+        marker_rows = rows_reaching(last_offsets, entries["offset"])
+        starts = transactions.starts[marker_rows]
+        previous_markers = transactions.previous_markers[marker_rows]
+
+        # The log may have lost the first batches of a transaction, or all. So it may have begun before its start here.
+        latest_starts = np.where(starts < 0, markers[:, BASE], starts)
         has_possible_start = (previous_markers < entries["first"]) & (entries["first"] <= latest_starts)
-        self.aborted.is_confirmed[slots] = is_marker & (entries["version"] == 0) & has_possible_start
+        is_own_abort = (markers[:, MARKER] == ControlType.ABORT) & (markers[:, PRODUCER] == entries["producer"])
+        self.aborted.is_confirmed[slots] = is_own_abort & (entries["version"] == 0) & has_possible_start
+
         self.transaction_starts[slots] = starts
-        self.follow_search(slots, rows, starts)
-        aborts = np.flatnonzero(transaction_starts >= 0)
-        aborts = aborts[table[aborts, MARKER] == ControlType.ABORT]
-        if len(aborts):
-            unlisted = aborts[~np.isin(table[aborts, BASE], entries["offset"])]
-            if len(unlisted):
-                row = unlisted[0]
-                self.unlisted.append((int(table[row, BASE]), int(transaction_starts[row])))
+        self.note_hidden(slots, markers, starts)
+        self.note_unlisted(table, transactions.starts, listed_markers=entries["offset"])
 
-    def follow_search(self, entry_slots: slice, markers: Table, starts: Any) -> None:
-        """Note which transactions of these entries are hidden by an earlier entry.
+    def note_unlisted(self, table: Table, transaction_starts: Table, listed_markers: Table) -> None:
+        """Note the first abort marker of a table that ends a transaction, and whose offset is not listed."""
+        marker_rows = np.flatnonzero(transaction_starts >= 0)
+        abort_rows = marker_rows[table[marker_rows, MARKER] == ControlType.ABORT]
+        if not len(abort_rows):
+            return
+        unlisted_rows = abort_rows[~np.isin(table[abort_rows, BASE], listed_markers)]
+        if len(unlisted_rows):
+            row = unlisted_rows[0]
+            self.unlisted.append(UnlistedAbort(int(table[row, BASE]), int(transaction_starts[row])))
 
-        A broker takes the end of a fetch from the offset index. It searches for aborts until the last stable offset of
-        an entry has reached that end. Before KAFKA-806, a follower has one entry of the offset index for all batches
-        that it appends at once, so no fetch ends among them. The search also comes from fetches in earlier segments,
-        which are taken to end anywhere.
+    def note_hidden(self, slots: slice, markers: Table, starts: Table) -> None:
+        """Note the first transaction in these slots that an earlier entry hides, and advance `search_end`.
+
+        `markers` has the marker of each of the entries, and `starts` the first offset of its transaction, or -1.
         """
         if not len(starts):
             return
-        # Slot -1 stands for no entry of the offset index, and reads the appended value.
+        fetch_ends = self.fetch_ends_stopped_by(slots, markers)
+        earlier_end = -1 if self.search_end is None else self.search_end.offset
+        # The highest end of a fetch whose search has stopped before each entry, and after the last.
+        highest_ends = np.maximum.accumulate(np.append(earlier_end, fetch_ends))
+
+        def search_end_before(entry: int) -> SearchEnd | None:
+            if highest_ends[entry] == earlier_end:
+                return self.search_end
+            slot = int(slots.start + fetch_ends[:entry].argmax())
+            return SearchEnd(int(highest_ends[entry]), self.aborted, slot)
+
+        # A transaction is hidden if such a fetch has some of its records.
+        hidden_entries = np.flatnonzero((starts >= 0) & (starts < highest_ends[:-1]))
+        if len(hidden_entries):
+            first_hidden = int(hidden_entries[0])
+            search_end = search_end_before(first_hidden)
+            if search_end is not None:
+                self.hidden.append(HiddenAbort(search_end, int(starts[first_hidden])))
+        self.search_end = search_end_before(len(starts))
+
+    def fetch_ends_stopped_by(self, slots: slice, markers: Table) -> Table:
+        """For each of these entries of the transaction index, the highest end of a fetch whose search stops there.
+
+        A broker takes the end of a fetch from the offset index. It searches for aborts until the last stable offset of
+        an entry has reached that end.
+        """
+        stable_offsets = self.aborted.entries["stable"][slots]
+
+        # Find the last entry of the offset index up to each stable offset. If there is none, -1 reads the appended -1.
         offsets = np.append(self.by_offset.offsets, -1)
         positions = np.append(self.positions, -1)
-        stable = self.aborted.entries["stable"][entry_slots]
-        slots = np.searchsorted(offsets[:-1], stable, "right") - 1
-        spans_marker = (offsets[slots] > markers[:, LAST]) & (positions[slots] <= markers[:, POSITION])
-        slots[spans_marker] -= 1
-        ends = np.maximum(offsets[slots], np.minimum(stable, self.base_offset))
-        known = -1 if self.search_end is None else self.search_end.offset
-        highest = np.maximum.accumulate(np.append(known, ends))  # before each entry, and after the last
+        offset_slots = np.searchsorted(self.by_offset.offsets, stable_offsets, "right") - 1
 
-        def search_end(before: int) -> SearchEnd | None:
-            if highest[before] == known:
-                return self.search_end
-            return SearchEnd(int(highest[before]), self.aborted, int(entry_slots.start + ends[:before].argmax()))
+        # Before KAFKA-806, a follower has one entry for all batches that it appends at once. No fetch ends among them.
+        spans_marker = (offsets[offset_slots] > markers[:, LAST]) & (positions[offset_slots] <= markers[:, POSITION])
+        offset_slots[spans_marker] -= 1
 
-        for slot in np.flatnonzero((starts >= 0) & (starts < highest[:-1]))[:1].tolist():
-            if (search := search_end(slot)) is not None:
-                self.hidden.append((search, int(starts[slot])))
-        self.search_end = search_end(len(starts))
+        # The search also comes from fetches in earlier segments, which are taken to end anywhere.
+        ends_in_earlier_segments = np.minimum(stable_offsets, self.base_offset)
+        fetch_ends: Table = np.maximum(offsets[offset_slots], ends_in_earlier_segments)
+        return fetch_ends
 
-    def follow_search_to_end(self, end: int) -> None:
+    def note_hidden_at_end(self, segment_end: int) -> None:
         """Check a fetch beyond the last entry of the offset index, which ends where the segment does."""
-        reaching = np.flatnonzero((self.aborted.entries["stable"] >= end) & self.aborted.is_confirmed)
-        if not len(reaching):
+        stopping_slots = np.flatnonzero((self.aborted.entries["stable"] >= segment_end) & self.aborted.is_confirmed)
+        if not len(stopping_slots):
             return
-        search = SearchEnd(end, self.aborted, int(reaching[0]))
-        self.search_end = search
-        later_starts = self.transaction_starts[search.slot + 1 :]
+        slot = int(stopping_slots[0])
+        self.search_end = SearchEnd(segment_end, self.aborted, slot)
+        later_starts = self.transaction_starts[slot + 1 :]
         hidden_starts = later_starts[later_starts >= 0]
-        is_noted = any(noted.aborted is self.aborted and noted.slot == search.slot for noted, _ in self.hidden)
+        noted_ends = (hidden.search_end for hidden in self.hidden)
+        is_noted = any(noted.aborted is self.aborted and noted.slot == slot for noted in noted_ends)
         if len(hidden_starts) and not is_noted:
-            self.hidden.append((search, int(hidden_starts[0])))
+            self.hidden.append(HiddenAbort(self.search_end, int(hidden_starts[0])))
 
     def finish(self, next_offset: int, next_segment: int | None) -> None:
         """Report what is wrong. The indexes of an open segment may be ahead of its batches, or behind them."""
-        end = next_offset if self.is_open else None
-        self.by_offset.finish(
-            end, "it says that this offset ends a batch at or after byte {position}, where one begins"
-        )
-        self.by_time.finish(end, "it says that the batch of this offset has the timestamp {time}")
-        self.aborted.finish(end, "it says that producer {producer} aborts a transaction from offset {first} here")
+        end_offset = next_offset if self.is_open else None
+        for index, template in (
+            (self.by_offset, "it says that this offset ends a batch at or after byte {position}, where one begins"),
+            (self.by_time, "it says that the batch of this offset has the timestamp {time}"),
+            (self.aborted, "it says that producer {producer} aborts a transaction from offset {first} here"),
+        ):
+            index.report_unconfirmed(end_offset, template)
+
         segment_end = max(next_offset, next_segment or 0)
-        self.follow_search_to_end(segment_end)
-        beyond = np.flatnonzero(self.aborted.entries["stable"] > segment_end)
-        if len(beyond) and not self.is_open:
-            self.aborted.report_stable(int(beyond[0]), "is beyond the segment")
+        slots_beyond = np.flatnonzero(self.aborted.entries["stable"] > segment_end)
+        if len(slots_beyond) and not self.is_open:
+            self.aborted.report_stable(int(slots_beyond[0]), "is beyond the segment")
+
+        self.note_hidden_at_end(segment_end)
         if self.by_offset.is_sorted:
-            for search, first in self.hidden:
-                says = f"hides the aborted transaction from offset {first}, so consumers can get its records"
-                search.aborted.report_stable(search.slot, f"{says} (see logproof findings hidden-abort)")
+            self.report_hidden()
+        if self.aborted.is_read:
+            self.report_unlisted()
+
+    def report_hidden(self) -> None:
+        """Report the entries that hide an aborted transaction."""
+        for search_end, first_offset in self.hidden:
+            problem = f"hides the aborted transaction from offset {first_offset}, so consumers can get its records"
+            search_end.aborted.report_stable(search_end.slot, f"{problem} (see logproof findings hidden-abort)")
+
+    def report_unlisted(self) -> None:
+        """Report the aborts that the transaction index lacks. That of an open segment may lack the latest ones."""
         last_listed = int(self.aborted.offsets.max(initial=-1))
-        if not self.aborted.is_read:
-            return
-        for marker, first in self.unlisted:
-            if marker < last_listed or not self.is_open:
+        for marker_offset, first_offset in self.unlisted:
+            if marker_offset < last_listed or not self.is_open:
                 text = (
-                    f"it lacks the transaction from offset {first} that is aborted here, so consumers get its records"
+                    f"it lacks the transaction from offset {first_offset} that is aborted here, "
+                    "so consumers get its records"
                 )
-                self.aborted.report(int(np.searchsorted(self.aborted.offsets, marker)), text, marker)
+                slot = int(np.searchsorted(self.aborted.offsets, marker_offset))
+                self.aborted.report(slot, text, marker_offset)
             else:
                 self.aborted.findings.skip(self.aborted.path, "missing")

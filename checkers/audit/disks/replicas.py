@@ -9,7 +9,7 @@ Left out: whether compaction has kept the right records.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import permutations
 
 import numpy as np
@@ -30,7 +30,7 @@ from logproof.checkers.audit.disks.segments import (
     is_rewritten,
 )
 
-HEADER = [BASE, LAST, EPOCH, PRODUCER, SEQUENCE]
+HEADER_COLUMNS = [BASE, LAST, EPOCH, PRODUCER, SEQUENCE]
 Pair = tuple[int, int]
 """The indexes in `audits` of a copy, and of the one with which it is compared."""
 
@@ -60,11 +60,11 @@ class Comparison:
             if not any(map(len, tables)):
                 return
             # Compare as far as all tables reach, and keep their later rows for the next round.
-            last = min(int(table[-1, LAST]) for table in tables if len(table))
+            common_last_offset = min(int(table[-1, LAST]) for table in tables if len(table))
             for one, other in permutations(range(len(tables)), 2):
-                end_row = np.searchsorted(tables[one][:, BASE], last, "right")
+                end_row = np.searchsorted(tables[one][:, BASE], common_last_offset, "right")
                 self.compare((one, other), tables[one][:end_row], tables[other])
-            tables = [table[np.searchsorted(table[:, LAST], last, "right") :] for table in tables]
+            tables = [table[np.searchsorted(table[:, LAST], common_last_offset, "right") :] for table in tables]
 
     def compare(self, pair: Pair, own: Table, others: Table) -> None:
         """Look for some batches of one copy among those of another."""
@@ -75,7 +75,7 @@ class Comparison:
         # For each own batch, the first of the other copy that does not end before it, or else its last.
         theirs = others[np.minimum(np.searchsorted(others[:, LAST], own[:, BASE]), len(others) - 1)]
         overlaps = (theirs[:, BASE] <= own[:, LAST]) & (theirs[:, LAST] >= own[:, BASE])
-        is_same = (own[:, HEADER] == theirs[:, HEADER]).all(axis=1)
+        is_same = (own[:, HEADER_COLUMNS] == theirs[:, HEADER_COLUMNS]).all(axis=1)
         is_same &= (own[:, CRC] == theirs[:, CRC]) | is_rewritten(own) | is_rewritten(theirs)
         differing = np.flatnonzero(overlaps & ~is_same)
         if len(differing):
@@ -87,25 +87,37 @@ class Comparison:
             self.lacking[pair] = own[missing[-1]].tolist()
 
     def report(self, *, is_compacted: bool) -> None:
-        """Add findings to the copies. One that agrees with most copies is not blamed for a difference."""
+        """Add findings to the copies."""
         faults = {pair: own for pair, (own, theirs) in self.differences.items() if self.is_fault(pair, own, theirs)}
-        for number, audit in enumerate(self.audits):
-            differing = [other for first, other in faults if first == number]
-            if differing:
-                offset = min(faults[number, other][BASE] for other in differing)
-                present = [replica for replica, other in enumerate(self.audits) if other.start <= offset < other.end]
-                if 2 * len(differing) >= len(present):
-                    self.add("replicas differ", (number, differing[0]), "")
-            for pair in self.differences.keys() - faults.keys():
-                if pair[0] != number:
-                    continue
-                own, theirs = self.differences[pair]
-                if own[EPOCH] < theirs[EPOCH] and not audit.findings.counts["uncommitted tail"]:
-                    is_known = audit.high_watermark is not None
-                    why = "; it is not committed" if is_known else "; without a high watermark, it may be uncommitted"
-                    self.add("uncommitted tail" if is_known else "not decided", pair, why)
+        for replica in range(len(self.audits)):
+            self.report_faults(replica, faults)
+            self.report_uncommitted_tail(replica, self.differences.keys() - faults.keys())
         if is_compacted:  # in other logs, every gap is damage anyway
             self.report_lacking()
+
+    def report_faults(self, replica: int, faults: Mapping[Pair, list[int]]) -> None:
+        """Report that a copy differs where it must not. One that agrees with most copies is not blamed."""
+        differing = [other for one, other in faults if one == replica]
+        if not differing:
+            return
+        offset = min(faults[replica, other][BASE] for other in differing)
+        copies_with_offset = sum(audit.start <= offset < audit.end for audit in self.audits)
+        if 2 * len(differing) >= copies_with_offset:
+            self.add("replicas differ", (replica, differing[0]), why="")
+
+    def report_uncommitted_tail(self, replica: int, allowed_differences: Iterable[Pair]) -> None:
+        """Report the tail that a copy has to truncate, because another copy has a later epoch there."""
+        audit = self.audits[replica]
+        for one, other in allowed_differences:
+            if one != replica:
+                continue
+            own, theirs = self.differences[one, other]
+            if own[EPOCH] >= theirs[EPOCH] or audit.findings.counts["uncommitted tail"]:
+                continue
+            if audit.high_watermark is not None:
+                self.add("uncommitted tail", (one, other), "; it is not committed")
+            else:
+                self.add("not decided", (one, other), "; without a high watermark, it may be uncommitted")
 
     def is_fault(self, pair: Pair, own: list[int], theirs: list[int]) -> bool:
         """Whether two copies must not differ in two batches."""
@@ -121,14 +133,15 @@ class Comparison:
 
     def report_lacking(self) -> None:
         """Report batches that a copy lacks where no copy can have been compacted: in the last segments."""
-        cleanable = max(audit.segments[-1] for audit in self.audits if audit.segments) if self.lacking else 0
+        if not self.lacking:
+            return
+        uncompacted_start = max(audit.segments[-1] for audit in self.audits if audit.segments)
         for (one, other), row in self.lacking.items():
             audit = self.audits[other]
-            if cleanable <= row[BASE] < audit.end and audit.findings.is_faithful and not audit.copy.has_changed:
+            if uncompacted_start <= row[BASE] < audit.end and audit.findings.is_faithful and not audit.copy.has_changed:
                 text = f"it lacks {describe(row)}, which is in {self.audits[one].copy.file(row[SEGMENT])}"
-                audit.findings.add(
-                    DiskFinding("records are missing", audit.copy.file(audit.segments[-1]), text, None, row[BASE])
-                )
+                last_segment = audit.copy.file(audit.segments[-1])
+                audit.findings.add(DiskFinding("records are missing", last_segment, text, offset=row[BASE]))
 
 
 def describe(row: list[int]) -> str:

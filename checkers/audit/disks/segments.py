@@ -75,6 +75,7 @@ class SegmentReader:
         self.filled = 0
         """How many bytes of the buffer are from the file."""
         self.next_offset = 0
+        """The offset after the last batch that was read."""
         self.table = np.empty((TABLE_ROWS, COLUMNS), np.int64)
         self.cursor = np.zeros(4, np.int64)
         self.read_batches = prepare(read_batches, self.buffer, self.cursor, self.table)
@@ -89,22 +90,22 @@ class SegmentReader:
         self.start = 0
         self.filled = 0
         position = 0
-        rows = 0
+        row_count = 0
         table = self.table
         self.next_offset = base_offset
         while position < size:
             self.cover(position, HEADER_BYTES)
-            self.cursor[:] = position, rows, self.start, self.filled
+            self.cursor[:] = position, row_count, self.start, self.filled
             reason = self.read_batches()
-            position, rows, _, _ = self.cursor.tolist()
-            if rows:
-                self.next_offset = int(table[rows - 1, LAST]) + 1
+            position, row_count, _buffer_start, _filled = self.cursor.tolist()
+            if row_count:
+                self.next_offset = int(table[row_count - 1, LAST]) + 1
             if reason == INCOMPLETE and self.cover_batch(position):
                 continue
-            if rows:
-                table[:rows, SEGMENT] = base_offset
-                yield table[:rows]
-                rows = 0
+            if row_count:
+                table[:row_count, SEGMENT] = base_offset
+                yield table[:row_count]
+                row_count = 0
             if reason != SOUND and position < size:
                 end = self.next_batch(position + 1)
                 yield Break(position, end, reason, is_last=end == size)

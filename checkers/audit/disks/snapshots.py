@@ -20,8 +20,9 @@ from logproof.checkers.audit.disks.findings import DiskFinding, Findings
 from logproof.checkers.audit.disks.segments import BASE, LAST, MARKER, POSITION, Break, SegmentReader
 from logproof.checkers.host.files.regular_file import open_regular
 
-HEADER, FOOTER = 3, 4
-"""The types of the control records."""
+# The types of the control records.
+HEADER: Final = 3
+FOOTER: Final = 4
 OFFSET_DIGITS: Final = 20
 
 
@@ -29,14 +30,14 @@ def check_snapshot(path: Path, findings: Findings) -> bool:
     """Whether a snapshot is whole, or has been removed meanwhile. What is wrong goes to the findings."""
     reader = SegmentReader(lambda _: None)
     markers = list[int]()  # the control types of the first batch and of the last one so far
-    end = 0
+    next_offset = 0
     try:
         with open_regular(path) as file:
             for part in reader.read(file, path.stat().st_size, base_offset=0):
                 if isinstance(part, Break):
                     reader.report(part, path, findings, may_be_unfinished=False)
                     return False
-                expected_bases = np.append(end, part[:-1, LAST] + 1)
+                expected_bases = np.append(next_offset, part[:-1, LAST] + 1)
                 gaps = np.flatnonzero(part[:, BASE] != expected_bases)
                 if len(gaps):
                     text = "its offsets do not follow each other"
@@ -44,7 +45,7 @@ def check_snapshot(path: Path, findings: Findings) -> bool:
                     return False
                 first_marker = markers[0] if markers else int(part[0, MARKER])
                 markers = [first_marker, int(part[-1, MARKER])]
-                end = part[-1, LAST] + 1
+                next_offset = part[-1, LAST] + 1
     except OSError as error:
         if not isinstance(error, FileNotFoundError):
             findings.add(DiskFinding("not read", path, str(error.strerror)))

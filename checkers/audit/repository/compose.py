@@ -39,37 +39,42 @@ VARIABLE: Final = re.compile(r"\$\{(\w+)(?::?-([^${}]*)|:?\?[^}]*)?\}|\$(\w+)")
 
 def read_compose(document: Properties, path: Path) -> Iterator[Declaration]:
     """The cluster, if a service is a broker, and the topics of KAFKA_CREATE_TOPICS."""
-    names = dict.fromkeys(match[1] for key in document if (match := SERVICE.fullmatch(key)))
-    dotenv = _read_variables(path.with_name(".env")) if names else {}
     nodes = {}
     places = []
     unread = []
     brokers = 0
-    for name in names:
-        service = {key: _interpolate(setting, dotenv) for key, setting in below(document, f"services.{name}.").items()}
+    for name, service in _services(document, path):
         variables = _environment(service, path)
         if not _is_node(service, variables):
             continue
         prefix = _prefix(service, variables)
-        node = _settings(service, variables, prefix)
-        nodes[name] = node
+        nodes[name] = _settings(service, variables, prefix)
         places.append(next(iter(service.values())).place)
-        if is_broker(node):
+        if is_broker(nodes[name]):
             brokers += number_in(service.get("deploy.replicas")) or 1
         unread += _unread_settings(service, path)
         yield from _created_topics(variables.get("KAFKA_CREATE_TOPICS"), str(path))
     yield from unread
     if nodes:
         yield DeclaredCluster(
-            str(path),
-            places[0],
-            brokers,
-            list(nodes.values()),
+            name=str(path),
+            place=places[0],
+            brokers=brokers,
+            nodes=list(nodes.values()),
             is_for_development=brokers == 1,
             has_unread_settings=bool(unread),
             prefix=prefix,
             services=list(nodes),
         )
+
+
+def _services(document: Properties, path: Path) -> Iterator[tuple[str, Properties]]:
+    """The name and the settings of each service, with the variables of the .env file filled in."""
+    names = dict.fromkeys(match[1] for key in document if (match := SERVICE.fullmatch(key)))
+    dotenv = _read_variables(path.with_name(".env")) if names else {}
+    for name in names:
+        service = below(document, f"services.{name}.")
+        yield name, {key: _interpolate(setting, dotenv) for key, setting in service.items()}
 
 
 def _command(service: Properties) -> str:
@@ -103,9 +108,8 @@ def _prefix(service: Properties, variables: Properties) -> str:
 def _settings(service: Properties, variables: Properties, prefix: str) -> Properties:
     settings = from_environment(variables, prefix)
     for name, value in re.findall(r"--override\s+([\w.]+)=([^\s\"']+)", _command(service)):
-        settings[name] = Property(
-            name, value, next(setting.place for setting in service.values() if f"{name}=" in setting.value)
-        )
+        place = next(setting.place for setting in service.values() if f"{name}=" in setting.value)
+        settings[name] = Property(name, value, place)
     return settings
 
 
@@ -145,9 +149,8 @@ def _environment(service: Properties, path: Path) -> Properties:
 def _unread_settings(service: Properties, path: Path) -> list[NotExamined]:
     unread = [setting for setting in _env_files(service) if not (path.parent / setting.value).is_file()]
     for key, setting in service.items():
-        if key.startswith("extends") or (
-            key.startswith(("volumes", "configs")) and BROKER_CONFIG_PATH.search(setting.value)
-        ):
+        mounts_settings = key.startswith(("volumes", "configs")) and BROKER_CONFIG_PATH.search(setting.value)
+        if key.startswith("extends") or mounts_settings:
             unread.append(setting)
     return [NotExamined(setting.place, "the broker takes further settings from elsewhere") for setting in unread]
 

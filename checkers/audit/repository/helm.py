@@ -57,10 +57,10 @@ def read_helm(document: Properties, file: str) -> Iterator[Declaration]:
 def _is_of_chart(values: Properties) -> bool:
     if any(key in OLD_KEYS or CHART_KEY.fullmatch(key) for key in values):
         return True
-    names = [name for role in ("", "controller.", "broker.") for name in _settings(values, role)]
+    setting_names = [name for role in ("", "controller.", "broker.") for name in _settings(values, role)]
     has_chart_keys = any(key.endswith("replicaCount") or key.startswith(EXTRA_CONFIG_KEYS) for key in values)
     has_settings = has_chart_keys and any(
-        re.match(r"min\.insync|default\.replication|unclean\.leader", name) for name in names
+        re.match(r"min\.insync|default\.replication|unclean\.leader", name) for name in setting_names
     )
     return has_settings or bool(re.fullmatch(r"bitnami\w*/kafka", text_in(values, "image.repository")))
 
@@ -91,7 +91,8 @@ def _config(values: Properties, key: str) -> dict[str, Property]:
 def _read_cluster(values: Properties, file: str, prefix: str) -> Iterator[Declaration]:
     place = next(iter(values.values())).place
     nodes: list[Properties]
-    if "replicaCount" in values or OLD_KEYS.keys() & values.keys():
+    is_before_version_24 = "replicaCount" in values or OLD_KEYS.keys() & values.keys()
+    if is_before_version_24:
         defaults = {name: Property(key, "1", place) for key, name in OLD_KEYS.items() if name != AUTO_CREATE}
         nodes = [defaults | _settings(values)]
         brokers = number_in(values.get("replicaCount", Property("", "1", place)))
@@ -103,7 +104,7 @@ def _read_cluster(values: Properties, file: str, prefix: str) -> Iterator[Declar
         if text_in(values, "controller.controllerOnly") == "true" or controllers == 0:
             controller["process.roles"] = Property("process.roles", "controller", place)
         else:
-            brokers += controllers or 0
+            brokers += controllers or 0  # the controllers are brokers, too
     for key in ("persistence.enabled", "controller.persistence.enabled", "broker.persistence.enabled"):
         if text_in(values, key) == "false":
             yield NotExamined(values[key].place, "without persistence, every pod that is replaced loses its data")

@@ -24,34 +24,56 @@ from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.scope import NotExamined, Scope
 from logproof.model.protocol import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
 
+SHOWN_LENGTH_MAX = 60
+"""How many characters of an unresolved value a message quotes."""
+
 
 def join(declarations: Sequence[Declaration]) -> tuple[ClusterFacts, Scope]:
     """The topics with the settings that take effect, and what was left out."""
     clusters = [declaration for declaration in declarations if isinstance(declaration, DeclaredCluster)]
     topics = [declaration for declaration in declarations if isinstance(declaration, DeclaredTopic)]
     skipped = [declaration for declaration in declarations if isinstance(declaration, NotExamined)]
+
+    # Put each declared topic into the clusters to which it may belong.
     pairs = [(topic, cluster) for topic in topics for cluster in _clusters_of(topic, clusters)]
     notes = [*map(_describe, clusters), *(text for pair in pairs for text in _assumptions(*pair))]
+
+    # Add the topics that the brokers create themselves.
     for cluster in clusters:
         has_topics = any(topic_cluster is cluster for _, topic_cluster in pairs)
         pairs += [(topic, cluster) for topic in _topics_created_by(cluster, has_topics=has_topics)]
+
+    # Clusters for development are audited only if there is nothing else.
     deployed = [(topic, cluster) for topic, cluster in pairs if cluster is None or not cluster.is_for_development]
     if deployed:
-        reason = "it is one node for development"
-        why_harmless = "other files say what is deployed; to audit it, name it alone"
-        skipped += [
-            NotExamined(f"the cluster of {candidate.name}", reason, why_harmless)
-            for candidate in clusters
-            if candidate.is_for_development
-        ]
+        skipped += [_skipped_for_development(cluster) for cluster in clusters if cluster.is_for_development]
         pairs = deployed
-    counts = Counter(topic.name for topic, _ in pairs)
+
+    facts = ClusterFacts(
+        racks={},
+        topics=_facts_with_unique_names(pairs),
+        features=None,
+        is_declared=True,
+        notes=tuple(dict.fromkeys(notes)),
+    )
+    return facts, Scope((), tuple(skipped))
+
+
+def _skipped_for_development(cluster: DeclaredCluster) -> NotExamined:
+    why_harmless = "other files say what is deployed; to audit it, name it alone"
+    return NotExamined(f"the cluster of {cluster.name}", "it is one node for development", why_harmless)
+
+
+def _facts_with_unique_names(pairs: Sequence[tuple[DeclaredTopic, DeclaredCluster | None]]) -> list[TopicFacts]:
+    """The facts of each topic in its cluster. A name that several topics have gets their places added."""
+    name_counts = Counter(topic.name for topic, _ in pairs)
     facts = []
-    for topic, topic_cluster in pairs:
-        places = " in ".join(dict.fromkeys([topic.place, topic_cluster.place] if topic_cluster else [topic.place]))
-        name = topic.name if counts[topic.name] == 1 else f"{topic.name} ({places})"
-        facts.append(_facts(replace(topic, name=name), topic_cluster))
-    return ClusterFacts({}, facts, None, is_declared=True, notes=tuple(dict.fromkeys(notes))), Scope((), tuple(skipped))
+    for topic, cluster in pairs:
+        places = [topic.place, cluster.place] if cluster else [topic.place]
+        where = " in ".join(dict.fromkeys(places))
+        name = topic.name if name_counts[topic.name] == 1 else f"{topic.name} ({where})"
+        facts.append(_facts(replace(topic, name=name), cluster))
+    return facts
 
 
 def with_any_topic(cluster: ClusterFacts) -> ClusterFacts:
@@ -129,7 +151,8 @@ def _facts(topic: DeclaredTopic, cluster: DeclaredCluster | None) -> TopicFacts:
         if is_resolved:
             settings[name] = setting
         elif setting.value:
-            problems.append(f"{setting.place}: {name} is {setting.value.splitlines()[0][:60]}, which can't be resolved")
+            shown_value = setting.value.splitlines()[0][:SHOWN_LENGTH_MAX]
+            problems.append(f"{setting.place}: {name} is {shown_value}, which can't be resolved")
         else:
             problems.append(f"no file has its {name}; set it, or add the file of the brokers")
     replicas = tuple(range(number_in(settings.get(REPLICAS)) or 0))
@@ -137,4 +160,11 @@ def _facts(topic: DeclaredTopic, cluster: DeclaredCluster | None) -> TopicFacts:
     if brokers is not None and brokers < len(replicas):
         problems.append(f"it can't be created with {len(replicas)} replicas on {quantity(brokers, 'broker')}")
     config = {name: setting.value for name, setting in settings.items()}
-    return TopicFacts(topic.name, [Placement(replicas, replicas)], config, "; ".join(problems), settings, brokers)
+    return TopicFacts(
+        topic.name,
+        partitions=[Placement(replicas, isr=replicas)],
+        config=config,
+        problem="; ".join(problems),
+        declared=settings,
+        cluster_size=brokers,
+    )

@@ -64,8 +64,8 @@ class Repository:
         )
         self.scope = Scope((), (unread,))
         self._prefix = prefix
-        self._read = {file.resolve() for path in given for file in files_of(path)}
-        self._given = frozenset(self._read)
+        self._read_files = {file.resolve() for path in given for file in files_of(path)}
+        self._given_files = frozenset(self._read_files)
         named = [path for path in paths if not path.is_dir()]
         files = [file for path in paths if path.is_dir() for file in self._files_below(path)]
         self._called_modules = {folder for path in (*named, *files) for folder in _modules_called_by(path)}
@@ -86,9 +86,10 @@ class Repository:
         self.declarations.append(NotExamined(str(subject), reason, rule))
 
     def _files_below(self, root: Path) -> Iterator[Path]:
-        for folder, folders, names in os.walk(
-            root, onerror=lambda error: self._skip(error.filename, "it can't be read")
-        ):
+        def skip_unreadable(error: OSError) -> None:
+            self._skip(error.filename, "it can't be read")
+
+        for folder, folders, names in os.walk(root, onerror=skip_unreadable):
             for name in sorted(folders):
                 path = Path(folder, name)
                 if IGNORED_FOLDER.fullmatch(name):
@@ -113,27 +114,29 @@ class Repository:
             self._skip(path, reason, "" if has_settings else "it is data or generated code")
 
     def _add_file(self, path: Path) -> None:
-        if path.resolve() in self._read:
+        if path.resolve() in self._read_files:
             return
         text = COMMENT.sub("", read_text(path).replace("\r\n", "\n").replace("\r", "\n"))
-        is_mentioned = path.suffix.lower() in SETTINGS_SUFFIXES and (
+        has_deciding_setting = path.suffix.lower() in SETTINGS_SUFFIXES and (
             TOPIC_SETTING.search(text) or PRODUCER_SETTING.search(text)
         )
-        if not (is_mentioned or KAFKA_MENTION.search(text)):
+        if not (has_deciding_setting or KAFKA_MENTION.search(text)):
             return
         is_called = path.parent.resolve() in self._called_modules
         declarations = list(_declarations_in(path, text, is_called=is_called))
         self.declarations += declarations
+
+        # Choose what to look for in the text: the settings that the reader of this kind of file leaves out.
         if declarations:
             self.scope += Scope((Examined(1, "file", "of brokers and topics"),))
-            unread = [PRODUCER_SETTING]
+            unread_patterns = [PRODUCER_SETTING]
         elif path.suffix.lower() in SETTINGS_SUFFIXES and self._add_clients(path, text):
             topics = list(read_mirror_maker(path))
             self.declarations += topics
-            unread = [REPLICATION_SETTING if topics else TOPIC_SETTING]
+            unread_patterns = [REPLICATION_SETTING if topics else TOPIC_SETTING]
         else:
-            unread = [PRODUCER_SETTING, TOPIC_SETTING, KAFKA_API_USE]
-        for match in filter(None, (pattern.search(text) for pattern in unread)):
+            unread_patterns = [PRODUCER_SETTING, TOPIC_SETTING, KAFKA_API_USE]
+        for match in filter(None, (pattern.search(text) for pattern in unread_patterns)):
             line = text.count("\n", 0, match.start()) + 1
             self._skip(
                 f"{path}, line {line}", "it configures a producer or a topic in code, or in a form that is not read"
@@ -142,21 +145,21 @@ class Repository:
     def _add_clients(self, path: Path, text: str, framework: str = "") -> bool:
         """Add the clients that a file configures. Returns whether it is the file of a client."""
         try:
-            clients, scope = read_client_file(path, None, self._prefix, framework)
+            clients, scope = read_client_file(path, named=None, prefix=self._prefix, framework=framework)
         except UserError:
             if PRODUCER_SETTING.search(text) or re.search(r"spring\.kafka|mp\.messaging", text):
                 raise
             return False
         self.clients += clients
         self.scope += scope
-        self._read.update(file.resolve() for file in files_of(path))
+        self._read_files.update(file.resolve() for file in files_of(path))
         return True
 
     def _clients_of(self, manifest: Path) -> list[Client]:
         return [client for client in self.clients if client.file and Path(client.file).is_relative_to(manifest.parent)]
 
     def _has_given_file(self, manifest: Path) -> bool:
-        return any(path.is_relative_to(manifest.parent.resolve()) for path in self._given)
+        return any(path.is_relative_to(manifest.parent.resolve()) for path in self._given_files)
 
     def _add_framework(self, manifest: Path) -> None:
         """Reads the settings of an application of which only the build file says that it sends to Kafka."""
@@ -178,7 +181,8 @@ class Repository:
         for library in libraries_in(manifest):
             if library in configured or (has_java and library.startswith("java")):
                 continue
-            if client_of("", library, {}).producer != client_of("", "java", {}).producer:
+            has_safe_defaults = client_of("", library, {}).producer == client_of("", "java", {}).producer
+            if not has_safe_defaults:
                 why = f"it uses {library}, which is not safe by default; give its settings: --client {library}:FILE"
                 self._skip(manifest, why)
             elif not any(client.library == library and not client.file for client in self.clients):
@@ -204,11 +208,12 @@ def _declarations_in(path: Path, text: str, *, is_called: bool) -> Iterator[Decl
         yield from read_script(text, str(path))
     elif path.suffix.lower() in SETTINGS_SUFFIXES:
         settings = parse_properties(text, str(path))
-        if BROKER_SETTINGS & settings.keys() and not {"bootstrap.servers", "clusters"} & settings.keys():
-            is_partial = not is_broker(settings)
-            if not is_partial or BROKER_DEFAULTS.keys() & settings.keys():
+        is_of_client = {"bootstrap.servers", "clusters"} & settings.keys()
+        if BROKER_SETTINGS & settings.keys() and not is_of_client:
+            is_only_controller = not is_broker(settings)
+            if not is_only_controller or BROKER_DEFAULTS.keys() & settings.keys():
                 yield DeclaredCluster(
-                    str(path), f"{path}, line 1", brokers=None, nodes=[settings], has_unread_settings=is_partial
+                    str(path), f"{path}, line 1", brokers=None, nodes=[settings], has_unread_settings=is_only_controller
                 )
 
 
@@ -233,7 +238,7 @@ def _declarations_in_yaml(path: Path, text: str) -> Iterator[Declaration]:
     has_cluster = any(
         isinstance(declaration, DeclaredCluster) and declaration.name == str(path) for declaration in declarations
     )
-    declarations += read_script(plain, str(path), str(path) if has_cluster else None)
+    declarations += read_script(plain, str(path), cluster=str(path) if has_cluster else None)
     template = TEMPLATE_LINE.search(text)
     if declarations and template:
         line = text.count("\n", 0, template.start()) + 1

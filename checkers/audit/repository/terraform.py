@@ -73,38 +73,38 @@ def _parse(path: Path) -> Node:
 
 def _definitions(folder: Path, *, is_called: bool) -> dict[str, Node]:
     """The locals and variables of a module, but not those that its caller or a choice of -var-file decides."""
-    values: dict[str, Node] = {}
+    definitions: dict[str, Node] = {}
     is_root = not is_called and "modules" not in folder.parts
     for path in sorted(folder.glob("*.tf")):
         for block in _parse(path).parts():
             kind, *labels, body = block.parts()
             if kind.text == "locals":
-                values |= {f"local.{name}": expression for name, expression in body.entries().items()}
+                definitions |= {f"local.{name}": expression for name, expression in body.entries().items()}
             elif kind.text == "variable" and is_root and labels and "default" in body.entries():
-                values[f"var.{labels[0].text}"] = body.entries()["default"]
-    automatic = [*folder.glob("terraform.tfvars"), *sorted(folder.glob("*.auto.tfvars"))]
-    for path in automatic:
-        values |= {f"var.{name}": expression for name, expression in _parse(path).entries().items()}
-    chosen = {
+                definitions[f"var.{labels[0].text}"] = body.entries()["default"]
+    automatic_files = [*folder.glob("terraform.tfvars"), *sorted(folder.glob("*.auto.tfvars"))]
+    for path in automatic_files:
+        definitions |= {f"var.{name}": expression for name, expression in _parse(path).entries().items()}
+    set_by_var_file = {
         f"var.{name}"
         for file in sorted(folder.rglob("*.tfvars"))
-        if file not in automatic
+        if file not in automatic_files
         for name in _parse(file).entries()
     }
-    return {name: expression for name, expression in values.items() if name not in chosen}
+    return {name: expression for name, expression in definitions.items() if name not in set_by_var_file}
 
 
-def _resolve(node: Node, values: dict[str, Node]) -> Node:
+def _resolve(node: Node, definitions: dict[str, Node]) -> Node:
     """Follow references to locals and variables, also those in `${...}` or `tostring(...)`."""
     for _ in range(REFERENCES_MAX):
-        node = values.get(re.sub(r"^(?:\$\{|tostring\()([\w.-]+)[})]$", r"\1", node.text), node)
+        node = definitions.get(re.sub(r"^(?:\$\{|tostring\()([\w.-]+)[})]$", r"\1", node.text), node)
     return node
 
 
-def _config(node: Node, values: dict[str, Node], depth: int = 0) -> dict[str, Node]:
+def _config(node: Node, definitions: dict[str, Node], depth: int = 0) -> dict[str, Node]:
     """The settings in a block or an expression. An expression that is not understood stands for all of them."""
     if node.tree.data != "body":
-        node = _resolve(node, values)
+        node = _resolve(node, definitions)
         if len(node.parts()) == 1:
             (node,) = node.parts()
     if node.tree.data in ("body", "object"):
@@ -114,7 +114,7 @@ def _config(node: Node, values: dict[str, Node], depth: int = 0) -> dict[str, No
         return {
             name: expression
             for argument in arguments
-            for name, expression in _config(argument, values, depth + 1).items()
+            for name, expression in _config(argument, definitions, depth + 1).items()
         }
     return dict.fromkeys((MIN_ISR, UNCLEAN), node)
 
@@ -125,27 +125,37 @@ def read_terraform(path: Path, *, is_called: bool) -> Iterator[DeclaredTopic]:
     `is_called` says that another module calls this one, so that its variables need not have their defaults.
     """
     root = _parse(path)
-    values = _definitions(path.parent, is_called=is_called) if re.search(r"\b(var|local)\.", root.source) else {}
+    has_references = re.search(r"\b(var|local)\.", root.source)
+    definitions = _definitions(path.parent, is_called=is_called) if has_references else {}
     for block in root.parts():
         *labels, body = block.parts()
         if len(labels) != 3 or labels[0].text != "resource" or labels[1].text not in RESOURCES:
             continue
         _, resource_type, resource_name = labels
         entries = body.entries()
-        nodes = _config(entries["config"], values) if "config" in entries else {}
-        if replicas := entries.get("replication_factor") or entries.get("replication"):
-            nodes[REPLICAS] = replicas
-        settings = {name: Property(name, value, block.place) for name, value in RESOURCES[resource_type.text].items()}
-        if "dynamic.config" in entries:
-            settings |= {name: Property(name, "dynamic", block.place) for name in (MIN_ISR, UNCLEAN)}
-        for name in nodes.keys() & {REPLICAS, MIN_ISR, UNCLEAN}:
-            value = _resolve(nodes[name], values)
-            settings[name] = Property(name, value.text, value.place)
-        topic = _resolve(entries.get("name") or entries.get("topic_name") or resource_name, values).text
-        is_plain = re.fullmatch(r"(?!(var|each|local)\.)[\w.-]+", topic)
+        settings = _topic_settings(resource_type.text, entries, definitions, block.place)
+        topic = _resolve(entries.get("name") or entries.get("topic_name") or resource_name, definitions).text
+        is_literal = re.fullmatch(r"(?!(var|each|local)\.)[\w.-]+", topic)
         yield DeclaredTopic(
-            topic if is_plain else resource_name.text,
+            topic if is_literal else resource_name.text,
             block.place,
             settings,
             cluster=None if resource_type.text == "kafka_topic" else resource_type.text,
         )
+
+
+def _topic_settings(
+    resource_type: str, entries: dict[str, Node], definitions: dict[str, Node], place: str
+) -> dict[str, Property]:
+    """The deciding settings in the entries of a resource, over the defaults of its service."""
+    expressions = _config(entries["config"], definitions) if "config" in entries else {}
+    if replicas := entries.get("replication_factor") or entries.get("replication"):
+        expressions[REPLICAS] = replicas
+
+    settings = {name: Property(name, default, place) for name, default in RESOURCES[resource_type].items()}
+    if "dynamic.config" in entries:
+        settings |= {name: Property(name, "dynamic", place) for name in (MIN_ISR, UNCLEAN)}
+    for name in expressions.keys() & {REPLICAS, MIN_ISR, UNCLEAN}:
+        value = _resolve(expressions[name], definitions)
+        settings[name] = Property(name, value.text, value.place)
+    return settings

@@ -60,7 +60,7 @@ class Assessment(NamedTuple):
         """The failures that do a harm."""
         return [name for name in failures_of(self.setup) if FAILURES[name].harm == harm]
 
-    def says(self, harm: Harm) -> Literal["yes", "no", "unknown"]:
+    def can_happen(self, harm: Harm) -> Literal["yes", "no", "unknown"]:
         """Whether a harm can happen."""
         if self.failures(harm):
             return "yes"
@@ -90,15 +90,15 @@ class SettingsAudit:
 
     def topics_where(self, harm: str) -> set[str]:
         """The topics to which a harm, or `BY_SETTINGS`, can happen with some producer."""
-        lines = (line for section in self.sections for line in section.topics.items())
+        assessed = (line for section in self.sections for line in section.topics.items())
         if harm == BY_SETTINGS:
             return {
                 name
-                for assessment, names in lines
+                for assessment, names in assessed
                 if assessment.failures("lost") and not assessment.needs_elr
                 for name in names
             }
-        return {name for assessment, names in lines if assessment.failures(cast("Harm", harm)) for name in names}
+        return {name for assessment, names in assessed if assessment.failures(cast("Harm", harm)) for name in names}
 
     @property
     def verdict(self) -> VerdictName:
@@ -120,35 +120,44 @@ def audit_settings(
     cluster: ClusterFacts, clients: Sequence[Client], fail_on: Collection[str] = HARMS, files: Scope | None = None
 ) -> SettingsAudit:
     """Check each topic as if each of the producers wrote it. `files` says what was read of the clients."""
+    topics = sorted(cluster.topics, key=lambda topic: topic.name)
     unknown = defaultdict[str, list[str]](list)
-    client_topics = list[TopicFacts]()
-    internal = list[TopicFacts]()
-    for topic in sorted(cluster.topics, key=lambda topic: topic.name):
+    for topic in topics:
         if problem := problem_of(topic, cluster):
             unknown[problem].append(topic.name)
-        if has_replicas(topic):
-            name, _, _place = topic.name.partition(" ")  # declared topics of the same name have their places added
-            if name in WRITTEN_BY_BROKERS:
-                internal.append(topic)
-            else:
-                client_topics.append(topic)
-    sections = [
-        Section(client, assess_topics(client_topics, client.producer, cluster))
-        for client in clients
-        if client.producer is not None
-    ]
-    sections.append(Section(None, assess_topics(internal, Producer(), cluster)))
-    filled = [section for section in sections if section.topics]
-    producers = sum(section.client is not None for section in filled)
+
+    assessable = [topic for topic in topics if has_replicas(topic)]
+    sections = sections_of(assessable, clients, cluster)
+
     examined = (
-        Examined(len(client_topics) + len(internal), "topic"),
-        Examined(producers, "producer"),
+        Examined(len(assessable), "topic"),
+        Examined(sum(section.client is not None for section in sections), "producer"),
         Examined(cluster.commits, "committed offset"),
     )
     scope = Scope(examined, tuple(not_examined(cluster, unknown, fail_on))) + (files or Scope())
     if any(client.properties for client in clients) and cluster.commits and not cluster.topics:
         scope += Scope((), (NotExamined("the clients", "add the output of kafka-topics --describe"),))
-    return SettingsAudit(cluster, clients, filled, unknown, findings_for(cluster, clients), fail_on, scope)
+    findings = findings_for(cluster, clients)
+    return SettingsAudit(cluster, clients, sections, unknown, findings, fail_on, scope)
+
+
+def sections_of(topics: Sequence[TopicFacts], clients: Sequence[Client], cluster: ClusterFacts) -> list[Section]:
+    """A section for each producer, and one for the topics that brokers write. Those without topics are left out."""
+    client_topics = [topic for topic in topics if not is_written_by_brokers(topic)]
+    internal_topics = [topic for topic in topics if is_written_by_brokers(topic)]
+    sections = [
+        Section(client, assess_topics(client_topics, client.producer, cluster))
+        for client in clients
+        if client.producer is not None
+    ]
+    sections.append(Section(client=None, topics=assess_topics(internal_topics, Producer(), cluster)))
+    return [section for section in sections if section.topics]
+
+
+def is_written_by_brokers(topic: TopicFacts) -> bool:
+    """Whether a topic is one of the coordinators'."""
+    name, _, _place = topic.name.partition(" ")  # declared topics of the same name have their places added
+    return name in WRITTEN_BY_BROKERS
 
 
 def not_examined(
@@ -220,7 +229,7 @@ def assess_topic(topic: TopicFacts, producer: Producer, cluster: ClusterFacts) -
     reported_min_isr = min_isr_of(topic) if cluster.is_kafka else None
     min_isr = reported_min_isr or 2  # an unknown value is taken to be safe
     for replicas, partitions in sorted(by_size.items()):
-        setup = Setup(replicas, min_isr, is_unclean, cluster.has_elr is not False, producer)
+        setup = Setup(replicas, min_isr, is_unclean, has_elr=cluster.has_elr is not False, producer=producer)
         needed = setup.needed_for_write
         racks = {tuple(map(cluster.racks.get, partition.replicas)) for partition in partitions}
         are_racks_known = all(all(placement) for placement in racks)

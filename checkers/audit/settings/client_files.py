@@ -30,7 +30,8 @@ RETRIES_MAX = 2**31 - 1
 
 def read_clients(argument: str, key_prefix: str = "") -> tuple[list[Client], Scope]:
     """The clients of an argument FILE, LIBRARY:FILE or LIBRARY, and what was read. Raises UserError."""
-    if "=" in argument and not Path(argument.rpartition(":")[2]).is_file():
+    _library, _, file_name = argument.rpartition(":")
+    if "=" in argument and not Path(file_name).is_file():
         raise UserError(f"--client {argument.partition('=')[0]}=...: put the setting into a file, and name the file")
     prefix, colon, rest = argument.partition(":")
     library = OTHER_NAMES.get(prefix, prefix)
@@ -47,10 +48,11 @@ def read_clients(argument: str, key_prefix: str = "") -> tuple[list[Client], Sco
 def read_client_file(
     path: Path, named: str | None, prefix: str = "", framework: str = ""
 ) -> tuple[list[Client], Scope]:
-    """The clients of a file, for a named library or else for that of the build files. Raises UserError.
+    """The clients of a file, for a `named` library or else for that of the build files. Raises UserError.
 
     Without a `framework`, the names in the file say whose it is.
     """
+    # Find out what kind of program reads the file.
     documents = read_documents(path)
     if prefix[-1:].isalnum():
         prefix += "."
@@ -58,32 +60,42 @@ def read_client_file(
     program: Program | None
     if has_prefix:
         kind = f"a program with the prefix {prefix}"
-        program = Program("--prefix", "", (prefix,))
+        program = Program(source="--prefix", marks="", prefixes=(prefix,))
     else:
         kind = framework or kind_of(path, documents)
         program = PROGRAMS.get(kind)
-    family: str | None = "java"
+
+    # Find out its library. `family` is what the names in the file allow, or None if they allow any.
+    family: str | None = None if has_prefix else "java"
     if kind == PLAIN:
         _, family = read_properties(path, named)
-    dependency = None if named else library_beside(path, None if has_prefix else family)
+    dependency = None if named else library_beside(path, family)
     library, manifest = dependency or (named, None)
+
     if kind == PLAIN:
         clients, scope = read_own_file(path, library)
     elif library is None or library.startswith("java") or has_prefix:
         clients, scope = read_framework_file(path, kind, library, program)
     else:
         raise UserError(f"{path}: is a file of {kind}, which uses Java's client and not {named}")
-    for number, client in enumerate(clients):
-        notes = client.notes
-        if manifest:
-            option = f"--client java-2:{quote(str(path))}"
-            notes += (f"The client of {path} is {library}, by {manifest}; name another as in {option}.",)
-        elif named is None and depends_on_version(client):
-            version, other = ("2", "java") if client.library == "java-2" else ("3.2 or later", "java-2")
-            option = f"--client {other}:{quote(str(path))}"
-            notes += (f"Java's client {version} was assumed; for other defaults, use {option}.",)
-        clients[number] = replace(client, notes=notes, file=str(path))
-    return clients, scope
+
+    if named is None:
+        clients = [with_library_note(client, path, library, manifest) for client in clients]
+    return [replace(client, file=str(path)) for client in clients], scope
+
+
+def with_library_note(client: Client, path: Path, library: str | None, manifest: str | None) -> Client:
+    """The client, with a note if its library was taken from a build file, or if its version was assumed and matters."""
+    if manifest:
+        option = f"--client java-2:{quote(str(path))}"
+        note = f"The client of {path} is {library}, by {manifest}; name another as in {option}."
+    elif depends_on_version(client):
+        version, other = ("2", "java") if client.library == "java-2" else ("3.2 or later", "java-2")
+        option = f"--client {other}:{quote(str(path))}"
+        note = f"Java's client {version} was assumed; for other defaults, use {option}."
+    else:
+        return client
+    return replace(client, notes=(*client.notes, note))
 
 
 def depends_on_version(client: Client) -> bool:
@@ -152,7 +164,8 @@ def merge_profiles(path: Path, kind: str, library: str, settings: list[Settings]
     for variants in equal_variants.values():
         first = variants[0]
         profiles = " or ".join(variant.profile for variant in variants if variant.profile)
-        name = ", ".join(filter(None, (str(path), first.role, f"profile {profiles}" if profiles else "")))
+        profile_label = f"profile {profiles}" if profiles else ""
+        name = ", ".join(filter(None, (str(path), first.role, profile_label)))
         client = client_of(name, library, first.properties, is_producer=first.is_producer)
         client = replace(client, framework=kind, prefix=first.prefix, notes=first.notes)
         clients.append(with_resends(client) if first.prefix.startswith("mp.messaging.") else client)

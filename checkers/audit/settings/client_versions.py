@@ -42,15 +42,16 @@ def _numbers(version: str) -> tuple[int, ...]:
 
 def java_library(version: str) -> str:
     """The library name of a version of kafka-clients. Confluent's 5 and 6 are Kafka 2, its 7 is 3, and its 8 is 4."""
-    major, *rest = _numbers(version)
+    major, *minor_and_patch = _numbers(version)
     major = {5: 2, 6: 2, 7: 3}.get(major, major)
     if major == 3:
         # In 3.0.0 and 3.1.0, idempotence is not on by default (KAFKA-13598).
-        return "java-3.0.0" if rest[:2] in ([0, 0], [1, 0]) else "java-3"
+        return "java-3.0.0" if minor_and_patch[:2] in ([0, 0], [1, 0]) else "java-3"
     return "java-2" if major < 3 else "java"
 
 
 def _java_in(text: str) -> str | None:
+    """The library name of the Java client in a file of Maven or Gradle, if its version can be found."""
     variables = dict(re.findall(r"""\b([\w.-]{1,80})(?:>|["'\]]*\s*=\s*["']?)([0-9]+\.[0-9.]+)""", text))
     text = re.sub(r"\$\{?([\w.-]+)\}?", lambda match: variables.get(match[1], match[0]), text)
     if versions := re.findall(rf"(?<![\w-])kafka(?:-clients|-streams|_2\.1[0-9]){VERSION}", text):
@@ -58,13 +59,13 @@ def _java_in(text: str) -> str | None:
     if "kafka.version" in variables:
         return java_library(variables["kafka.version"])
     # Each framework has its first versions with Kafka 3.0.0, with a later Kafka 3, and with Kafka 4.
-    for name, firsts in (
+    for name, first_versions in (
         ("spring-kafka", ((2, 8), (2, 8, 4), (4,))),
         (r"spring-boot-starter-parent|spring-boot-dependencies|org\.springframework\.boot", ((2, 6), (2, 6, 5), (4,))),
     ):
         matched = re.search(rf"(?:{name}){VERSION}", text)
         if matched and "kafka" in text:
-            reached = [first for first in firsts if _numbers(matched[1]) >= first]
+            reached = [first for first in first_versions if _numbers(matched[1]) >= first]
             return ("java-2", "java-3.0.0", "java-3", "java")[len(reached)]
     return None
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final, Literal
 
@@ -132,9 +132,8 @@ class Client:
 
     def own_name(self, name: str) -> str:
         """What the client's library or its framework calls a setting of producers."""
-        return self.prefix + next(
-            (library_name for library_name, java in LIBRARIES[self.library].names.items() if java == name), name
-        )
+        own_names = (own for own, java in LIBRARIES[self.library].names.items() if java == name)
+        return self.prefix + next(own_names, name)
 
 
 def read_properties(path: Path, library: str | None = None) -> tuple[Properties, str | None]:
@@ -168,8 +167,16 @@ def client_of(name: str, library: str | None, properties: Properties, *, is_prod
         return Client(name, library, is_assumed, producer=None, properties=properties)
     in_flight = count_of(given.get(IN_FLIGHT), least=1, default=IN_FLIGHT_MAX)
     producer = producer_of(given, LIBRARIES[library], in_flight)
-    client = Client(name, library, is_assumed, producer, TRANSACTIONAL_ID in given, in_flight, properties)
-    return replace(client, has_no_retries=not retries_of(given, LIBRARIES[library]))
+    return Client(
+        name,
+        library,
+        is_assumed,
+        producer,
+        is_transactional=TRANSACTIONAL_ID in given,
+        in_flight=in_flight,
+        properties=properties,
+        has_no_retries=not retries_of(given, LIBRARIES[library]),
+    )
 
 
 def looks_audited(name: str) -> bool:
@@ -216,16 +223,17 @@ def producer_of(given: Properties, library: Library, in_flight: int) -> Producer
         given[IN_FLIGHT].refuse(
             "the producer of Kafka 4 does not start with this; for Kafka 3, use --client java-3:FILE"
         )
-    is_idempotent = needs_idempotence or (library.is_idempotent and idempotence is None and not any(conflicts.values()))
+    is_idempotent_by_default = library.is_idempotent and idempotence is None and not any(conflicts.values())
+    is_idempotent = needs_idempotence or is_idempotent_by_default
     if not is_idempotent and IN_FLIGHT not in given:
         in_flight = library.in_flight
     is_pipelined = library.pipelines == "always" or (library.pipelines != "never" and in_flight > 1)
-    default: Acks = "all" if is_idempotent else library.acks
+    default_acks: Acks = "all" if is_idempotent else library.acks
     return Producer(
-        acks if isinstance(acks, str) else default,
-        is_idempotent,
-        does_retry or library.retries == "always",
-        is_pipelined,
+        acks=acks if isinstance(acks, str) else default_acks,
+        is_idempotent=is_idempotent,
+        does_retry=does_retry or library.retries == "always",
+        is_pipelined=is_pipelined,
     )
 
 

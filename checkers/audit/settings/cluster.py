@@ -64,9 +64,8 @@ class ClusterFacts:
     def is_kafka(self) -> bool:
         """Whether the brokers are known to be Apache Kafka's, by what they report. Others replicate in other ways."""
         configs = [topic.config for topic in self.topics]
-        if self.cluster_id.startswith("redpanda") or any(
-            name.startswith("redpanda.") for config in configs for name in config
-        ):
+        setting_names = (name for config in configs for name in config)
+        if self.cluster_id.startswith("redpanda") or any(name.startswith("redpanda.") for name in setting_names):
             return False
         return self.is_declared or bool(self.features) or any(config.get(MIN_ISR) for config in configs)
 

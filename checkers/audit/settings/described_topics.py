@@ -13,7 +13,7 @@ Source: Apache Kafka's TopicCommand and FeatureCommand.
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
@@ -43,8 +43,9 @@ DEFAULTS: Final = {MIN_ISR: "1", UNCLEAN: "false"}
 class Described:
     """What the lines say of a topic."""
 
-    count: int | None = None
-    replicas: int = 0
+    partition_count: int | None = None
+    """None if no line has the settings of the topic."""
+    replication_factor: int = 0
     config: dict[str, str] = field(default_factory=dict)
     partitions: dict[int, Placement] = field(default_factory=dict)
 
@@ -60,6 +61,17 @@ class Reader:
         self.unread: list[str] = []
         self._last: Described | None = None
         """The topic whose settings were on the line before, if any."""
+
+    def add_file(self, path: Path) -> None:
+        """Read all lines of a file. Raises UserError if none is one of the tools'."""
+        lines = numbered_lines(read_chunks(path, BYTES_MAX), str(path))
+        texts = ((number, data.decode("utf-8", "replace").replace("\xa0", " ").strip()) for number, data in lines)
+        understood_lines = sum(self.add(f"{path}, line {number}", text) for number, text in texts if text)
+        if not understood_lines:
+            raise UserError(
+                f"{path}: is neither a log directory nor the output of kafka-topics --describe; for the settings of a "
+                "client, use --client"
+            )
 
     def add(self, place: str, text: str) -> bool:
         """Read a line. Returns whether it is one of the tools'."""
@@ -80,6 +92,12 @@ class Reader:
                 last.config.clear()
         return match is not None
 
+    def known_features(self) -> dict[str, int] | None:
+        """The levels of the features, or None if no line shows whether the cluster has eligible leader replicas."""
+        if {ELR_FEATURE, "metadata.version"} & self.features.keys():
+            return self.features
+        return {ELR_FEATURE: 1} if self.has_elr else None
+
     def _add_topic(self, place: str, match: re.Match[str]) -> None:
         name, space, count, replicas, settings = match.groups()
         config = dict(SETTING.findall(settings or ""))
@@ -88,18 +106,18 @@ class Reader:
             config = DEFAULTS | config
         topic = self.topics.setdefault(name, Described())
         self._last = topic
-        is_same = (topic.count, topic.replicas, topic.config) == (int(count), int(replicas), config)
-        if topic.count is not None and not is_same:
+        is_same = (topic.partition_count, topic.replication_factor, topic.config) == (int(count), int(replicas), config)
+        if topic.partition_count is not None and not is_same:
             raise UserError(f"{place}: describes {name} again, in another way; give one state of one cluster")
-        topic.count = int(count)
-        topic.replicas = int(replicas)
+        topic.partition_count = int(count)
+        topic.replication_factor = int(replicas)
         topic.config = config
 
     def _add_partition(self, match: re.Match[str]) -> None:
         topic, partition, leader, replica_ids, isr_ids, other_fields = match.groups()
         fields = dict(re.findall(rf"([A-Z][A-Za-z ]*): ?(N/A|true|{IDS})", other_fields))
-        absent = ids_in(fields.get("Adding Replicas", "")) + ids_in(fields.get("Observers", ""))
-        replicas = tuple(broker for broker in ids_in(replica_ids) if broker not in absent)
+        uncounted = ids_in(fields.get("Adding Replicas", "")) + ids_in(fields.get("Observers", ""))
+        replicas = tuple(broker for broker in ids_in(replica_ids) if broker not in uncounted)
         isr = () if leader in ("none", "-1") else ids_in(isr_ids)
         self.topics.setdefault(topic, Described()).partitions[int(partition)] = Placement(replicas, isr)
         # N/A only says that the tool has asked with Metadata, whose response has no such field.
@@ -115,33 +133,32 @@ def read_described(paths: Sequence[Path], names: Sequence[str] = ()) -> ClusterF
     """All topics of some files, or the named ones. Raises UserError if a file is no such output."""
     reader = Reader()
     for path in paths:
-        lines = numbered_lines(read_chunks(path, BYTES_MAX), str(path))
-        texts = ((number, data.decode("utf-8", "replace").replace("\xa0", " ").strip()) for number, data in lines)
-        understood_lines = sum(reader.add(f"{path}, line {number}", text) for number, text in texts if text)
-        if not understood_lines:
-            raise UserError(
-                f"{path}: is neither a log directory nor the output of kafka-topics --describe; for the settings of a "
-                "client, use --client"
-            )
+        reader.add_file(path)
+
     topics = []
     unread = reader.unread
     for name in dict.fromkeys(names or reader.topics):
         topic = reader.topics.get(name, Described())
-        problem = "no line has its settings" if topic.count is None else ""
+        problem = "no line has its settings" if topic.partition_count is None else ""
         topics.append(TopicFacts(name, list(topic.partitions.values()), topic.config, problem))
-        if topic.count is not None and len(topic.partitions) != topic.count:
-            unread.append(f"the partitions of {name}: it has {topic.count}, and {len(topic.partitions)} are described")
-        if any(len(partition.replicas) < topic.replicas for partition in topic.partitions.values()):
-            unread.append(f"the replicas of {name}: a line has fewer than {topic.replicas}")
-    brokers = sorted({broker for topic in topics for partition in topic.partitions for broker in partition.replicas})
-    features = reader.features if {ELR_FEATURE, "metadata.version"} & reader.features.keys() else None
-    if features is None and reader.has_elr:
-        features = {ELR_FEATURE: 1}
+        unread += omissions_of(name, topic)
+
+    placements = [placement for topic in topics for placement in topic.partitions]
+    brokers = sorted({broker for placement in placements for broker in placement.replicas})
     return ClusterFacts(
-        dict.fromkeys(brokers),
-        topics,
-        features,
+        racks=dict.fromkeys(brokers),
+        topics=topics,
+        features=reader.known_features(),
         unread=unread,
         commits=reader.groups.commits,
         commits_beyond_end=reader.groups.beyond_end,
     )
+
+
+def omissions_of(name: str, topic: Described) -> Iterator[str]:
+    """The partitions and replicas that a topic has by its first line, but not in the others, each as "WHAT: WHY"."""
+    described_count = len(topic.partitions)
+    if topic.partition_count is not None and described_count != topic.partition_count:
+        yield f"the partitions of {name}: it has {topic.partition_count}, and {described_count} are described"
+    if any(len(partition.replicas) < topic.replication_factor for partition in topic.partitions.values()):
+        yield f"the replicas of {name}: a line has fewer than {topic.replication_factor}"

@@ -73,18 +73,18 @@ def read_documents(path: Path) -> list[Properties]:
 
 def kind_of(path: Path, documents: Sequence[Properties]) -> str:
     """One of the `AUDITED_KINDS`, or `PLAIN`. Raises UserError for any other."""
-    names = {name: setting for document in documents for name, setting in document.items()}
+    settings = {name: setting for document in documents for name, setting in document.items()}
     for kind, pattern in KINDS.items():
-        if matching_name := next(filter(re.compile(pattern).fullmatch, names), None):
+        if matching_name := next(filter(re.compile(pattern).fullmatch, settings), None):
             if kind in AUDITED_KINDS:
                 return kind
             is_quarkus_without_channel = QUARKUS in kind
-            if is_quarkus_without_channel and any(name.endswith("kafka.bootstrap.servers") for name in names):
+            if is_quarkus_without_channel and any(name.endswith("kafka.bootstrap.servers") for name in settings):
                 return QUARKUS
-            raise UserError(f"{names[matching_name].place}: this is {kind}; {what_is_right()}")
-    known = sum(map(is_of_clients, names))
-    if not known or 3 * known < len(names):
-        share = f"only {known} of its {len(names)} settings are" if known else "has no setting"
+            raise UserError(f"{settings[matching_name].place}: this is {kind}; {what_is_right()}")
+    client_settings = sum(map(is_of_clients, settings))
+    if not client_settings or 3 * client_settings < len(settings):  # at least a third must be of a client
+        share = f"only {client_settings} of its {len(settings)} settings are" if client_settings else "has no setting"
         raise UserError(f"{path}: {share} of a Kafka client; {what_is_right()}")
     return PLAIN
 

@@ -33,7 +33,7 @@ from logproof.checkers.audit.settings.properties import Properties, Property, be
 from logproof.checkers.audit.settings.quarkus_channels import outgoing_channels
 from logproof.checkers.results.scope import NotExamined
 
-CHANNEL: Final = re.compile(r"mp\.messaging\.(outgoing|incoming)\.(.+)")
+CHANNEL: Final = re.compile(r"mp\.messaging\.(?P<direction>outgoing|incoming)\.(?P<rest>.+)")
 CONNECTOR: Final = "smallrye-kafka"
 ATTACHMENT: Final = "quarkus.messaging.auto-connector-attachment"
 UNNAMED: Final = "(not named in the file)"
@@ -74,8 +74,8 @@ def streams_clients(settings: Properties, prefix: str = "") -> Iterator[Settings
             guarantee.refuse("must be at_least_once or exactly_once_v2")
         if guarantee.value != "at_least_once":
             producer_settings |= defaults(STREAMS, {IDEMPOTENCE: "true", TRANSACTIONAL_ID: "its own"})
-    label = "its streams" if prefix else ""
-    yield Settings(label, producer_settings | defaults(STREAMS, {"group.id": "its own"}), f"{prefix}producer.")
+    role = "its streams" if prefix else ""
+    yield Settings(role, producer_settings | defaults(STREAMS, {"group.id": "its own"}), f"{prefix}producer.")
 
 
 def connect_clients(settings: Properties) -> Iterator[Settings]:
@@ -101,25 +101,36 @@ def spring_clients(settings: Properties) -> Iterator[Settings]:
 
 
 def quarkus_clients(settings: Properties, path: Path) -> Iterator[Settings]:
-    """Each channel of Kafka's connector, which sends with acks=1 unless it has transactions, and the streams."""
+    """The clients of the channels, and the streams."""
+    yield from channel_clients(settings, path)
+    if streams := below(settings, "quarkus.kafka-streams.") | below(settings, "kafka-streams."):
+        yield from streams_clients(below(settings, "kafka.") | streams, "kafka-streams.")
+
+
+def channel_clients(settings: Properties, path: Path) -> Iterator[Settings]:
+    """Each channel of Kafka's connector, which sends with acks=1 unless it has transactions."""
+    connector_prefix = f"mp.messaging.connector.{CONNECTOR}."
     shared = {name.lower().replace("-", "."): setting for name, setting in below(settings, "kafka.").items()}
-    shared |= below(settings, f"mp.messaging.connector.{CONNECTOR}.")
+    shared |= below(settings, connector_prefix)
+
     attached, notes = attached_channels(settings, path)
-    for direction, channel in dict.fromkeys([*channels_in(settings), *(("outgoing", name) for name in attached)]):
-        prefix = (
-            f"mp.messaging.connector.{CONNECTOR}." if channel == UNNAMED else f"mp.messaging.{direction}.{channel}."
-        )
+    channels = [*channels_in(settings), *(("outgoing", name) for name in attached)]
+    for direction, channel in dict.fromkeys(channels):
+        prefix = connector_prefix if channel == UNNAMED else f"mp.messaging.{direction}.{channel}."
         channel_settings = {
             name: setting for name, setting in (shared | below(settings, prefix)).items() if setting.value
         }
-        is_off = "enabled" in channel_settings and channel_settings["enabled"].value.lower() == "false"
-        is_kafka = "connector" not in channel_settings or CONNECTOR in channel_settings["connector"].value
-        if is_kafka and not is_off:
+        if uses_kafka(channel_settings):
             acks = "all" if TRANSACTIONAL_ID in channel_settings else "1"
             properties = defaults(QUARKUS, {ACKS: acks, "group.id": "its own"}) | channel_settings
             yield Settings(f"channel {channel}", properties, prefix, is_producer=direction == "outgoing", notes=notes)
-    if streams := below(settings, "quarkus.kafka-streams.") | below(settings, "kafka-streams."):
-        yield from streams_clients(below(settings, "kafka.") | streams, "kafka-streams.")
+
+
+def uses_kafka(channel_settings: Properties) -> bool:
+    """Whether a channel is enabled, and has no other connector than Kafka's."""
+    is_off = "enabled" in channel_settings and channel_settings["enabled"].value.lower() == "false"
+    is_kafka = "connector" not in channel_settings or CONNECTOR in channel_settings["connector"].value
+    return is_kafka and not is_off
 
 
 def attached_channels(settings: Properties, path: Path) -> tuple[list[str], tuple[str, ...]]:
@@ -143,7 +154,7 @@ def attached_channels(settings: Properties, path: Path) -> tuple[list[str], tupl
 
 def channels_in(settings: Properties) -> list[tuple[str, str]]:
     """The direction and the name of each channel. A name may have dots if it was quoted, or has a connector."""
-    rests = [(match[1], match[2]) for name in settings if (match := CHANNEL.fullmatch(name))]
+    rests = [(match["direction"], match["rest"]) for name in settings if (match := CHANNEL.fullmatch(name))]
     with_connector = [
         (direction, rest.removesuffix(".connector")) for direction, rest in rests if rest.endswith(".connector")
     ]
@@ -159,33 +170,44 @@ def read_framework(path: Path, kind: str, program: Program | None = None) -> tup
     """The clients of a framework's file under each profile, and what was not examined. Raises UserError."""
     rule = "the audit is of what the files say"
     skipped = [NotExamined(f"what overrides {path}", "code, the environment and arguments are not read", rule)]
-    profiles: dict[str, Properties] = {
-        "": {name: setting for document in read_documents(path) for name, setting in document.items()}
-    }
-    if kind in (SPRING, CLOUD_STREAM, "Micronaut"):
-        profiles = dict(spring_profiles(path))
-    elif kind in (QUARKUS, "Debezium Server"):
-        profiles = quarkus_profiles(path)
-        unused = [name for name in ("dev", "test") if profiles.pop(name, None) is not None]
-        reason = "Quarkus has it for development"
-        why_harmless = "an application is deployed without it"
-        skipped += [NotExamined(f"the profile {name} of {path}", reason, why_harmless) for name in unused]
+    profiles, skipped_profiles = deployed_profiles(path, kind)
+    skipped += skipped_profiles
     clients = []
     for profile, settings in profiles.items():
         shown_profile = profile if len(profiles) > 1 else ""
-        profile_clients = [
-            client._replace(profile=shown_profile) for client in clients_in(settings, path, kind, program)
+        clients += [
+            client._replace(profile=shown_profile, properties=relevant_settings(client))
+            for client in clients_in(settings, path, kind, program)
         ]
-        clients += [client._replace(properties=relevant_settings(client)) for client in profile_clients]
-        skipped += not_understood(kind, settings, understood_by(program) if program else UNDERSTOOD[kind])
+        understood = understood_by(program) if program else UNDERSTOOD[kind]
+        skipped += not_understood(kind, settings, understood)
     return clients, skipped
+
+
+def deployed_profiles(path: Path, kind: str) -> tuple[dict[str, Properties], list[NotExamined]]:
+    """The settings under each profile that may be deployed, and the other profiles. Without any, the name is ""."""
+    documents = read_documents(path)
+    if kind in (SPRING, CLOUD_STREAM, "Micronaut"):
+        return dict(spring_profiles(path)), []
+    if kind in (QUARKUS, "Debezium Server"):
+        profiles = quarkus_profiles(path)
+        skipped = []
+        for name in ("dev", "test"):
+            if name in profiles:
+                del profiles[name]
+                reason = "Quarkus has it for development"
+                why_harmless = "an application is deployed without it"
+                skipped.append(NotExamined(f"the profile {name} of {path}", reason, why_harmless))
+        return profiles, skipped
+    return {"": {name: setting for document in documents for name, setting in document.items()}}, []
 
 
 def clients_in(settings: Properties, path: Path, kind: str, program: Program | None) -> Iterator[Settings]:
     """The clients under one profile."""
     if program is not None:
         for prefix, producer_settings in producers_of(kind, program, resolve(settings)):
-            yield Settings("" if prefix in program.prefixes else f"{prefix}*", producer_settings, prefix)
+            role = "" if prefix in program.prefixes else f"{prefix}*"
+            yield Settings(role, producer_settings, prefix)
     elif kind == QUARKUS:
         yield from quarkus_clients(settings, path)
     else:

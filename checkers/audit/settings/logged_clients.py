@@ -6,6 +6,7 @@ Source: Apache Kafka's AbstractConfig.logAll and AppInfoParser.
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 from shlex import quote
@@ -22,6 +23,7 @@ SETTING: Final = re.compile(r"(?<![\w.])([a-z][a-z.]+) = ([^\s\"]*)")
 VERSION: Final = re.compile(r"Kafka version ?: ([0-9]+\.[0-9]+\.[0-9]+)")
 BYTES_MAX: Final = 1 << 30
 Block = dict[str, Property]
+"""The settings that one producer has printed."""
 
 
 def _read_blocks(path: Path) -> tuple[dict[int, Block], str | None]:
@@ -48,28 +50,52 @@ def read_logged(path: Path, named: str | None) -> tuple[list[Client], Scope] | N
     if not blocks:
         return None
     library = named or logged_library or "java-3"
+    is_library_assumed = not (named or logged_library)
     clients: dict[object, Client] = {}
-    skipped = []
+    skipped: list[NotExamined] = []
     for line, block in blocks.items():
-        if missing := [name for name in (ACKS, IDEMPOTENCE, RETRIES, IN_FLIGHT) if name not in block]:
-            skipped.append(NotExamined(f"{path}, line {line}", f"the producer's values lack {', '.join(missing)}"))
-        settings = {name: setting for name, setting in block.items() if name in AUDITED and setting.value != "null"}
-        values = {name: setting.value for name, setting in settings.items()}
-        # 3.0.0 and 3.1.0 print a default of true that takes no effect (KAFKA-13598).
-        if values.get(IDEMPOTENCE) == "true" and (values.get(ACKS) in ("0", "1") or values.get(RETRIES) == "0"):
-            del settings[IDEMPOTENCE]
-            if library == "java-2":  # it prints its default of acks, and then overrides that
-                settings = {IDEMPOTENCE: block[IDEMPOTENCE]}
-        elif values.get(IDEMPOTENCE) == "true" and library == "java-3.0.0":
-            why = "this version prints true, but is idempotent only if the application sets that (KAFKA-13598)"
-            skipped.append(NotExamined(block[IDEMPOTENCE].place, why))
-        name = block["client.id"].value if "client.id" in block else ""
-        producer_name = name or f"of line {line}"
+        skipped += _doubts_about(block, library, f"{path}, line {line}")
+        client_id = _printed(block, "client.id")
+        producer_name = client_id or f"of line {line}"
+        settings = _effective_settings(block, library)
         client = client_of(f"{path}, producer {producer_name}", library, settings, is_producer=True)
-        if not (named or logged_library) and values.get(IDEMPOTENCE) == "true":
-            option = f"--client java-3.0.0:{quote(str(path))}"
-            note = f"{path} was assumed not to be of Kafka 3.0.0 or 3.1.0; if it is, use {option}."
-            client = replace(client, notes=(note,))
+        if is_library_assumed and _printed(block, IDEMPOTENCE) == "true":
+            client = replace(client, notes=(_version_note(path),))
         # Equal producers whose ids differ only in numbers, such as producer-1 and producer-2, count as one.
-        clients.setdefault((client.producer, client.is_transactional, re.sub(r"[0-9]+", "", name)), client)
+        clients.setdefault((client.producer, client.is_transactional, re.sub(r"[0-9]+", "", client_id)), client)
     return list(clients.values()), Scope((Examined(1, "file", "of clients"),), tuple(skipped))
+
+
+def _version_note(path: Path) -> str:
+    """What is assumed of a log that has no version."""
+    option = f"--client java-3.0.0:{quote(str(path))}"
+    return f"{path} was assumed not to be of Kafka 3.0.0 or 3.1.0; if it is, use {option}."
+
+
+def _printed(block: Block, name: str) -> str:
+    """The value that a producer has printed for a setting; empty if there is none."""
+    return block[name].value if name in block else ""
+
+
+def _contradicts_idempotence(block: Block) -> bool:
+    """Whether a producer prints a setting with which it can't be idempotent."""
+    return _printed(block, ACKS) in ("0", "1") or _printed(block, RETRIES) == "0"
+
+
+def _effective_settings(block: Block, library: str) -> Block:
+    """The audited settings of a producer, without the printed defaults that take no effect."""
+    settings = {name: setting for name, setting in block.items() if name in AUDITED and setting.value != "null"}
+    if _printed(block, IDEMPOTENCE) == "true" and _contradicts_idempotence(block):
+        if library == "java-2":  # it prints its default of acks, and then overrides that
+            return {IDEMPOTENCE: block[IDEMPOTENCE]}
+        del settings[IDEMPOTENCE]  # 3.0.0 and 3.1.0 print a default of true that takes no effect (KAFKA-13598)
+    return settings
+
+
+def _doubts_about(block: Block, library: str, place: str) -> Iterator[NotExamined]:
+    """What the printed values of a producer leave open."""
+    if missing := [name for name in (ACKS, IDEMPOTENCE, RETRIES, IN_FLIGHT) if name not in block]:
+        yield NotExamined(place, f"the producer's values lack {', '.join(missing)}")
+    if library == "java-3.0.0" and _printed(block, IDEMPOTENCE) == "true" and not _contradicts_idempotence(block):
+        why = "this version prints true, but is idempotent only if the application sets that (KAFKA-13598)"
+        yield NotExamined(block[IDEMPOTENCE].place, why)

@@ -91,6 +91,8 @@ def _layers(program: Program, settings: Properties) -> Iterator[tuple[str, ...]]
         yield (*program.prefixes, f"{BINDER}transaction.producer.configuration.")
         return
     producer_prefixes = dict.fromkeys(match[0] for name in settings if (match := re.match(program.own_prefix, name)))
+
+    # A producer with only the common prefixes exists, unless all outputs or the default producer have their own.
     bindings = {match[1] for name in settings if (match := re.search(r"\.bindings\.([^.]+)\.", name))}
     outputs = {name for name in bindings if not re.search(r"in[0-9]+$|input", name)}
     has_all_outputs = bool(outputs) and all(

@@ -23,6 +23,8 @@ PLACEHOLDER: Final = re.compile(r"\$\{([^${}:]*)(?::([^${}]*))?\}")
 OWN_NAME: Final = re.compile(r"(?i:(spring\..*?)(\.properties(?:\.|(?=\[))(.*))?)")
 DEFAULT = "default"
 QUARKUS_DEFAULT = "prod"
+REFERENCES_MAX: Final = 5
+"""How long a chain of placeholders is followed. A value may refer to one that refers to another."""
 # Placeholders that refer to each other could otherwise make a value grow exponentially.
 REPLACEMENT_LENGTH_MAX: Final = 200
 VALUE_LENGTH_MAX: Final = 1000
@@ -66,30 +68,43 @@ def spring_name(name: str) -> str:
 
 def spring_profiles(path: Path) -> Iterator[tuple[str, Properties]]:
     """The settings without any option, and with each profile that a document names. Raises UserError."""
+    documents = spring_documents(path)
+    common = settings_with(documents, active=None)
+
+    def profiles_in(name: str) -> list[str]:
+        return PROFILE.findall(common[name].value) if name in common else []
+
+    # A choice is a list of profiles with which the application may be started.
+    usual = profiles_in("spring.profiles.active") or profiles_in("spring.profiles.default") or [DEFAULT]
+    choices = [usual] if profile_of(path) is None else []
+    for document in documents:
+        choices += choices_named_in(document.conditions)
+    choices += [[name.removeprefix("spring.profiles.group.")] for name in common if ".profiles.group." in name]
+
+    for chosen in dict.fromkeys(map(tuple, choices)):
+        active = [*profiles_in("spring.profiles.include"), *chosen]
+        active += [member for name in active for member in profiles_in(spring_name(f"spring.profiles.group.{name}"))]
+        yield "+".join(chosen), settings_with(documents, active)
+
+
+def spring_documents(path: Path) -> list[Document]:
+    """The documents of a file and of those that Spring reads with it, the weakest first. Raises UserError."""
     documents = []
     for file in files_of(path):
         for parsed in read_documents(file):
             settings = {spring_name(name): setting for name, setting in parsed.items()}
             conditions = (profile_of(file), *(settings[name].value for name in CONDITIONS if name in settings))
             documents.append(Document(tuple(filter(None, conditions)), settings))
-    common = settings_with(documents, active=None)
+    return documents
 
-    def profiles_in(name: str) -> list[str]:
-        return PROFILE.findall(common[name].value) if name in common else []
 
-    usual = profiles_in("spring.profiles.active") or profiles_in("spring.profiles.default") or [DEFAULT]
-    choices = [usual] if profile_of(path) is None else []
-    all_conditions = (document.conditions for document in documents if document.conditions)
-    for conditions in all_conditions:
-        names = PROFILE.findall(" ".join(conditions))
-        choices += [[name] for name in names]
-        if "&" in "".join(conditions) or len(conditions) > 1:
-            choices.append(names)
-    groups = [name.removeprefix("spring.profiles.group.") for name in common if ".profiles.group." in name]
-    for chosen in dict.fromkeys(map(tuple, choices + [[name] for name in groups])):
-        active = [*profiles_in("spring.profiles.include"), *chosen]
-        active += [member for name in active for member in profiles_in(spring_name(f"spring.profiles.group.{name}"))]
-        yield "+".join(chosen), settings_with(documents, active)
+def choices_named_in(conditions: Sequence[str]) -> list[list[str]]:
+    """Each profile of some conditions by itself, and all of them together if the conditions may need several."""
+    names = PROFILE.findall(" ".join(conditions))
+    choices = [[name] for name in names]
+    if "&" in "".join(conditions) or len(conditions) > 1:
+        choices.append(names)
+    return choices
 
 
 def settings_with(documents: Sequence[Document], active: Sequence[str] | None) -> Properties:
@@ -162,7 +177,7 @@ def resolve(settings: Properties) -> Properties:
         return match[0] if default is None else default
 
     def value_of(text: str) -> str:
-        for _ in range(5):  # a value may refer to one that refers to another
+        for _ in range(REFERENCES_MAX):
             text = PLACEHOLDER.sub(fill, text[:VALUE_LENGTH_MAX])
         return text
 

@@ -78,7 +78,7 @@ def parse_properties(text: str, name: str, *, has_escapes: bool = True) -> Prope
 
 def logical_lines(text: str, *, has_escapes: bool) -> Iterator[tuple[int, str]]:
     """The lines that are no comments, with those that continue them."""
-    first = 0
+    first_line_number = 0
     joined = ""
     # The added empty line ends a continuation at the end of the text.
     for number, line in enumerate((*re.split(r"\r\n|[\r\n]", text), ""), 1):
@@ -86,12 +86,12 @@ def logical_lines(text: str, *, has_escapes: bool) -> Iterator[tuple[int, str]]:
         if not joined and (not part or part[0] in "#!"):
             continue
         if not joined:
-            first = number
+            first_line_number = number
         trailing_backslashes = len(part) - len(part.rstrip("\\"))
         if has_escapes and trailing_backslashes % 2:
             joined += part[:-1]
         else:
-            yield first, joined + part
+            yield first_line_number, joined + part
             joined = ""
 
 

@@ -21,12 +21,12 @@ def outgoing_channels(settings_file: Path) -> list[str] | None:
     written = set[str]()
     read = set[str]()
     for path in sources:
-        for kind, argument, rest in ANNOTATION.findall(read_text(path)):
-            is_written = kind == "Outgoing" or (
-                kind == "Channel" and re.search(r"Emitter|Kafka(Transactions|Request)", rest)
-            )
+        for kind, argument, declaration in ANNOTATION.findall(read_text(path)):
+            is_emitter = kind == "Channel" and re.search(r"Emitter|Kafka(Transactions|Request)", declaration)
+            is_written = kind == "Outgoing" or is_emitter
             if name := re.search(r'"(.+)"', argument):
-                (written if is_written else read).add(name[1])
+                channels = written if is_written else read
+                channels.add(name[1])
             elif is_written:
                 return None
     return sorted(written - read) if sources else None

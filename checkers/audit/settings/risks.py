@@ -114,9 +114,9 @@ def remedies_for(setup: Setup, brokers: int | None = None) -> Iterator[Remedy]:
     if setup.replicas < replicas:
         setup = replace(setup, replicas=replicas)
         yield Remedy("topic", "replication.factor", str(replicas), setup)
-    highest = max(setup.replicas - 1, 2)
-    if not 2 <= setup.min_insync_replicas <= highest:
-        setup = replace(setup, min_insync_replicas=2 if setup.min_insync_replicas < 2 else highest)
+    min_isr_max = max(setup.replicas - 1, 2)
+    if not 2 <= setup.min_insync_replicas <= min_isr_max:
+        setup = replace(setup, min_insync_replicas=2 if setup.min_insync_replicas < 2 else min_isr_max)
         yield Remedy("topic", "min.insync.replicas", str(setup.min_insync_replicas), setup)
     if setup.is_unclean:
         setup = replace(setup, is_unclean=False)

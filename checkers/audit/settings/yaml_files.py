@@ -54,31 +54,27 @@ def _count_nodes(node: yaml.Node, counts: dict[yaml.Node, int]) -> int:
     return counts[node]
 
 
-def _flatten(node: yaml.Node, path: str, name: str, *, splits_lists: bool) -> Iterator[Property]:
+def _flatten(node: yaml.Node, dotted_name: str, file: str, *, splits_lists: bool) -> Iterator[Property]:
     """Yield the settings below a node. Lists of words get commas."""
-    place = f"{name}, line {node.start_mark.line + 1}"
+    place = f"{file}, line {node.start_mark.line + 1}"
     if isinstance(node, yaml.ScalarNode):
-        if path:
-            yield Property(path, _text_of(node), place)
+        if dotted_name:
+            yield Property(dotted_name, _text_of(node), place)
     elif isinstance(node, yaml.MappingNode):
         # Later settings win. A mapping's own keys override merged ones (<<), and an earlier merge a later one.
         for key, value in sorted(node.value, key=lambda pair: pair[0].tag != f"{TAG}merge"):
             if key.tag == f"{TAG}merge":
                 mappings = value.value if isinstance(value, yaml.SequenceNode) else [value]
                 for merged in reversed(mappings):
-                    yield from _flatten(merged, path, name, splits_lists=splits_lists)
+                    yield from _flatten(merged, dotted_name, file, splits_lists=splits_lists)
             elif isinstance(key, yaml.ScalarNode):
-                yield from _flatten(
-                    value,
-                    path if key.value == "~" else f"{path}.{key.value}".lstrip("."),
-                    name,
-                    splits_lists=splits_lists,
-                )
+                inner_name = dotted_name if key.value == "~" else f"{dotted_name}.{key.value}".lstrip(".")
+                yield from _flatten(value, inner_name, file, splits_lists=splits_lists)
     elif not splits_lists and all(isinstance(item, yaml.ScalarNode) for item in node.value):
-        yield Property(path, ",".join(map(_text_of, node.value)), place)
+        yield Property(dotted_name, ",".join(map(_text_of, node.value)), place)
     else:
         for number, item in enumerate(node.value):
-            yield from _flatten(item, f"{path}[{number}]", name, splits_lists=splits_lists)
+            yield from _flatten(item, f"{dotted_name}[{number}]", file, splits_lists=splits_lists)
 
 
 def _text_of(node: yaml.ScalarNode) -> str:
