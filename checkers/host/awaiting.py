@@ -50,7 +50,8 @@ class Awaiter:
             self._call_in_loop_thread(self._runner.close)
         if self._thread is not None:
             self._thread.shutdown()
-        self._runner = self._thread = None
+        self._runner = None
+        self._thread = None
 
     def __enter__(self) -> Self:
         return self

@@ -25,8 +25,8 @@ def cached_result(name: str, cache_key: CacheKey, compute: Callable[[], bytes]) 
     """
     path = path_of(name, cache_key)
     with suppress(OSError):
-        seal, _, result = path.read_bytes().partition(b"\n")
-        if seal == digest_of((cache_key.digest, result)).encode():
+        stored_digest, _, result = path.read_bytes().partition(b"\n")
+        if stored_digest == digest_of((cache_key.digest, result)).encode():
             return result
     result = compute()
     with suppress(OSError, UserError):

@@ -48,9 +48,9 @@ class DaskWorkers(Executor):
         self._run_task = partial(run_task, call=call)
         self._address = address
         self._client = connect(address)
-        self._tasks = self._client.get_executor(pure=False)
+        self._executor = self._client.get_executor(pure=False)
         self._code = Code()
-        self._waiting: set[Future[Any]] = set()
+        self._unfinished: set[Future[Any]] = set()
         self._has_ended = Event()
         self._watcher = Thread(target=self._watch_workers, daemon=True)
         self._watcher.start()
@@ -58,9 +58,9 @@ class DaskWorkers(Executor):
     def submit(self, function: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> Future[T]:
         """Let a worker do a task."""
         future = Future[T]()
-        self._waiting.add(future)
-        future.add_done_callback(self._waiting.discard)
-        task = self._tasks.submit(self._run_task, partial(function, *args, **kwargs))
+        self._unfinished.add(future)
+        future.add_done_callback(self._unfinished.discard)
+        task = self._executor.submit(self._run_task, partial(function, *args, **kwargs))
         task.add_done_callback(partial(self._finish, future))
         return future
 
@@ -88,7 +88,7 @@ class DaskWorkers(Executor):
         except OSError as error:
             raise WorkerLost from error
 
-    def results(self, tasks: Sequence[Any], needed: Collection[str]) -> list[Any]:
+    def results(self, tasks: Sequence[Any], needed_workers: Collection[str]) -> list[Any]:
         """The results of Dask's futures. Raises WorkerLost, instead of waiting forever, if a needed worker is lost."""
         results = []
         for task in tasks:
@@ -97,7 +97,7 @@ class DaskWorkers(Executor):
                     results.append(task.result(POLL_SECONDS))
                     break
                 except (Exception, CancelledError) as error:
-                    if not set(needed) <= self._workers():
+                    if not set(needed_workers) <= self._workers():
                         raise WorkerLost from error
                     if not isinstance(error, TimeoutError):
                         raise
@@ -129,7 +129,7 @@ class DaskWorkers(Executor):
             try:
                 self._wait_for_workers()
             except UserError as error:
-                for future in tuple(self._waiting):
+                for future in tuple(self._unfinished):
                     with suppress(InvalidStateError):
                         future.set_exception(error)
 

@@ -12,13 +12,21 @@ from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from pathlib import Path
 from types import ModuleType
-from typing import cast
+from typing import NamedTuple, cast
 
 from logproof.checkers.host.files.user_code import run_file
 from logproof.checkers.results.verdict import UserError
 from logproof.specs.catalogue import find_spec, first_sentence
 from logproof.specs.language import Ablation, Spec, SpecError
 from logproof.specs.language.instance import FIXED, Instance, at, variants
+
+
+class SubjectFile(NamedTuple):
+    """A user's file that has been run, and the name in it that a subject asks for, which may not exist."""
+
+    path: Path
+    module: ModuleType
+    name: str
 
 
 def load_spec(subject: str) -> Spec:
@@ -68,15 +76,15 @@ def resolve_subject(file: str, subject: str) -> str:
     return f"{os.path.normpath(existing)}:{name}"
 
 
-def run_subject_file(subject: str, what: str, example: str) -> tuple[Path, ModuleType, str]:
-    """Run the file of a subject as a module. Returns its path, the module, and the name in it, which may not exist.
+def run_subject_file(subject: str, what: str, example: str) -> SubjectFile:
+    """Run the file of a subject as a module.
 
     Raises UserError if there is no such file, or if it fails. The error shows `example`.
     """
     path, _, name = subject.rpartition(":")
     if not path or not name.isidentifier():
         raise UserError(f"{subject}: name the {what} in the file, as in {example}")
-    return Path(path), run_file(Path(path), what), name
+    return SubjectFile(Path(path), run_file(Path(path), what), name)
 
 
 def spec_in(module: ModuleType, path: str, name: str) -> Spec:
@@ -96,18 +104,18 @@ def instantiate(spec: Spec, bounds: Mapping[str, int], variant: str = FIXED, abl
 
     Raises UserError, which shows the possible values, for an unknown bound, variant or ablation.
     """
-    flags = {ablation.name: ablation for ablation in spec.ablations}
+    declared = {ablation.name: ablation for ablation in spec.ablations}
     further = sorted(set(ablations))
     for name in further:
-        if name not in flags:
-            raise UserError(f"{spec.name} has no ablation {name!r}; it has {', '.join(flags) or 'none'}")
+        if name not in declared:
+            raise UserError(f"{spec.name} has no ablation {name!r}; it has {', '.join(declared) or 'none'}")
     try:
         instance = at(spec, variant, **bounds)
     except SpecError as error:
         raise UserError(str(error)) from error
     if not further:
         return instance
-    all_ablations = (*instance.variant.ablations, *(cast("bool", flags[name]) for name in further))
+    all_ablations = (*instance.variant.ablations, *(cast("bool", declared[name]) for name in further))
     return Instance(spec, instance.bounds, replace(instance.variant, ablations=all_ablations))
 
 

@@ -115,8 +115,8 @@ def files_of(module: str) -> tuple[Path, ...]:
 
 def all_files(folder: Path) -> Iterator[Path]:
     """All files in a folder and below, but no bytecode."""
-    for parent, inner, files in os.walk(folder):
-        inner[:] = [name for name in inner if name != "__pycache__"]
+    for parent, subfolders, files in os.walk(folder):
+        subfolders[:] = [name for name in subfolders if name != "__pycache__"]
         yield from (Path(parent, name) for name in files)
 
 

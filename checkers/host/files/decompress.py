@@ -11,7 +11,7 @@ import codecs
 import sys
 import zlib
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import nullcontext, suppress
+from contextlib import AbstractContextManager, nullcontext, suppress
 from gzip import BadGzipFile, GzipFile
 from io import BufferedIOBase, BufferedReader
 from itertools import chain
@@ -27,8 +27,8 @@ BLOCK_BYTES = 1 << 18
 """About how much data is processed at a time."""
 EVENT_BYTES_MAX = 16 << 20
 """The largest size of a line, or of an event in EDN."""
-GZIP = b"\x1f\x8b"
-ZSTD = b"\x28\xb5\x2f\xfd"
+GZIP_MAGIC = b"\x1f\x8b"
+ZSTD_MAGIC = b"\x28\xb5\x2f\xfd"
 UNPACKED_BYTES_MAX = 8 << 30
 """The default limit for a file. Ten million operations of `logproof record` with transactions have about 4.9 GB."""
 GZIP_RATIO_MAX = 1032
@@ -50,7 +50,7 @@ ZSTD_INPUT_BYTES = 1 << 10
 """Small, because 4 bytes of zstd can decompress to 128 KiB."""
 ZSTD_WINDOW_BYTES_MAX = 1 << 27
 STDIN = "-"
-DAMAGE = (BadGzipFile, EOFError, zlib.error, zstandard.ZstdError)
+DAMAGE_ERRORS = (BadGzipFile, EOFError, zlib.error, zstandard.ZstdError)
 
 
 def read_chunks(
@@ -63,16 +63,32 @@ def read_chunks(
     """
     name = str(path)
     try:
-        with nullcontext(cast("BufferedReader", sys.stdin.buffer)) if name == STDIN else path.open("rb") as file:
-            size = path.stat().st_size if name != STDIN and path.is_file() else 0
-            if size and _unpacks_to_more(file, size, bytes_max):
+        with _open(path) as file:
+            size = _known_size(path)
+            if size is not None and _unpacks_to_more(file, size, bytes_max):
                 raise _too_large(name, bytes_max)
-            for chunk in _as_utf8(_limit_size(decompress(file, name), name, bytes_max), name):
+            unpacked = _limit_size(decompress(file, name), name, bytes_max)
+            for chunk in _as_utf8(unpacked, name):
                 yield chunk
                 if progress is not None:
-                    progress(file.tell() / size if size else None)
+                    share_read = None if size is None else file.tell() / size
+                    progress(share_read)
     except (OSError, ValueError) as error:
         raise UserError(f"{path}: can't be read: {getattr(error, 'strerror', None) or error}") from error
+
+
+def _open(path: Path) -> AbstractContextManager[BufferedReader]:
+    """A file, or for "-" stdin, which stays open afterwards."""
+    if str(path) == STDIN:
+        return nullcontext(cast("BufferedReader", sys.stdin.buffer))
+    return path.open("rb")
+
+
+def _known_size(path: Path) -> int | None:
+    """The size of a regular file. None for stdin and pipes, and for a size of 0, which the files of /proc report."""
+    if str(path) == STDIN or not path.is_file():
+        return None
+    return path.stat().st_size or None
 
 
 def _too_large(name: str, bytes_max: int) -> UserError:
@@ -88,23 +104,24 @@ def _unpacks_to_more(file: BufferedReader, size: int, bytes_max: int) -> bool:
 
     This extra pass is cheap, since unpacking is far faster than parsing.
     """
-    magic = file.peek(len(ZSTD))
-    if magic.startswith(ZSTD):
+    magic = file.peek(len(ZSTD_MAGIC))
+    if magic.startswith(ZSTD_MAGIC):
         decompressor = zstandard.ZstdDecompressor(max_window_size=ZSTD_WINDOW_BYTES_MAX)
         read = decompressor.stream_reader(file, read_across_frames=True, closefd=False).read
-    elif magic.startswith(GZIP) and size * GZIP_RATIO_MAX > bytes_max:
+    elif magic.startswith(GZIP_MAGIC) and size * GZIP_RATIO_MAX > bytes_max:
         read = GzipFile(fileobj=file).read
     else:
         return size > bytes_max
-    unpacked = 0
-    with suppress(*DAMAGE):  # which is reported when the file is read
-        while unpacked <= bytes_max and (block := read(BLOCK_BYTES)):
-            unpacked += len(block)
-            ratio = unpacked / file.tell()
-            if magic.startswith(GZIP) and unpacked > SAMPLE_BYTES and ratio > max(RATIO_MAX, bytes_max / size):
+    unpacked_bytes = 0
+    with suppress(*DAMAGE_ERRORS):  # which is reported when the file is read
+        while unpacked_bytes <= bytes_max and (block := read(BLOCK_BYTES)):
+            unpacked_bytes += len(block)
+            ratio = unpacked_bytes / file.tell()
+            is_estimated = magic.startswith(GZIP_MAGIC) and unpacked_bytes > SAMPLE_BYTES
+            if is_estimated and ratio > max(RATIO_MAX, bytes_max / size):
                 return True
     file.seek(0)
-    return unpacked > bytes_max
+    return unpacked_bytes > bytes_max
 
 
 def _limit_size(chunks: Iterable[bytes], name: str, bytes_max: int) -> Iterator[bytes]:
@@ -118,15 +135,15 @@ def _limit_size(chunks: Iterable[bytes], name: str, bytes_max: int) -> Iterator[
 
 def decompress(file: BufferedReader, name: str) -> Iterator[bytes]:
     """The decompressed content of an open file in chunks of any size. Raises UserError if the data is damaged."""
-    magic = file.peek(len(ZSTD))
+    magic = file.peek(len(ZSTD_MAGIC))
     try:
-        if magic.startswith(GZIP):
+        if magic.startswith(GZIP_MAGIC):
             yield from _blocks(GzipFile(fileobj=file))
-        elif magic.startswith(ZSTD):
+        elif magic.startswith(ZSTD_MAGIC):
             yield from _zstd(file)
         else:
             yield from _blocks(file)
-    except DAMAGE as error:
+    except DAMAGE_ERRORS as error:
         raise UserError(f"{name}: can't be decompressed: {error}") from error
 
 
@@ -179,12 +196,16 @@ def _as_utf8(chunks: Iterator[bytes], name: str) -> Iterator[bytes]:
 
 def _encoding_of(start: bytes) -> str | None:
     """The encoding of a text, by its byte order mark or by two characters of ASCII at its start. None for UTF-8."""
-    zeros = tuple(byte == 0 for byte in start[:4])
+    for mark, encoding in ENCODINGS:
+        if start.startswith(mark):
+            return encoding
+    # In UTF-16, each character of ASCII has a zero byte: the second in little-endian, and the first in big-endian.
+    are_zero = tuple(byte == 0 for byte in start[:4])
     unmarked: dict[tuple[bool, ...], str] = {
         (False, True, False, True): "utf-16-le",
         (True, False, True, False): "utf-16-be",
     }
-    return next((encoding for mark, encoding in ENCODINGS if start.startswith(mark)), unmarked.get(zeros))
+    return unmarked.get(are_zero)
 
 
 def _transcode(chunks: Iterable[bytes], encoding: str, name: str) -> Iterator[bytes]:
@@ -204,23 +225,23 @@ def whole_lines(chunks: Iterable[bytes], name: str) -> Iterator[bytes]:
 
 def counted_lines(chunks: Iterable[bytes], name: str) -> Iterator[tuple[bytes, int]]:
     """The blocks of `whole_lines`, each with the number of its lines."""
-    parts: list[bytes] = []
-    size = 0
-    lines = 0
+    buffered: list[bytes] = []
+    buffered_bytes = 0
+    lines_before = 0
     for chunk in chunks:
-        parts.append(chunk)
-        size += len(chunk)
-        if size >= BLOCK_BYTES and b"\n" in chunk:
+        buffered.append(chunk)
+        buffered_bytes += len(chunk)
+        if buffered_bytes >= BLOCK_BYTES and b"\n" in chunk:
             end = chunk.rindex(b"\n") + 1
-            block = b"".join([*parts[:-1], memoryview(chunk)[:end]])
+            block = b"".join([*buffered[:-1], memoryview(chunk)[:end]])
             count = count_lines(block)
             yield block, count
-            lines += count
-            parts = [chunk[end:]]
-            size = len(chunk) - end
-        if size > EVENT_BYTES_MAX:
-            raise UserError(f"{name}, line {lines + 1}: is longer than the limit of {EVENT_BYTES_MAX >> 20} MiB")
-    if block := b"".join(parts):
+            lines_before += count
+            buffered = [chunk[end:]]
+            buffered_bytes = len(chunk) - end
+        if buffered_bytes > EVENT_BYTES_MAX:
+            raise UserError(f"{name}, line {lines_before + 1}: is longer than the limit of {EVENT_BYTES_MAX >> 20} MiB")
+    if block := b"".join(buffered):
         unterminated_lines = 0 if block.endswith(b"\n") else 1
         yield block, count_lines(block) + unterminated_lines
 

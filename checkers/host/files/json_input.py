@@ -76,9 +76,7 @@ class Node:
 
     def text(self) -> str:
         """A string of printable characters, spaces and newlines, which is safe to show on a terminal."""
-        if not isinstance(self.value, str) or not all(
-            character.isprintable() or character == "\n" for character in self.value
-        ):
+        if not isinstance(self.value, str) or not self.value.replace("\n", "").isprintable():
             self.refuse("must be a string of printable characters")
         return self.value
 

@@ -32,11 +32,13 @@ def run_file(path: Path, what: str) -> ModuleType:
         raise UserError(f"{path}: there is no such file")
     absolute_path = path.resolve()
     root = package_root(absolute_path.parent)
-    name = ".".join((*absolute_path.parent.relative_to(root).parts, f"logproof_own_{path.stem.replace('.', '_')}"))
+    packages = absolute_path.parent.relative_to(root).parts
+    name = ".".join((*packages, f"logproof_own_{path.stem.replace('.', '_')}"))
     loader = _SourceLoader(name, str(absolute_path))
     module_spec = importlib.util.spec_from_file_location(name, absolute_path, loader=loader)
     assert module_spec is not None
-    module = sys.modules[name] = importlib.util.module_from_spec(module_spec)
+    module = importlib.util.module_from_spec(module_spec)
+    sys.modules[name] = module
     _user_files.add(str(absolute_path))
     try:
         with _importing_from(absolute_path.parent, root):
