@@ -47,11 +47,11 @@ def find_proofs(names: list[str], *, deep: bool) -> list[Proof]:
 
     Raises UserError for an unknown name.
     """
-    known = proofs()
+    by_name = proofs()
     for name in names:
-        if name not in known:
-            hint = hint_for(name, known, f"choose from {', '.join(known)}")
+        if name not in by_name:
+            hint = hint_for(name, by_name, f"choose from {', '.join(by_name)}")
             raise UserError(f"unknown proof {name!r}; {hint} (a spec needs --max-steps N)")
     if names:
-        return [proof for proof in known.values() if proof.name in names]
-    return [proof for proof in known.values() if deep or not proof.deep_only]
+        return [proof for proof in by_name.values() if proof.name in names]
+    return [proof for proof in by_name.values() if deep or not proof.deep_only]

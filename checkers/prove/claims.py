@@ -102,15 +102,15 @@ def check_claim(claim: Claim) -> ClaimResult:
         return ClaimResult(
             claim.name, "unknown", obligations=0, paths=paths.paths_run, detail="the assumptions allow no path"
         )
-    for number, (condition, goal) in enumerate(goals):
+    for obligations, (condition, goal) in enumerate(goals, 1):
         if z3.is_true(goal):
             continue  # the code has decided it on this path; other outcomes have paths of their own
         query = solver_with((*claim.assumptions, *condition, z3.Not(goal)))
         result = query.check()
         if result == z3.sat:
-            return ClaimResult(claim.name, "violated", number + 1, paths.paths_run, str(query.model()))
+            return ClaimResult(claim.name, "violated", obligations, paths.paths_run, str(query.model()))
         if result == z3.unknown:
-            return ClaimResult(claim.name, "unknown", number + 1, paths.paths_run, query.reason_unknown())
+            return ClaimResult(claim.name, "unknown", obligations, paths.paths_run, query.reason_unknown())
     return ClaimResult(claim.name, "holds", len(goals), paths.paths_run)
 
 
@@ -128,9 +128,8 @@ def prove_claims(claims: Sequence[Claim], broken: Sequence[tuple[str, Claim]]) -
     controls = []
     for description, claim in broken:
         control = check_claim(claim)
-        controls.append(
-            NegativeControl(description, control.verdict == "violated", f"{control.name}: {control.detail}")
-        )
+        has_failed = control.verdict == "violated"
+        controls.append(NegativeControl(description, has_failed, f"{control.name}: {control.detail}"))
     verdict = worst(result.verdict for result in results) if results else "unknown"
     detail = "\n".join(
         f"{result.name}: {result.verdict}: {result.detail}" for result in results if result.verdict != "holds"

@@ -47,8 +47,17 @@ class Progression:
     def _refuse(self, *_: object) -> NoReturn:
         raise UnequalIterations("the owner of a partition depends on more than the remainder of its number")
 
-    __eq__ = __lt__ = __le__ = __gt__ = __ge__ = __bool__ = __hash__ = __repr__ = _refuse
-    __mul__ = __rmul__ = __floordiv__ = _refuse
+    __eq__ = _refuse
+    __lt__ = _refuse
+    __le__ = _refuse
+    __gt__ = _refuse
+    __ge__ = _refuse
+    __bool__ = _refuse
+    __hash__ = _refuse
+    __repr__ = _refuse
+    __mul__ = _refuse
+    __rmul__ = _refuse
+    __floordiv__ = _refuse
 
 
 def progressions(period: int, start: Any, stop: Any, step: int) -> list[Progression]:
@@ -66,22 +75,31 @@ def progressions(period: int, start: Any, stop: Any, step: int) -> list[Progress
 
 def kept_balances(group: Group, returned: Any, names: Collection[str]) -> dict[str, bool]:
     """For each of the named balance rules of `promises` that applies, whether a valid result keeps it."""
-    shares: dict[tuple[str, str], Any] = defaultdict(int)
+    # Count the partitions of each member: in all, and of each topic.
     loads: dict[str, Any] = defaultdict(int)
+    topic_loads: dict[tuple[str, str], Any] = defaultdict(int)
     for member, pairs in returned.items():
-        for topic, number in pairs:
-            count = number.length if isinstance(number, Progression) else 1
-            shares[member, topic] += count
+        for topic, partition in pairs:
+            count = partition.length if isinstance(partition, Progression) else 1
+            topic_loads[member, topic] += count
             loads[member] += count
+
+    # Each rule compares any two subscribers of a topic.
     rivals = [
         (one.id, other.id, topic.name)
         for topic in group.topics
         for one, other in permutations(group.members, 2)
         if topic.name in one.topics and topic.name in other.topics
     ]
+
+    # The conditions are lazy, since each comparison may fork. Only those of the named rules are evaluated.
     conditions = {
-        "balanced-overall": (loads[one] <= loads[other] + 1 or shares[one, topic] == 0 for one, other, topic in rivals),
-        "balanced-per-topic": (shares[one, topic] <= shares[other, topic] + 1 for one, other, topic in rivals),
+        "balanced-overall": (
+            loads[one] <= loads[other] + 1 or topic_loads[one, topic] == 0 for one, other, topic in rivals
+        ),
+        "balanced-per-topic": (
+            topic_loads[one, topic] <= topic_loads[other, topic] + 1 for one, other, topic in rivals
+        ),
     }
     if has_equal_subscriptions(group):
         conditions["balanced-if-equal"] = (loads[one] <= loads[other] + 1 for one, other, _ in rivals)

@@ -43,6 +43,7 @@ def with_ranges(
             if any(isinstance(bound, SymbolicInt) for bound in bounds):
                 raise Unsupported("the iterations over this range may depend on each other")
             return range(*bounds)
+        # The bounds are (stop), (start, stop) or (start, stop, step).
         start, stop = (0, bounds[0]) if len(bounds) == 1 else bounds[:2]
         step = bounds[2] if len(bounds) == 3 else 1
         if not isinstance(step, int) or step < 1:
@@ -59,13 +60,13 @@ def is_witness_valid(group: Group, returned: Any) -> bool:
     """Whether in each topic the witness goes to one subscriber if it exists, and otherwise to nobody."""
     witness = SymbolicInt(z3.Int(WITNESS))
     subscriptions = {member.id: member.topics for member in group.members}
-    owners = Counter[str]()
+    owner_counts = Counter[str]()
     for member, iterable in returned.items():
         pairs = list(iterable)
         if len(pairs) > PAIRS_MAX:
             raise Unsupported("it lists the partitions of a large topic one by one")
         if member not in subscriptions or any(topic not in subscriptions[member] for topic, _ in pairs):
             return False
-        owners.update(topic for topic, number in pairs if witness == number)
-    existing = [topic.name for topic in group.subscribed_topics() if 0 <= witness < topic.partitions]
-    return owners == Counter(existing)
+        owner_counts.update(topic for topic, partition in pairs if witness == partition)
+    topics_with_witness = [topic.name for topic in group.subscribed_topics() if 0 <= witness < topic.partitions]
+    return owner_counts == Counter(topics_with_witness)

@@ -88,14 +88,14 @@ class FunctionProver:
         self._on_path = on_path
         self._is_cooperative = is_cooperative
         self._attempt = ProofAttempt()
-        self._open: list[str] = []
+        self._open_rules: list[str] = []
         """The rules that are still to be proved. None is left once `ends` or `valid` has failed."""
         self._paths_left = 0
         self._file, self._tree = source_of(plain.function)
 
     def prove(self, rules: Sequence[str], factor: int = 1) -> ProofAttempt:
         """Try larger and larger sizes, within `factor` times the usual number of paths."""
-        self._open = list(rules)
+        self._open_rules = list(rules)
         # Each stage, by how its note begins if it gives up.
         stages = {
             "Z3 stops": self._prove_sizes,
@@ -107,15 +107,15 @@ class FunctionProver:
             patch.multiple(SymbolicBool, __repr__=refuse_conversion),
             patch.object(values, "INDEX_MAX", INDEX_MAX),
         ):
-            for stops, stage in stages.items():
+            for note_start, stage in stages.items():
                 self._paths_left = PATHS * factor
                 try:
                     stage()
                 except OutOfPaths:
                     if not self._attempt.sizes:
-                        self._attempt.notes.append(f"{stops}: even the smallest group has too many paths.")
+                        self._attempt.notes.append(f"{note_start}: even the smallest group has too many paths.")
                 except Unsupported as error:
-                    self._attempt.notes.append(f"{stops}{self._place_of(error.__cause__ or error)}: {error}.")
+                    self._attempt.notes.append(f"{note_start}{self._place_of(error.__cause__ or error)}: {error}.")
                     break
         self._attempt.numbers += [
             number for number in numbers_in(self._plain.function, self._file) if INDEX_MAX <= number < PARTITIONS_MAX
@@ -125,11 +125,12 @@ class FunctionProver:
     def _prove_sizes(self) -> None:
         for members, partitions in SIZES:
             size = f"{members} x {'+'.join(map(str, partitions))}"
-            self._prove_size(size, UnknownGroup(members, partitions, FormerOwners.ANY), (), self._check_rules)
+            unknown = UnknownGroup(members, partitions, FormerOwners.ANY)
+            self._prove_size(size, unknown, partition_counts=(), check=self._check_rules)
 
     def _prove_any_validity(self) -> None:
         function = self._plain.function
-        if not isinstance(function, FunctionType) or self._plain.takes_racks or "valid" not in self._open:
+        if not isinstance(function, FunctionType) or self._plain.takes_racks or "valid" not in self._open_rules:
             return
         self._refuse_reflection()
         call = self._caller_with(witness_range)
@@ -141,17 +142,18 @@ class FunctionProver:
             self._prove_any_size(members, topics, check)
 
     def _prove_any_balance(self) -> None:
-        def check(call: Callable[[Group], Any], group: Group) -> dict[str, bool]:
-            return kept_balances(group, call(group), self._open)
+        def check_with(period: int) -> Callable[[Group], dict[str, bool]]:
+            call = self._caller_with(partial(progressions, period))
+            return lambda group: kept_balances(group, call(group), self._open_rules)
 
         for members, topics in SIZES_OF_ANY_PARTITIONS:
             is_valid = name_of_any_size(members, topics) in self._attempt.sizes.get("valid", ())
-            if not is_valid or set(BALANCES).isdisjoint(self._open):
+            if not is_valid or set(BALANCES).isdisjoint(self._open_rules):
                 return
             try:  # whole ranges are much easier for Z3 than their remainder classes
-                self._prove_any_size(members, topics, partial(check, self._caller_with(partial(progressions, 1))))
+                self._prove_any_size(members, topics, check_with(period=1))
             except UnequalIterations:
-                self._prove_any_size(members, topics, partial(check, self._caller_with(partial(progressions, members))))
+                self._prove_any_size(members, topics, check_with(period=members))
 
     def _caller_with(self, stand_in: Callable[[Any, Any, int], Iterable[Any]]) -> Callable[[Group], Any]:
         """Calls the function with unknown claims, and with a stand-in for the ranges of its independent loops."""
@@ -178,7 +180,7 @@ class FunctionProver:
     def _check_rules(self, group: Group) -> dict[str, bool]:
         """Whether each open rule that applies is kept."""
         rebalance = Rebalance(self._plain, group, is_cooperative=self._is_cooperative)
-        violations = {name: RULES[name](rebalance) for name in self._open}
+        violations = {name: RULES[name](rebalance) for name in self._open_rules}
         result_again = self._plain(group)
         _, first_result = rebalance.rounds[0]
         if result_again != first_result:
@@ -187,19 +189,23 @@ class FunctionProver:
         return {name: not problem for name, problem in violations.items() if problem is not None}
 
     def _prove_size(
-        self, size: str, unknown: UnknownGroup, counts: Sequence[SymbolicInt], check: Callable[[Group], dict[str, bool]]
+        self,
+        size: str,
+        unknown: UnknownGroup,
+        partition_counts: Sequence[SymbolicInt],
+        check: Callable[[Group], dict[str, bool]],
     ) -> None:
-        if "valid" not in self._open:
+        if "valid" not in self._open_rules:
             return
         fields_read = self._plain.fields_read - {"generation"}  # generations are always unknown
-        unknown = replace(unknown, instances="instance_id" in fields_read, racks="rack" in fields_read)
-        assumptions = assumptions_of(unknown, counts)
-        make_group = partial(group_of, unknown, counts)
+        unknown = replace(unknown, may_be_static="instance_id" in fields_read, has_racks="rack" in fields_read)
+        assumptions = assumptions_of(unknown, partition_counts)
+        make_group = partial(group_of, unknown, partition_counts)
         errors: list[BaseException] = []
         outcomes = Paths((), assumptions).outcomes(self._run_path, make_group, check, errors)
         for outcome in outcomes:
             if not all(outcome.returned.values()):
-                self._suspect(make_group, [*assumptions, *outcome.condition], counts)
+                self._suspect(make_group, [*assumptions, *outcome.condition], partition_counts)
         if errors:
             raise Unsupported(describe_stop(errors[0])) from errors[0]
         if self._paths_left < 0:
@@ -207,9 +213,9 @@ class FunctionProver:
         if "generation" in self._plain.fields_read:
             self._refuse_reflection()
         if self._plain.fields_read - {"generation"} != fields_read:  # it has read a field that was not unknown
-            self._prove_size(size, unknown, counts, check)
+            self._prove_size(size, unknown, partition_counts, check)
             return
-        for name in self._open:
+        for name in self._open_rules:
             if any(name in outcome.returned for outcome in outcomes):
                 self._attempt.sizes.setdefault(name, []).append(size)
 
@@ -217,24 +223,26 @@ class FunctionProver:
         self, make_group: Callable[[], Group], check: Callable[[Group], dict[str, bool]], errors: list[BaseException]
     ) -> dict[str, bool]:
         self._paths_left -= 1
-        if not self._open or self._paths_left < 0:
+        if not self._open_rules or self._paths_left < 0:
             return {}  # the remaining paths end at once, and the counterexamples so far are kept
         self._on_path()
         try:
-            kept = check(make_group())
+            is_kept_by_rule = check(make_group())
         except Infeasible:
             raise
         except (Exception, SystemExit) as error:  # noqa: BLE001 - the user's code may raise anything
             errors.append(error)
-            kept = {"ends": False}
-        is_sound = all(kept.get(name, True) for name in ALWAYS)
-        self._open = [name for name in self._open if is_sound and kept.get(name, True)]
-        return kept
+            is_kept_by_rule = {"ends": False}
+        is_sound = all(is_kept_by_rule.get(name, True) for name in ALWAYS)
+        self._open_rules = [name for name in self._open_rules if is_sound and is_kept_by_rule.get(name, True)]
+        return is_kept_by_rule
 
-    def _suspect(self, make_group: Callable[[], Group], facts: list[z3.BoolRef], counts: Sequence[SymbolicInt]) -> None:
+    def _suspect(
+        self, make_group: Callable[[], Group], facts: list[z3.BoolRef], partition_counts: Sequence[SymbolicInt]
+    ) -> None:
         """Add a group that meets the facts to the suspects, with small topics if possible."""
         for limit in (8, 1000, PARTITIONS_MAX):
-            solver = solver_with([*facts, *(count.term <= limit for count in counts)])
+            solver = solver_with([*facts, *(count.term <= limit for count in partition_counts)])
             if solver.check() == z3.sat:
                 self._attempt.suspects.append(plain_group(make_group, ModelForks(solver.model())))
                 return
@@ -281,9 +289,9 @@ def source_of(function: Callable[..., object]) -> tuple[str, ast.Module | None]:
         return "", None
 
 
-def assumptions_of(unknown: UnknownGroup, counts: Sequence[SymbolicInt]) -> list[z3.BoolRef]:
+def assumptions_of(unknown: UnknownGroup, partition_counts: Sequence[SymbolicInt]) -> list[z3.BoolRef]:
     """A topic has a partition, and a generation is a positive int32, or -1 for a member without claims."""
-    facts = [*unknown.assumptions(), *(count.term >= 1 for count in counts)]
+    facts = [*unknown.assumptions(), *(count.term >= 1 for count in partition_counts)]
     for member, generation in enumerate(unknown.generations):
         facts += [generation.term != 0, generation.term < 2**31]
         facts += [
@@ -292,12 +300,12 @@ def assumptions_of(unknown: UnknownGroup, counts: Sequence[SymbolicInt]) -> list
     return facts
 
 
-def group_of(unknown: UnknownGroup, counts: Sequence[Any]) -> Group:
-    """The group of the current path, with unknown numbers of partitions if there are `counts`."""
+def group_of(unknown: UnknownGroup, partition_counts: Sequence[Any]) -> Group:
+    """The group of the current path, with unknown numbers of partitions if there are `partition_counts`."""
     group = unknown.group()
-    if not counts:
+    if not partition_counts:
         return group
-    topics = (replace(topic, partitions=count) for topic, count in zip(group.topics, counts, strict=True))
+    topics = (replace(topic, partitions=count) for topic, count in zip(group.topics, partition_counts, strict=True))
     return Group(group.members, tuple(topics))
 
 
@@ -308,8 +316,7 @@ def plain_group(make_group: Callable[[], Group], forks: ModelForks) -> Group:
         group = make_group()
         for member in group.members:
             generation = forks.number(member.generation)
-            known = replace(member, topics=tuple(member.topics), owned=tuple(member.owned))
-            members.append(replace(known, generation=generation if generation > 0 else None))
-    return Group(
-        tuple(members), tuple(replace(topic, partitions=forks.number(topic.partitions)) for topic in group.topics)
-    )
+            plain_member = replace(member, topics=tuple(member.topics), owned=tuple(member.owned))
+            members.append(replace(plain_member, generation=generation if generation > 0 else None))
+    topics = tuple(replace(topic, partitions=forks.number(topic.partitions)) for topic in group.topics)
+    return Group(tuple(members), topics)

@@ -89,32 +89,32 @@ def k_induction(
 
 def search(unrolling: Unrolling, steps_max: int, progress: Callable[[int], None]) -> BoundedResult:
     """Search all traces, shortest first, and ask after each length whether the induction holds."""
-    reached = unrolling.solver(RLIMIT)
-    inductive = unrolling.solver(RLIMIT_INDUCTION)
-    reached.add(*unrolling.initial())
-    inductive.add(*unrolling.state_after(0).in_range)
-    for number in range(steps_max + 1):
-        if number > 0:
-            reached.add(unrolling.step(number - 1))
+    from_initial = unrolling.solver(RLIMIT)
+    from_any_state = unrolling.solver(RLIMIT_INDUCTION)
+    from_initial.add(*unrolling.initial())
+    from_any_state.add(*unrolling.state_after(0).in_range)
+    for length in range(steps_max + 1):
+        if length > 0:
+            from_initial.add(unrolling.step(length - 1))
         # A bad step from the last state would make a trace that is longer than `steps_max`.
-        parts = (unrolling.holds,) if number == steps_max else (unrolling.holds, unrolling.steps_are_good)
-        for part in parts:
-            result = reached.check(z3.Not(unrolling.at(number, part)))
+        requirements = (unrolling.holds,) if length == steps_max else (unrolling.holds, unrolling.steps_are_good)
+        for requirement in requirements:
+            result = from_initial.check(z3.Not(unrolling.at(length, requirement)))
             if result == z3.sat:
-                violated = unrolling.violation(unrolling.trace(reached.model(), number))
-                steps = violated.trace.depth if isinstance(violated, Violated) else number
-                return BoundedResult(violated, steps, None, unrolling.paths)
+                violated = unrolling.violation(unrolling.trace(from_initial.model(), length))
+                steps = violated.trace.depth if isinstance(violated, Violated) else length
+                return BoundedResult(violated, steps, k=None, paths=unrolling.paths)
             if result == z3.unknown:
-                reason = f"Z3 gives up after {number} steps: {reached.reason_unknown()}"
-                return BoundedResult(Unknown(reason), number - 1, None, unrolling.paths)
-        progress(number)
-        if number < steps_max and unrolling.follows(inductive, number):
+                reason = f"Z3 gives up after {length} steps: {from_initial.reason_unknown()}"
+                return BoundedResult(Unknown(reason), steps=length - 1, k=None, paths=unrolling.paths)
+        progress(length)
+        if length < steps_max and unrolling.induction_holds(from_any_state, length):
             vacuous = vacuity(unrolling, steps_max)
             if vacuous is not None:
-                return BoundedResult(Unknown(vacuous), steps_max, None, unrolling.paths)
-            return BoundedResult(Holds(), steps=number, k=number + 1, paths=unrolling.paths)
+                return BoundedResult(Unknown(vacuous), steps_max, k=None, paths=unrolling.paths)
+            return BoundedResult(Holds(), steps=length, k=length + 1, paths=unrolling.paths)
     reason = f"no trace of up to {quantity(steps_max, 'step')} breaks it; longer ones were not searched"
-    return BoundedResult(Unknown(reason), steps_max, None, unrolling.paths)
+    return BoundedResult(Unknown(reason), steps_max, k=None, paths=unrolling.paths)
 
 
 def vacuity(unrolling: Unrolling, steps_max: int) -> str | None:
@@ -122,10 +122,10 @@ def vacuity(unrolling: Unrolling, steps_max: int) -> str | None:
     missing = unrolling.possibilities()
     query = unrolling.solver(RLIMIT)
     query.add(*unrolling.initial())
-    for number in range(steps_max + 1):
-        if number > 0:
-            query.add(unrolling.step(number - 1))
-        missing = {name: term for name, term in missing.items() if query.check(unrolling.at(number, term)) != z3.sat}
+    for length in range(steps_max + 1):
+        if length > 0:
+            query.add(unrolling.step(length - 1))
+        missing = {name: term for name, term in missing.items() if query.check(unrolling.at(length, term)) != z3.sat}
     # CHANGE is named only if nothing more specific is missing.
     names = [name for name in missing if name != CHANGE] or list(missing)
     return f"vacuous: no trace of up to {quantity(steps_max, 'step')} has {', '.join(names)}" if missing else None
@@ -151,9 +151,9 @@ class Unrolling:
 
     def _is_good(self, step: SymbolicStep, after: SymbolicState, relations: Sequence[z3.BoolRef]) -> z3.BoolRef:
         renamed = replacements(after, step.after)
-        kept = (z3.substitute(relation, *renamed) for relation in relations)
-        stays = z3.Implies(step.enabled, z3.And(self.symbolic.ranges(self.state, step.after), *kept))
-        return z3.Implies(z3.And(*step.in_range), z3.And(stays, *(fault.denial for fault in step.faults)))
+        properties_hold = (z3.substitute(relation, *renamed) for relation in relations)
+        is_legal = z3.Implies(step.enabled, z3.And(self.symbolic.ranges(self.state, step.after), *properties_hold))
+        return z3.Implies(z3.And(*step.in_range), z3.And(is_legal, *(fault.denial for fault in step.faults)))
 
     def state_after(self, number: int) -> SymbolicState:
         """The state after a number of steps."""
@@ -186,7 +186,7 @@ class Unrolling:
 
     def step(self, number: int) -> z3.BoolRef:
         """The condition that an action leads from the state after `number` steps to the next one."""
-        here = replacements(self.state, [cell.value for cell in self.state_after(number).cells])
+        renamed_state = replacements(self.state, [cell.value for cell in self.state_after(number).cells])
         alternatives = []
         for step in self.steps:
             cells = zip(self.state_after(number + 1).cells, step.after, strict=True)
@@ -196,13 +196,17 @@ class Unrolling:
                 for _, value in step.parameters
                 for old, _ in matching_terms(value, value)  # each term of the value
             ]
-            inside = self.symbolic.ranges(self.state, step.after)
+            stays_in_range = self.symbolic.ranges(self.state, step.after)
             alternatives.append(
-                z3.substitute(z3.And(*step.in_range, step.enabled, inside, *equalities), *here, *renamed_parameters)
+                z3.substitute(
+                    z3.And(*step.in_range, step.enabled, stays_in_range, *equalities),
+                    *renamed_state,
+                    *renamed_parameters,
+                )
             )
         return z3.And(*self.state_after(number + 1).in_range, z3.Or(*alternatives))
 
-    def follows(self, inductive: z3.Solver, number: int) -> bool:
+    def induction_holds(self, inductive: z3.Solver, number: int) -> bool:
         """Add one more good state, and say whether a next state that differs from all before must be good, too."""
         inductive.add(self.at(number, self.holds), self.at(number, self.steps_are_good), self.step(number))
         inductive.add(*(self.differ(earlier, number + 1) for earlier in range(number + 1)))

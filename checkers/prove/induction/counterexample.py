@@ -39,14 +39,14 @@ class Disagreement(Exception):
 
 @dataclass(frozen=True, slots=True)
 class Obligation:
-    """Something to prove: `goal` must follow from `known` and the conjuncts.
+    """Something to prove: `goal` must follow from the `assumptions` and the conjuncts.
 
     For an action, it is about the next state.
     """
 
     section: str
     name: str
-    known: tuple[z3.BoolRef, ...]
+    assumptions: tuple[z3.BoolRef, ...]
     goal: z3.BoolRef
     step: SymbolicStep | None = None
     predicate: Predicate | None = None
@@ -97,13 +97,13 @@ def find_counterexample(
     """A counterexample with the smallest bounds that have one, or None. Raises Disagreement."""
     constants: list[z3.ArithRef] = []
     goal = skolemize(obligation.goal, constants)
-    known = (*obligation.known, *conjuncts.values())
-    sizes = SIZES if symbolic.opened else SIZES[:1]  # without unbounded bounds, one query is enough
+    hypotheses = (*obligation.assumptions, *conjuncts.values())
+    sizes = SIZES if symbolic.unknown_bounds else SIZES[:1]  # without unbounded bounds, one query is enough
     for size in sizes:
         query = solver(RLIMIT, symbolic.numbers)
         values = [*constants, *(z3.IntVal(value) for value in range(size + 2))]
-        query.add(*ground(known), *instances(known, values), z3.Not(goal))
-        query.add(*(bound.term <= size for bound in symbolic.opened))
+        query.add(*ground(hypotheses), *instances(hypotheses, values), z3.Not(goal))
+        query.add(*(bound.term <= size for bound in symbolic.unknown_bounds))
         if query.check() == z3.sat:
             return replay_model(query.model(), symbolic, state, tuple(conjuncts), obligation)
     return None
@@ -187,11 +187,11 @@ def first_broken_initial_state(instance: Instance, obligation: Obligation) -> Co
 
 def instances_of(symbolic: SymbolicInstance, obligation: Obligation) -> Iterator[Instance]:
     """Instances with small values of the unbounded bounds for which Z3 finds that the goal does not hold."""
-    if not symbolic.opened:
+    if not symbolic.unknown_bounds:
         return
     for size in SIZES:
         query = solver(RLIMIT)
-        query.add(*ground(obligation.known), z3.Not(skolemize(obligation.goal, [])))
-        query.add(*(bound.term <= size for bound in symbolic.opened))
+        query.add(*ground(obligation.assumptions), z3.Not(skolemize(obligation.goal, constants=[])))
+        query.add(*(bound.term <= size for bound in symbolic.unknown_bounds))
         if query.check() == z3.sat:
             yield plain_instance(query.model(), symbolic)

@@ -114,8 +114,8 @@ class Induction:
 
         self.conjuncts: dict[Predicate, z3.BoolRef] = {}
         self._hypotheses: Hypotheses | None = None
-        """The hypotheses of the last first attempt. They are reused while obligations know `_last_known`."""
-        self._last_known: tuple[z3.BoolRef, ...] = ()
+        """The hypotheses of the last first attempt. They are reused while obligations have `_last_assumptions`."""
+        self._last_assumptions: tuple[z3.BoolRef, ...] = ()
         self.too_many_paths: TooManyPaths | None = None
         """The error if the conjuncts have too many paths."""
         try:
@@ -142,13 +142,13 @@ class Induction:
         With `until_failure`, stop at the first that is not met.
         """
         failures: list[Failure] = []
-        obligations = 0
+        obligation_count = 0
         paths_before = self.symbolic.paths_run
         try:
             for obligation in self.obligations(name):
                 if goals and obligation.name not in goals:
                     continue
-                obligations += 1
+                obligation_count += 1
                 failure = self.discharge(obligation)
                 if failure is not None:
                     failures.append(failure)
@@ -156,7 +156,7 @@ class Induction:
                         break
         except TooManyPaths as error:
             failures.append(Failure(name, error.function, "unknown", reason=str(error)))
-        return SectionResult(name, obligations, self.symbolic.paths_run - paths_before, tuple(failures))
+        return SectionResult(name, obligation_count, self.symbolic.paths_run - paths_before, tuple(failures))
 
     # ------------------------------------------------------------------------------------------------ queries
 
@@ -176,33 +176,35 @@ class Induction:
     def initial_obligations(self) -> Iterator[Obligation]:
         """The obligations for the initial states: no faults, the ranges, and every conjunct."""
         initial = self.symbolic.initial(self.state)
-        known = (*self.symbolic.open_bounds, *initial.in_range)
+        assumptions = (*self.symbolic.bounds_in_range, *initial.in_range)
         for fault in initial.faults:
-            yield Obligation(INITIAL, fault.message, known, fault.denial)
-        known = (*known, initial.accepted)
-        yield Obligation(INITIAL, RANGES, known, self.symbolic.ranges(self.state, initial.values))
-        pairs = replacements(self.state, initial.values)
+            yield Obligation(INITIAL, fault.message, assumptions, fault.denial)
+        assumptions = (*assumptions, initial.accepted)
+        yield Obligation(INITIAL, RANGES, assumptions, self.symbolic.ranges(self.state, initial.values))
+        to_initial_state = replacements(self.state, initial.values)
         for predicate in self.invariant.conjuncts:
-            goal = z3.substitute(self.conjuncts[predicate], *pairs)
-            yield Obligation(INITIAL, predicate.__name__, known, goal, predicate=predicate)
+            goal = z3.substitute(self.conjuncts[predicate], *to_initial_state)
+            yield Obligation(INITIAL, predicate.__name__, assumptions, goal, predicate=predicate)
 
     def action_obligations(self, name: str) -> Iterator[Obligation]:
         """The obligations for an action: no faults, the ranges, every conjunct, and the step properties."""
         action = next(action for action in self.invariant.instance.actions if action.name == name)
         step = self.symbolic.step(action, self.state)
-        before = (*self.state.in_range, *step.in_range)
+        in_range = (*self.state.in_range, *step.in_range)
         for fault in step.faults:
-            yield Obligation(name, fault.message, before, fault.denial, step)
-        known = (*before, step.enabled)
-        yield Obligation(name, RANGES, known, self.symbolic.ranges(self.state, step.after), step)
-        pairs = replacements(self.state, step.after)
+            yield Obligation(name, fault.message, in_range, fault.denial, step)
+        assumptions = (*in_range, step.enabled)
+        yield Obligation(name, RANGES, assumptions, self.symbolic.ranges(self.state, step.after), step)
+        to_next_state = replacements(self.state, step.after)
         for predicate in self.invariant.conjuncts:
-            goal = z3.substitute(self.conjuncts[predicate], *pairs)
-            yield Obligation(name, predicate.__name__, known, goal, step, predicate)
+            goal = z3.substitute(self.conjuncts[predicate], *to_next_state)
+            yield Obligation(name, predicate.__name__, assumptions, goal, step, predicate)
         after, terms = self.relations
         renamed = replacements(after, step.after) if terms else ()
         for relation, term in zip(self.invariant.step_properties, terms, strict=True):
-            yield Obligation(name, relation.__name__, known, z3.substitute(term, *renamed), step, relation=relation)
+            yield Obligation(
+                name, relation.__name__, assumptions, z3.substitute(term, *renamed), step, relation=relation
+            )
 
     # -------------------------------------------------------------------------------------------------- results
 
@@ -240,20 +242,21 @@ class Induction:
         """Ask Z3 whether the goal follows. The string says why if it has given up."""
         numbers = self.invariant.numbers
         if obligation.section == INITIAL:
-            return check_entailment(obligation.known, obligation.goal, self.rlimit, numbers)
-        if self._hypotheses is None or self._last_known is not obligation.known:
+            return check_entailment(obligation.assumptions, obligation.goal, self.rlimit, numbers)
+        if self._hypotheses is None or self._last_assumptions is not obligation.assumptions:
             short = (term for predicate, term in self.conjuncts.items() if predicate in self.short_conjuncts)
             rlimit = min(RLIMIT_FEW_HYPOTHESES, self.rlimit)
-            self._hypotheses = Hypotheses((*obligation.known, *short), rlimit, numbers)
-            self._last_known = obligation.known
-        own = (
+            self._hypotheses = Hypotheses((*obligation.assumptions, *short), rlimit, numbers)
+            self._last_assumptions = obligation.assumptions
+        own_conjunct = (
             conjunct
             for predicate, conjunct in self.conjuncts.items()
             if predicate is obligation.predicate and predicate not in self.short_conjuncts
         )
-        if self._hypotheses.entail(obligation.goal, *own):
+        if self._hypotheses.entail(obligation.goal, *own_conjunct):
             return z3.unsat, ""
-        return check_entailment((*obligation.known, *self.conjuncts.values()), obligation.goal, self.rlimit, numbers)
+        all_hypotheses = (*obligation.assumptions, *self.conjuncts.values())
+        return check_entailment(all_hypotheses, obligation.goal, self.rlimit, numbers)
 
 
 def replacements(state: SymbolicState, values: Sequence[Any]) -> list[tuple[Any, Any]]:

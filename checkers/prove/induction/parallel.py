@@ -7,10 +7,11 @@ the sections are dealt to a fixed number of fresh processes, however many of the
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
+from typing import NamedTuple
 
 from logproof.checkers.host.clock import now
 from logproof.checkers.host.worker_processes import process_pool, processors
@@ -36,19 +37,27 @@ class Task:
     goals: tuple[str, ...] = ()
 
 
+class FailureSummary(NamedTuple):
+    """An obligation that is not met, with its counterexample as text."""
+
+    goal: str
+    verdict: VerdictName
+    text: str
+
+
 @dataclass(frozen=True, slots=True)
 class SectionSummary:
-    """The result of a section as text. Each failure is (goal, verdict, text)."""
+    """The result of a section as text."""
 
     section: str
     obligations: int
     paths: int
-    failures: tuple[tuple[str, VerdictName, str], ...]
+    failures: tuple[FailureSummary, ...]
 
     @property
     def verdict(self) -> VerdictName:
         """Violated if there is a counterexample to induction, else unknown if a result is missing, else holds."""
-        return worst(verdict for _, verdict, _ in self.failures)
+        return worst(failure.verdict for failure in self.failures)
 
 
 def run_section(task: Task) -> SectionSummary:
@@ -65,7 +74,7 @@ def run_share(tasks: Sequence[Task]) -> list[SectionSummary]:
             section.name,
             section.obligations,
             section.paths,
-            tuple((failure.goal, failure.verdict, str(failure)) for failure in section.failures),
+            tuple(FailureSummary(failure.goal, failure.verdict, str(failure)) for failure in section.failures),
         )
         for section in sections
     ]
@@ -85,9 +94,10 @@ def run_sections(tasks: Sequence[Task]) -> list[SectionSummary]:
     """Check all sections, in up to WORKERS_MAX processes at a time. The results have the order of the tasks."""
     if _is_alone.get():
         return run_share(tasks)
+    shares = [tasks[first::SHARES] for first in range(min(SHARES, len(tasks)))]
     with process_pool(min(WORKERS_MAX, processors()), tasks_each=1) as pool:
-        shares = list(pool.map(run_share, (tasks[first::SHARES] for first in range(min(SHARES, len(tasks))))))
-    return [shares[place % SHARES][place // SHARES] for place in range(len(tasks))]
+        summaries_by_share = list(pool.map(run_share, shares))
+    return [summaries_by_share[index % SHARES][index // SHARES] for index in range(len(tasks))]
 
 
 def verdict_of(summaries: Iterable[SectionSummary]) -> VerdictName:
@@ -100,16 +110,20 @@ def control_of(broken: str, summary: SectionSummary) -> NegativeControl:
 
     Only a counterexample counts as a failure of the proof, not a missing result.
     """
-    goals = [goal for goal, verdict, _ in summary.failures if verdict == "violated"]
+    goals = [failure.goal for failure in summary.failures if failure.verdict == "violated"]
     return NegativeControl(broken, bool(goals), f"{summary.section}: {goals[0]}" if goals else "")
 
 
-def summarise(
-    summaries: Iterable[SectionSummary], controls: tuple[NegativeControl, ...], started: float
-) -> ProofResult:
-    """The result of a proof, from the results of its sections."""
-    sections = list(summaries)
-    failures = "\n".join(text for summary in sections for _, _, text in summary.failures)
-    obligations = sum(section.obligations for section in sections)
-    paths = sum(section.paths for section in sections)
-    return ProofResult(verdict_of(sections), obligations, paths, now() - started, controls, failures)
+def prove_sections(tasks: Sequence[Task], controls: Mapping[str, Task], started: float) -> ProofResult:
+    """Check the sections of a proof, and its negative controls, each by the name of what is broken."""
+    summaries = run_sections([*tasks, *controls.values()])
+    sections = summaries[: len(tasks)]
+    control_summaries = zip(controls, summaries[len(tasks) :], strict=True)
+    return ProofResult(
+        verdict_of(sections),
+        obligations=sum(section.obligations for section in sections),
+        paths=sum(section.paths for section in sections),
+        seconds=now() - started,
+        controls=tuple(control_of(broken, summary) for broken, summary in control_summaries),
+        detail="\n".join(failure.text for section in sections for failure in section.failures),
+    )

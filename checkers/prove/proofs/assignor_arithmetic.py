@@ -24,9 +24,14 @@ from logproof.model.group.assignors.assignment import Member
 from logproof.model.group.assignors.range import range_share, topic_ranges
 from logproof.model.group.assignors.round_robin import next_turn
 
+MemberRange = tuple[Member, Any, Any]
+"""A member, its first partition, and the number of its partitions, as `topic_ranges` returns them."""
 Share = Callable[[Any, Any, Any], tuple[Any, Any]]
+"""Like `range_share`: takes the members, the partitions and a position, and returns a first partition and a count."""
 Turn = Callable[[Any, Any, Any], Any]
-Ranges = Callable[[Sequence[Member], Any], Sequence[tuple[Member, Any, Any]]]
+"""Like `next_turn`: takes a position, the number of members and who subscribes, and returns the next owner."""
+Ranges = Callable[[Sequence[Member], Any], Sequence[MemberRange]]
+"""Like `topic_ranges`: takes the subscribers of a topic, and the number of its partitions."""
 
 FEW_MEMBERS = 4
 """The number of members of the groups that are run as a whole."""
@@ -59,9 +64,11 @@ def range_for_any_size(share: Share) -> dict[str, Claim]:
     partitions = SymbolicInt(WHOLE)
     quota = SymbolicInt(QUOTIENT)
     zero = SymbolicInt(z3.IntVal(0))
+
+    # `here` and `there` are the positions of any two members.
     here, there, partition = (SymbolicInt(term) for term in z3.Ints("here there partition"))
-    inside = (*DIVIDED, here.term >= 0, here.term < DIVISOR)
-    apart = (*inside, there.term > here.term, there.term < DIVISOR)
+    here_is_a_member = (*DIVIDED, here.term >= 0, here.term < DIVISOR)
+    there_is_later = (*here_is_a_member, there.term > here.term, there.term < DIVISOR)
 
     def end(position: SymbolicInt) -> Any:
         first, count = share(members, partitions, position)
@@ -82,16 +89,16 @@ def range_for_any_size(share: Share) -> dict[str, Claim]:
     def two_owners() -> SymbolicBool:
         return all_of([begin(here) <= partition, partition < end(here), begin(there) <= partition])
 
-    last = (*inside, here.term == DIVISOR - 1)
-    followed = (*inside, here.term + 1 < DIVISOR)
+    here_is_last = (*here_is_a_member, here.term == DIVISOR - 1)
+    here_has_a_next = (*here_is_a_member, here.term + 1 < DIVISOR)
     claims = (
         Claim("quotient and remainder give back the number", division_gives_back, IN_RANGE),
         Claim("the range of the first member begins with partition 0", lambda: begin(zero) == 0, DIVIDED),
-        Claim("no range begins before partition 0", lambda: begin(here) >= 0, inside),
-        Claim("each range begins where the one before it ends", lambda: begin(here + 1) == end(here), followed),
-        Claim("the last range ends with the last partition", lambda: end(here) == partitions, last),
-        Claim("every member has the quota or one partition more", quota_or_one_more, inside),
-        Claim("no partition has two owners", lambda: negation(two_owners()), apart),
+        Claim("no range begins before partition 0", lambda: begin(here) >= 0, here_is_a_member),
+        Claim("each range begins where the one before it ends", lambda: begin(here + 1) == end(here), here_has_a_next),
+        Claim("the last range ends with the last partition", lambda: end(here) == partitions, here_is_last),
+        Claim("every member has the quota or one partition more", quota_or_one_more, here_is_a_member),
+        Claim("no partition has two owners", lambda: negation(two_owners()), there_is_later),
     )
     return {claim.name: claim for claim in claims}
 
@@ -128,7 +135,7 @@ def round_robin_for_any_size(turn: Turn) -> dict[str, Claim]:
     next_position = SymbolicInt(REMAINDER)
     zero = SymbolicInt(z3.IntVal(0))
     position = z3.Int("position")
-    inside = (*IN_RANGE, position >= 0, position < DIVISOR)
+    position_is_a_member = (*IN_RANGE, position >= 0, position < DIVISOR)
 
     def next_owner() -> Any:
         return turn(next_position, members, Everyone())
@@ -148,7 +155,7 @@ def round_robin_for_any_size(turn: Turn) -> dict[str, Claim]:
             IN_RANGE,
         ),
         Claim("every member takes its turn", lambda: next_owner() == next_position, IN_RANGE),
-        Claim("members before the next one have one partition more than the quota", load_follows, inside),
+        Claim("members before the next one have one partition more than the quota", load_follows, position_is_a_member),
     )
     return {claim.name: claim for claim in claims}
 
@@ -180,10 +187,10 @@ def symbolic_members(ids: Sequence[SymbolicInt], topics: Sequence[str]) -> list[
     """Members with unknown subscriptions."""
     return [
         Member(
-            name,  # type: ignore[arg-type]
+            member_id,  # type: ignore[arg-type]
             UnknownSubscriptions({topic: unknown_bool(f"member {number} wants {topic}") for topic in topics}),  # type: ignore[arg-type]
         )
-        for number, name in enumerate(ids)
+        for number, member_id in enumerate(ids)
     ]
 
 
@@ -208,9 +215,7 @@ def range_of_few_members(ranges: Ranges, members: int, topics: Sequence[str]) ->
     return Claim(name, every_topic_is_right, (distinct, partition.term >= 0, *(size.term >= 0 for size in sizes)))
 
 
-def topic_is_right(
-    ranges: Sequence[tuple[Member, Any, Any]], size: SymbolicInt, partition: SymbolicInt
-) -> SymbolicBool:
+def topic_is_right(ranges: Sequence[MemberRange], size: SymbolicInt, partition: SymbolicInt) -> SymbolicBool:
     """Every partition has exactly one owner, no other number has any, and the shares differ by at most one."""
     owns = [(first <= partition) & (partition < first + count) for _, first, count in ranges]
     counts = [count for _, _, count in ranges]
@@ -223,14 +228,14 @@ def topic_is_right(
     )
 
 
-def same_ranges(ranges: Sequence[tuple[Member, Any, Any]], others: Sequence[tuple[Member, Any, Any]]) -> SymbolicBool:
+def same_ranges(ranges: Sequence[MemberRange], others: Sequence[MemberRange]) -> SymbolicBool:
     """Every member has the same range in both assignments."""
     first_of = {id(member): first for member, first, _ in others}
     count_of = {id(member): count for member, _, count in others}
     return all_of((first == first_of[id(member)]) & (count == count_of[id(member)]) for member, first, count in ranges)
 
 
-def ranges_as_they_come(subscribers: Sequence[Member], partitions: Any) -> list[tuple[Member, Any, Any]]:
+def ranges_as_they_come(subscribers: Sequence[Member], partitions: Any) -> list[MemberRange]:
     """Broken on purpose: the members are not sorted."""
     return [(member, *range_share(len(subscribers), partitions, i)) for i, member in enumerate(subscribers)]
 
@@ -251,9 +256,11 @@ def round_robin_of_few_members(turn: Turn, members: int) -> Claim:
             holds.append(negation(is_skipped))
         return all_of(holds)
 
-    somebody = z3.Or(*(subscription.term for subscription in subscribes))
+    somebody_subscribes = z3.Or(*(subscription.term for subscription in subscribes))
     return Claim(
-        f"the turn goes to the next of {members} members that subscribes", next_subscriber, (start.term >= 0, somebody)
+        f"the turn goes to the next of {members} members that subscribes",
+        next_subscriber,
+        (start.term >= 0, somebody_subscribes),
     )
 
 

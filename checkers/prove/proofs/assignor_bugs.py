@@ -24,7 +24,8 @@ from logproof.model.group.assignors.uniform_heterogeneous import HeterogeneousAs
 
 def keep_nothing(self: ConstrainedAssignmentBuilder, member: str) -> None:
     """Ignores what a member owned."""
-    (self.below if self.quota else self.at_quota).append(member)
+    members = self.below if self.quota else self.at_quota
+    members.append(member)
 
 
 def keep_without_bound(self: ConstrainedAssignmentBuilder, member: str) -> None:

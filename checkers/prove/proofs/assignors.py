@@ -28,7 +28,7 @@ from dataclasses import dataclass
 from functools import partial
 from unittest.mock import patch
 
-from logproof.checkers.assignors.exhaustive import PROMISES
+from logproof.checkers.assignors.exhaustive import PROMISES, Promise
 from logproof.checkers.prove.claims import Claim, prove_claims
 from logproof.checkers.prove.proof import Proof, ProofResult
 from logproof.checkers.prove.proofs.assignor_bugs import INJECTED_BUGS, InjectedBug
@@ -78,8 +78,8 @@ def keeps_promises(name: str, part: Part) -> bool:
 
 def broken_claim(bug: InjectedBug) -> Claim:
     """The claim, which must be false, that a broken version of the assignor keeps its promise."""
-    former = FormerOwners.ONE if catalogue.CATALOGUE[bug.assignor].is_sticky else FormerOwners.NOTHING
-    part = Part(UnknownGroup(2, bug.partitions, former), (bug.breaks,))
+    former_owners = FormerOwners.ONE if catalogue.CATALOGUE[bug.assignor].is_sticky else FormerOwners.NOTHING
+    part = Part(UnknownGroup(2, bug.partitions, former_owners), (bug.breaks,))
 
     def check() -> bool:
         with patch(bug.place, bug.instead):
@@ -94,14 +94,14 @@ def injected_bugs_of(name: str) -> list[InjectedBug]:
     return [bug for bug in INJECTED_BUGS if bug.assignor == name] or [replaced]
 
 
-def prove_assignor(name: str, parts: Sequence[Part], more: Sequence[Part], *, deep: bool) -> ProofResult:
-    """Prove all parts, in a deep run also those in `more`.
+def prove_assignor(name: str, parts: Sequence[Part], deep_parts: Sequence[Part], *, deep: bool) -> ProofResult:
+    """Prove all parts, in a deep run also the `deep_parts`.
 
     The negative controls are all injected bugs of the assignor.
     """
     broken = [(bug.instead.__name__, broken_claim(bug)) for bug in injected_bugs_of(name)]
     if deep:
-        parts = (*parts, *more)
+        parts = (*parts, *deep_parts)
     return prove_claims([part.claim(name) for part in parts], broken)
 
 
@@ -109,13 +109,13 @@ STICKY_PROMISES_WITH_RACKS = ("ASSIGN-1", "ASSIGN-2", "ASSIGN-4")
 """The promises of the sticky assignor with racks. It moves partitions to members in the same rack, so it lacks
 ASSIGN-3."""
 
-FOUR_MEMBERS = Part(UnknownGroup(4, (3, 3), FormerOwners.ANY, idle=True))
-FIVE_MEMBERS = Part(UnknownGroup(5, (3, 3), FormerOwners.ANY, idle=True))
-STATIC_MEMBERS = Part(UnknownGroup(3, (2, 1), instances=True))
+FOUR_MEMBERS = Part(UnknownGroup(4, (3, 3), FormerOwners.ANY, allows_empty_subscriptions=True))
+FIVE_MEMBERS = Part(UnknownGroup(5, (3, 3), FormerOwners.ANY, allows_empty_subscriptions=True))
+STATIC_MEMBERS = Part(UnknownGroup(3, (2, 1), may_be_static=True))
 THREE_MEMBERS = Part(UnknownGroup(3, (1, 1), FormerOwners.ONE))
 
 PARTS = {
-    "range": ([FOUR_MEMBERS, STATIC_MEMBERS, Part(UnknownGroup(2, (2,), racks=True))], [FIVE_MEMBERS]),
+    "range": ([FOUR_MEMBERS, STATIC_MEMBERS, Part(UnknownGroup(2, (2,), has_racks=True))], [FIVE_MEMBERS]),
     "sticky": (
         [Part(UnknownGroup(2, (2, 2), FormerOwners.ONE)), THREE_MEMBERS, Part(UnknownGroup(2, (2,), FormerOwners.ANY))],
         [
@@ -124,28 +124,28 @@ PARTS = {
             Part(UnknownGroup(4, (1, 1), FormerOwners.ONE)),
             Part(UnknownGroup(2, (1, 1), FormerOwners.ANY)),
             Part(UnknownGroup(3, (2,), FormerOwners.ORDERLY)),
-            Part(UnknownGroup(2, (2,), FormerOwners.ONE, racks=True), STICKY_PROMISES_WITH_RACKS),
+            Part(UnknownGroup(2, (2,), FormerOwners.ONE, has_racks=True), STICKY_PROMISES_WITH_RACKS),
         ],
     ),
     "cooperative-sticky": (
         [
             Part(UnknownGroup(2, (2, 1), FormerOwners.ONE)),
             THREE_MEMBERS,
-            Part(UnknownGroup(2, (1, 1), FormerOwners.ANY, equal=True)),
+            Part(UnknownGroup(2, (1, 1), FormerOwners.ANY, has_equal_subscriptions=True)),
         ],
         [
             Part(UnknownGroup(2, (2, 2), FormerOwners.ONE)),
             Part(UnknownGroup(3, (2, 1), FormerOwners.ONE)),
             Part(UnknownGroup(3, (2, 2), FormerOwners.ONE)),
             Part(UnknownGroup(4, (1, 1), FormerOwners.ONE)),
-            Part(UnknownGroup(2, (2, 1), FormerOwners.ANY, equal=True)),
+            Part(UnknownGroup(2, (2, 1), FormerOwners.ANY, has_equal_subscriptions=True)),
         ],
     ),
     "server-uniform": (
-        [Part(UnknownGroup(2, (2, 1), FormerOwners.ONE, idle=True)), THREE_MEMBERS],
+        [Part(UnknownGroup(2, (2, 1), FormerOwners.ONE, allows_empty_subscriptions=True)), THREE_MEMBERS],
         [
-            Part(UnknownGroup(2, (2, 2), FormerOwners.ONE, idle=True)),
-            Part(UnknownGroup(3, (2, 1), FormerOwners.ONE, idle=True)),
+            Part(UnknownGroup(2, (2, 2), FormerOwners.ONE, allows_empty_subscriptions=True)),
+            Part(UnknownGroup(3, (2, 1), FormerOwners.ONE, allows_empty_subscriptions=True)),
             Part(UnknownGroup(3, (2, 2), FormerOwners.ONE)),
             Part(UnknownGroup(4, (1, 1), FormerOwners.ONE)),
         ],
@@ -166,17 +166,22 @@ def bounds_of(parts: Sequence[Part]) -> dict[str, int | str]:
     return {"members x partitions of each topic": "; ".join(str(part) for part in parts)}
 
 
+def summary_of(promise: Promise) -> str:
+    """What a promise says. Its docstring has its guarantee, a colon, and that statement."""
+    _guarantee, _, statement = str(promise.__doc__).partition(": ")
+    return statement.removesuffix(".")
+
+
 def proof_of(name: str) -> Proof:
     """The proof of one assignor."""
     promises = PROMISES[name]
-    parts, more = PARTS.get(name) or usual_parts(name)
+    parts, deep_parts = PARTS.get(name) or usual_parts(name)
     guarantees = tuple(dict.fromkeys(label.partition(" ")[0] for label in promises))
-    # The docstring of a promise has its guarantee, a colon, and its statement.
-    summaries = (str(promise.__doc__).partition(": ")[2].removesuffix(".") for promise in promises.values())
+    summaries = map(summary_of, promises.values())
     statement = f"`{catalogue.ASSIGNORS[name].__name__}`: {'; '.join(summaries)}."
-    run = partial(prove_assignor, name, parts, more)
-    proof = f"assignor_{name.replace('-', '_')}"
-    return Proof(proof, guarantees, statement, bounds_of(parts), run, bounds_deep=bounds_of([*parts, *more]))
+    run = partial(prove_assignor, name, parts, deep_parts)
+    proof_name = f"assignor_{name.replace('-', '_')}"
+    return Proof(proof_name, guarantees, statement, bounds_of(parts), run, bounds_deep=bounds_of([*parts, *deep_parts]))
 
 
 PROOFS = tuple(map(proof_of, catalogue.CATALOGUE))

@@ -56,38 +56,37 @@ def first_interval_claim() -> Claim:
     )
 
 
-def is_doubled(interval: Any, power: Any, most: Any) -> object:
-    """Whether the interval is `power`, the first one times a power of two, or both are at least the maximum."""
-    return any_of([interval == power, all_of([interval >= most, power >= most])])
+def is_doubled(interval: Any, uncapped: Any, max_ms: Any) -> object:
+    """Whether the interval is `uncapped`, the first one times a power of two, or both are at least the maximum."""
+    return any_of([interval == uncapped, all_of([interval >= max_ms, uncapped >= max_ms])])
 
 
 def next_interval_claim(next_interval: NextInterval) -> Claim:
     """The induction step: if the formula of the interval holds after some failures, it holds after one more."""
     interval = unknown("interval_ms")
-    power = unknown("power")
+    uncapped = unknown("power")
     max_ms = unknown("max_ms")
-    assumptions = assumption_terms(interval >= 0, power >= 0, max_ms >= 0, is_doubled(interval, power, max_ms))
+    assumptions = assumption_terms(interval >= 0, uncapped >= 0, max_ms >= 0, is_doubled(interval, uncapped, max_ms))
     return Claim(
-        "one more failure", lambda: is_doubled(next_interval(interval, max_ms), 2 * power, max_ms), assumptions
+        "one more failure", lambda: is_doubled(next_interval(interval, max_ms), 2 * uncapped, max_ms), assumptions
     )
 
 
 def jitter_claim(with_jitter: WithJitter) -> Claim:
     """The wait is within a fifth of the interval, and not above the maximum. It is rounded down to whole ms."""
     interval = unknown("interval_ms")
-    power = unknown("power")
+    uncapped = unknown("power")
     max_ms = unknown("max_ms")
     draw = unknown("draw")
 
     def check() -> object:
         wait = with_jitter(interval, max_ms, draw)
-        without_jitter = min(power, max_ms)
+        without_jitter = min(uncapped, max_ms)
         # From 4/5 to 6/5 of the interval, without fractions. The 1 makes up for rounding down.
         return all_of([wait <= max_ms, 5 * (wait + 1) > 4 * without_jitter, 5 * wait <= 6 * without_jitter])
 
-    assumptions = assumption_terms(
-        interval >= 0, power >= 0, max_ms >= 0, draw >= 0, draw < DRAWS, is_doubled(interval, power, max_ms)
-    )
+    in_range = (interval >= 0, uncapped >= 0, max_ms >= 0, draw >= 0, draw < DRAWS)
+    assumptions = assumption_terms(*in_range, is_doubled(interval, uncapped, max_ms))
     return Claim("the jitter", check, assumptions)
 
 
@@ -124,7 +123,7 @@ class Moment:
         self.deadline = unknown("deadline")
         """When the request times out, or when the backoff of a waiting batch ends."""
         self.linger, self.request, self.delivery = (unknown(f"{name}_ms") for name in ("linger", "request", "delivery"))
-        self.end = self.created + self.delivery
+        self.expiry = self.created + self.delivery
 
     def assumptions(self) -> tuple[z3.BoolRef, ...]:
         """No setting is negative, and delivery.timeout.ms is large enough, as Kafka demands."""
@@ -160,7 +159,7 @@ def outcome_claim(make: MakeProducer, *, is_sent: bool) -> Claim:
     def check() -> object:
         producer: Any = moment.producer()
         producer.expire_batches(moment.now)
-        return moment.now >= moment.end if producer.deliveries else moment.now < moment.end
+        return moment.now >= moment.expiry if producer.deliveries else moment.now < moment.expiry
 
     return Claim(f"the outcome of a batch {where(is_sent=is_sent)}", check, moment.assumptions())
 
@@ -171,9 +170,9 @@ def wake_up_claim(make: MakeProducer, *, is_sent: bool) -> Claim:
 
     def check() -> object:
         producer: Any = moment.producer()
-        return producer.next_poll_ms(moment.now) <= moment.end
+        return producer.next_poll_ms(moment.now) <= moment.expiry
 
-    assumptions = (*moment.assumptions(), *assumption_terms(moment.now < moment.end))
+    assumptions = (*moment.assumptions(), *assumption_terms(moment.now < moment.expiry))
     return Claim(f"the next poll with a batch {where(is_sent=is_sent)}", check, assumptions)
 
 

@@ -10,7 +10,7 @@ from functools import partial
 
 from logproof.checkers.host.clock import now
 from logproof.checkers.prove.induction.induction import Invariant
-from logproof.checkers.prove.induction.parallel import Task, control_of, run_sections, summarise
+from logproof.checkers.prove.induction.parallel import Task, prove_sections
 from logproof.checkers.prove.proof import Proof, ProofResult
 from logproof.specs.committed_offsets import protocol as offsets
 from logproof.specs.committed_offsets.inductive_invariant import CONJUNCTS, SAFETY, UNBOUNDED
@@ -44,15 +44,11 @@ def prove_committed_offsets(*, deep: bool) -> ProofResult:
     build = partial(committed_offsets_invariant, FIXED, SIZE_DEEP if deep else SIZE)
     tasks = [Task(build, section) for section in build().sections]
     ablations = [*BREAKS] if deep else ["unfenced_commit", "expiry_while_rebalancing", "late_unload"]
-    controls = []
+    controls = {}
     for ablation in ablations:
         section, goal = BREAKS[ablation]
-        controls.append(Task(partial(committed_offsets_invariant, ablation, SIZE), section, (goal,)))
-    summaries = run_sections([*tasks, *controls])
-    control_results = tuple(
-        control_of(ablation, summary) for ablation, summary in zip(ablations, summaries[len(tasks) :], strict=True)
-    )
-    return summarise(summaries[: len(tasks)], control_results, started)
+        controls[ablation] = Task(partial(committed_offsets_invariant, ablation, SIZE), section, (goal,))
+    return prove_sections(tasks, controls, started)
 
 
 PROOFS = (

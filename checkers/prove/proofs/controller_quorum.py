@@ -10,7 +10,7 @@ from functools import partial
 
 from logproof.checkers.host.clock import now
 from logproof.checkers.prove.induction.induction import Invariant
-from logproof.checkers.prove.induction.parallel import Task, control_of, run_sections, summarise
+from logproof.checkers.prove.induction.parallel import Task, prove_sections
 from logproof.checkers.prove.proof import Proof, ProofResult
 from logproof.specs.language.instance import FIXED, at
 from logproof.specs.quorum import atomic_steps, inductive_invariant
@@ -31,8 +31,8 @@ def quorum_invariant(variant: str, voters: int, log_size: int) -> Invariant:
     """All that is proved of elections and records, for any number of epochs."""
     instance = at(inductive_invariant.SPEC, variant, voters=voters, log_size=log_size)
     safety = (atomic_steps.log_matching, atomic_steps.leader_completeness)
-    steps = (atomic_steps.one_leader_per_epoch, atomic_steps.committed_records_are_final)
-    return Invariant(instance, CONJUNCTS, safety, steps, UNBOUNDED)
+    step_properties = (atomic_steps.one_leader_per_epoch, atomic_steps.committed_records_are_final)
+    return Invariant(instance, CONJUNCTS, safety, step_properties, UNBOUNDED)
 
 
 def prove_quorum(voters: int, log_size: int, log_size_deep: int, *, deep: bool) -> ProofResult:
@@ -40,15 +40,11 @@ def prove_quorum(voters: int, log_size: int, log_size_deep: int, *, deep: bool) 
     started = now()
     build = partial(quorum_invariant, FIXED, voters, log_size_deep if deep else log_size)
     tasks = [Task(build, section) for section in build().sections]
-    controls = [
-        Task(partial(quorum_invariant, name, VOTERS, LOG_SIZE), section, (goal,))
-        for name, (section, goal) in BREAKS.items()
-    ]
-    summaries = run_sections([*tasks, *controls])
-    control_results = tuple(
-        control_of(name, summary) for name, summary in zip(BREAKS, summaries[len(tasks) :], strict=True)
-    )
-    return summarise(summaries[: len(tasks)], control_results, started)
+    controls = {
+        ablation: Task(partial(quorum_invariant, ablation, VOTERS, LOG_SIZE), section, (goal,))
+        for ablation, (section, goal) in BREAKS.items()
+    }
+    return prove_sections(tasks, controls, started)
 
 
 PROOFS = (

@@ -11,7 +11,7 @@ from functools import partial
 
 from logproof.checkers.host.clock import now
 from logproof.checkers.prove.induction.induction import Invariant
-from logproof.checkers.prove.induction.parallel import Task, control_of, run_sections, summarise
+from logproof.checkers.prove.induction.parallel import Task, prove_sections
 from logproof.checkers.prove.proof import Proof, ProofResult
 from logproof.specs.cooperative_rebalance import protocol as cooperative_rebalance
 from logproof.specs.cooperative_rebalance.inductive_invariant import CONJUNCTS, UNBOUNDED
@@ -32,7 +32,9 @@ BREAKS = {
 def handover_invariant(variant: str, members: int, partitions: int) -> Invariant:
     """All properties of the spec, for any number of rebalances."""
     instance = at(cooperative_rebalance.SPEC, variant, members=members, partitions=partitions)
-    return Invariant(instance, CONJUNCTS, (), cooperative_rebalance.SPEC.step_properties, UNBOUNDED)
+    return Invariant(
+        instance, CONJUNCTS, step_properties=cooperative_rebalance.SPEC.step_properties, unbounded=UNBOUNDED
+    )
 
 
 def prove_handovers(*, deep: bool) -> ProofResult:
@@ -40,15 +42,11 @@ def prove_handovers(*, deep: bool) -> ProofResult:
     started = now()
     build = partial(handover_invariant, FIXED, MEMBERS, PARTITIONS_DEEP if deep else PARTITIONS)
     tasks = [Task(build, section) for section in build().sections]
-    controls = [
-        Task(partial(handover_invariant, name, members=2, partitions=1), section, (goal,))
-        for name, (section, goal) in BREAKS.items()
-    ]
-    summaries = run_sections([*tasks, *controls])
-    control_results = tuple(
-        control_of(name, summary) for name, summary in zip(BREAKS, summaries[len(tasks) :], strict=True)
-    )
-    return summarise(summaries[: len(tasks)], control_results, started)
+    controls = {
+        ablation: Task(partial(handover_invariant, ablation, members=2, partitions=1), section, (goal,))
+        for ablation, (section, goal) in BREAKS.items()
+    }
+    return prove_sections(tasks, controls, started)
 
 
 PROOFS = (

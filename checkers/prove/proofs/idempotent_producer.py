@@ -9,7 +9,7 @@ from functools import partial
 
 from logproof.checkers.host.clock import now
 from logproof.checkers.prove.induction.induction import Invariant
-from logproof.checkers.prove.induction.parallel import Task, control_of, run_sections, summarise
+from logproof.checkers.prove.induction.parallel import Task, prove_sections
 from logproof.checkers.prove.proof import Proof, ProofResult
 from logproof.specs.language.instance import FIXED, at
 from logproof.specs.sequence_window import SPEC
@@ -37,15 +37,11 @@ def prove_idempotent_producer(*, deep: bool) -> ProofResult:
     started = now()
     build = partial(producer_invariant, FIXED, REPLICAS_DEEP if deep else REPLICAS)
     tasks = [Task(build, section) for section in build().sections]
-    controls = [
-        Task(partial(producer_invariant, ablation, REPLICAS), part, (goal,))
-        for ablation, (part, goal) in BREAKS.items()
-    ]
-    summaries = run_sections([*tasks, *controls])
-    control_results = tuple(
-        control_of(ablation, summary) for ablation, summary in zip(BREAKS, summaries[len(tasks) :], strict=True)
-    )
-    return summarise(summaries[: len(tasks)], control_results, started)
+    controls = {
+        ablation: Task(partial(producer_invariant, ablation, REPLICAS), section, (goal,))
+        for ablation, (section, goal) in BREAKS.items()
+    }
+    return prove_sections(tasks, controls, started)
 
 
 PROOFS = (

@@ -147,45 +147,50 @@ def _outside_of_loop(search: _Search) -> Iterable[Obligation]:
         [*index, search.key(0) > search.target],
         search.key(search.slot) > search.target,
     )
-    begin = z3.And(search.bounds(zero, last), search.keys(zero, last))
-    yield prove("the invariant holds at first", [*index, search.key(0) <= search.target], begin)
-    facts = [
+    first_invariant = z3.And(search.bounds(zero, last), search.keys(zero, last))
+    yield prove("the invariant holds at first", [*index, search.key(0) <= search.target], first_invariant)
+    after_loop = [
         *search.index(),
         search.bounds(search.low, search.low),
         search.keys(search.low, search.low),
         *search.rises(search.low, search.slot),
     ]
     is_correct = (search.key(search.slot) <= search.target) == (search.slot <= search.low)
-    yield prove("the slot at the end is the last one that is not past the target", facts, is_correct)
+    yield prove("the slot at the end is the last one that is not past the target", after_loop, is_correct)
 
 
 def _step(search: _Search, steps: Steps) -> Iterable[Obligation]:
     """The claims for each step."""
-    results = list[z3.ArithRef]()
+    results = list[z3.ArithRef]()  # of all calculations that the steps make
     low = SearchNumber(search.low, results)
     high = SearchNumber(search.high, results)
     middle = _term(steps.middle(low, high))
-    loop = [
+
+    # A step begins with the invariant, and with more than one slot left.
+    before_step = [
         *search.index(),
         search.bounds(search.low, search.high),
         search.keys(search.low, search.high),
         search.low < search.high,
     ]
-    inside = z3.And(middle.value > search.low, middle.value <= search.high)
-    yield prove("the middle is from low + 1 to high", loop, inside)
+    middle_is_inside = z3.And(middle.value > search.low, middle.value <= search.high)
+    yield prove("the middle is from low + 1 to high", before_step, middle_is_inside)
+
+    # The key in the middle decides in which half the search goes on.
     branches = (
         ("not past the target", _slots(steps.from_middle(middle, high)), search.key(middle.value) <= search.target),
         ("past the target", _slots(steps.below_middle(low, middle)), search.key(middle.value) > search.target),
     )
     for name, (new_low, new_high), condition in branches:
-        assumptions = [*loop, inside, condition, *search.rises(search.low, middle.value, search.slot)]
+        assumptions = [*before_step, middle_is_inside, condition, *search.rises(search.low, middle.value, search.slot)]
         where = f"if the key in the middle is {name}"
-        kept = z3.And(search.bounds(new_low.value, new_high.value), search.keys(new_low.value, new_high.value))
-        yield prove(f"{where}, the invariant is kept", assumptions, kept)
-        halved = 2 * (new_high.value - new_low.value) <= search.high - search.low
-        yield prove(f"{where}, the distance is halved", assumptions, halved)
-    within = z3.And(*(z3.And(result >= INT32_MIN, result <= INT32_MAX) for result in results))
-    yield prove("no result leaves 32 bits", loop, within)
+        invariant = z3.And(search.bounds(new_low.value, new_high.value), search.keys(new_low.value, new_high.value))
+        yield prove(f"{where}, the invariant is kept", assumptions, invariant)
+        is_halved = 2 * (new_high.value - new_low.value) <= search.high - search.low
+        yield prove(f"{where}, the distance is halved", assumptions, is_halved)
+
+    results_fit = z3.And(*(z3.And(result >= INT32_MIN, result <= INT32_MAX) for result in results))
+    yield prove("no result leaves 32 bits", before_step, results_fit)
 
 
 def _term(result: object) -> SearchNumber:

@@ -107,14 +107,14 @@ def limit_jumps(count: int, jumps: Callable[[Any], Iterator[Any]]) -> Callable[[
 
 def jumps_follow(count: int) -> Claim:
     """`jumps` starts at bucket 0. Each jump is `next_jump` of the previous one, with a valid random number."""
-    results = numbers("jump", count)
+    targets = numbers("jump", count)
     key = SymbolicInt(z3.Int("key"))
 
     def check() -> SymbolicBool:
-        replacement = AnyJump(results)
+        replacement = AnyJump(targets)
         with patch(NEXT_JUMP, replacement):
             jumps = list(islice(hashing.jumps(key), count + 1))  # type: ignore[arg-type]
-        same = [SymbolicBool(bool_term(a == b)) for a, b in zip(jumps, [0, *results], strict=True)]
+        same = [SymbolicBool(bool_term(a == b)) for a, b in zip(jumps, [0, *targets], strict=True)]
         return all_of([*same, *replacement.valid_calls, len(replacement.valid_calls) == count])
 
     return Claim(f"{count} jumps follow each other", check, between(0, [key], hashing.WORD - 1))
@@ -125,25 +125,25 @@ def moves_to_new_bucket(jumps: int, below: Callable[..., Any] | None = None) -> 
 
     This holds for any jumps that increase. `below` replaces `last_bucket_below`.
     """
-    results = numbers("jump", jumps)
+    targets = numbers("jump", jumps)
     key = SymbolicInt(z3.Int("key"))
     buckets = SymbolicInt(z3.Int("buckets"))
-    increase = tuple(bool_term(b > a) for a, b in pairwise([SymbolicInt(z3.IntVal(0)), *results]))
+    targets_increase = tuple(bool_term(b > a) for a, b in pairwise([SymbolicInt(z3.IntVal(0)), *targets]))
 
     def run_jump(count: SymbolicInt) -> Any:
         bounded = limit_jumps(jumps, hashing.jumps)
-        with patch(NEXT_JUMP, AnyJump(results)), patch("logproof.model.theory.consistent_hashing.jumps", bounded):
+        with patch(NEXT_JUMP, AnyJump(targets)), patch("logproof.model.theory.consistent_hashing.jumps", bounded):
             return hashing.jump(key, count)  # type: ignore[arg-type]
 
     def check() -> SymbolicBool:
         with patch("logproof.model.theory.consistent_hashing.last_bucket_below", below or hashing.last_bucket_below):
             before = run_jump(buckets)
             after = run_jump(buckets + 1)
-        last = all_of(any_of([jump <= before, jump >= buckets]) for jump in results)
-        return all_of([any_of([after == before, after == buckets]), before < buckets, last])
+        is_last_below = all_of(any_of([jump <= before, jump >= buckets]) for jump in targets)
+        return all_of([any_of([after == before, after == buckets]), before < buckets, is_last_below])
 
-    limits = (*between(0, [key], hashing.WORD - 1), bool_term(buckets >= 1), bool_term(results[-1] > buckets))
-    return Claim(f"{jumps} jumps", check, (*increase, *limits))
+    limits = (*between(0, [key], hashing.WORD - 1), bool_term(buckets >= 1), bool_term(targets[-1] > buckets))
+    return Claim(f"{jumps} jumps", check, (*targets_increase, *limits))
 
 
 def last_below_even_number(increasing: Any, buckets: Any) -> Any:

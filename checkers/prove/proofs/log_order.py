@@ -41,7 +41,14 @@ def prove_log_order(*, deep: bool) -> ProofResult:
     control = NegativeControl(commit_again.__name__, isinstance(broken.verdict, Violated), describe(broken))
     lengths = proof.steps + 1
     obligations = 2 * lengths + 1  # the last state and the next step for each length, and then the induction step
-    return ProofResult(proof.verdict.verdict, obligations, proof.paths, now() - started, (control,), describe(proof))
+    return ProofResult(
+        proof.verdict.verdict,
+        obligations,
+        proof.paths,
+        seconds=now() - started,
+        controls=(control,),
+        detail=describe(proof),
+    )
 
 
 def prove_spec(spec: Spec, sizes: Mapping[str, int]) -> BoundedResult:

@@ -10,7 +10,7 @@ from functools import partial
 
 from logproof.checkers.host.clock import now
 from logproof.checkers.prove.induction.induction import Invariant
-from logproof.checkers.prove.induction.parallel import Task, control_of, run_sections, summarise
+from logproof.checkers.prove.induction.parallel import Task, prove_sections
 from logproof.checkers.prove.proof import Proof, ProofResult
 from logproof.specs.groups.consumer import properties, protocol
 from logproof.specs.groups.consumer.inductive_invariant import CONJUNCTS, SAFETY, UNBOUNDED
@@ -39,15 +39,11 @@ def prove_owners(*, deep: bool) -> ProofResult:
     build = partial(ownership_invariant, FIXED, MEMBERS, PARTITIONS)
     tasks = [Task(build, section) for section in build().sections]
     ablations = [*BREAKS] if deep else ["untaken_partitions_not_named", "old_assignment_applied"]
-    controls = []
+    controls = {}
     for ablation in ablations:
         section, goal = BREAKS[ablation]
-        controls.append(Task(partial(ownership_invariant, ablation, members=2, partitions=1), section, (goal,)))
-    summaries = run_sections([*tasks, *controls])
-    control_results = tuple(
-        control_of(ablation, summary) for ablation, summary in zip(ablations, summaries[len(tasks) :], strict=True)
-    )
-    return summarise(summaries[: len(tasks)], control_results, started)
+        controls[ablation] = Task(partial(ownership_invariant, ablation, members=2, partitions=1), section, (goal,))
+    return prove_sections(tasks, controls, started)
 
 
 PROOFS = (

@@ -108,9 +108,9 @@ def ring_owner(points: int) -> Claim:
 
     def check() -> SymbolicBool:
         owner = hashing.owner_on_ring(ring, key)  # type: ignore[arg-type]
-        beyond = all_of(position < key for position in positions)
-        first = all_of([positions[owner] >= key, *(position < key for position in positions[:owner])])
-        return any_of([first, beyond & (owner == 0)])
+        is_beyond_all = all_of(position < key for position in positions)
+        is_first_after_key = all_of([positions[owner] >= key, *(position < key for position in positions[:owner])])
+        return any_of([is_first_after_key, is_beyond_all & (owner == 0)])
 
     return Claim(f"the owner on {points} points", check, tuple(bool_term(a <= b) for a, b in pairwise(positions)))
 
@@ -137,19 +137,20 @@ def prove_ring(*, deep: bool) -> ProofResult:
 def bounded_loads_step(
     nodes: int, home: int, place: Callable[..., Any] | None = None, *, only_to_new: bool = False
 ) -> Claim:
-    """A key is placed with and without a new node.
+    """With a new node, a key goes no further from its `home` node, and no old node has more keys than without it.
 
-    This preserves the loads, and does not move the key further from home.
-
-    A key goes to the first node with room. The claim about loads: no old node has more keys with the new node than
-    without it. By induction this holds for any number of keys and any capacity. The new node stands between the last
-    node and the first; another place makes no difference.
+    A key goes to the first node with room. This is the step of an induction over the keys, for any capacity. The new
+    node stands between the last node and the first; another place makes no difference. For negative controls, `place`
+    replaces `first_with_room`, and `only_to_new` claims instead that a key stays or moves to the new node.
     """
     loads = numbers("load", nodes)
     new_loads = numbers("grown", nodes + 1)
     capacity = SymbolicInt(z3.Int("capacity"))
     new_node = nodes  # the old nodes have the numbers below
     probe_order = [(home + k) % (nodes + 1) for k in range(nodes + 1)]
+    old_probe_order = [node for node in probe_order if node != new_node]
+
+    # So far, no old node has more keys with the new node than without it, and one of them has room.
     assumptions = (
         *between(0, [*loads, *new_loads], capacity),
         *(bool_term(new <= old) for new, old in zip(new_loads, loads, strict=False)),
@@ -157,21 +158,19 @@ def bounded_loads_step(
     )
 
     def check() -> Any:
-        placed: Callable[..., Any] = place or hashing.first_with_room
-        before = placed([node for node in probe_order if node != new_node], loads, capacity)
-        after = placed(probe_order, new_loads, capacity)
+        place_key: Callable[..., Any] = place or hashing.first_with_room
+        owner_before = place_key(old_probe_order, loads, capacity)
+        owner_after = place_key(probe_order, new_loads, capacity)
         if only_to_new:
-            return after in (before, new_node)
-        is_first_with_room = [
-            loads[before] < capacity,
-            *(loads[node] >= capacity for node in probe_order[: probe_order.index(before)] if node != new_node),
+            return owner_after in (owner_before, new_node)
+        passed_over = old_probe_order[: old_probe_order.index(owner_before)]
+        is_first_with_room = [loads[owner_before] < capacity, *(loads[node] >= capacity for node in passed_over)]
+        # The node that gets the key has one more.
+        no_load_grows = [
+            new_loads[node] + (node == owner_after) <= loads[node] + (node == owner_before) for node in range(nodes)
         ]
-        kept = [
-            *is_first_with_room,
-            # The node that gets the key has one more.
-            *(new_loads[number] + (number == after) <= loads[number] + (number == before) for number in range(nodes)),
-        ]
-        return probe_order.index(after) <= probe_order.index(before) and all_of(kept)
+        is_no_further = probe_order.index(owner_after) <= probe_order.index(owner_before)
+        return is_no_further and all_of([*is_first_with_room, *no_load_grows])
 
     return Claim(f"{nodes} nodes, from {home}", check, assumptions)
 
@@ -182,27 +181,36 @@ def bounded_loads_run(keys: int, nodes: int) -> Claim:
     The new node is at any place in these orders. The first key probes the nodes in the order of their numbers.
     """
     capacity = SymbolicInt(z3.Int("capacity"))
-    orders = list(permutations(range(nodes)))
-    drawn = numbers("order", keys)
-    places = numbers("place", keys)
+    new_node = nodes  # the old nodes have the numbers below
+    all_orders = list(permutations(range(nodes)))
+    order_indexes = numbers("order", keys)
+    new_node_places = numbers("place", keys)
 
     def check() -> bool:
-        probed = [orders[0], *(orders[int(number)] for number in drawn[1:])]
-        grown = [
-            (*order[: int(position)], nodes, *order[int(position) :])
-            for order, position in zip(probed, places, strict=True)
+        # Choose the order of each key, without the new node and with it.
+        old_orders = [all_orders[0], *(all_orders[int(index)] for index in order_indexes[1:])]
+        new_orders = [
+            (*order[: int(place)], new_node, *order[int(place) :])
+            for order, place in zip(old_orders, new_node_places, strict=True)
         ]
-        before = hashing.assign_with_bounded_loads(probed, capacity)  # type: ignore[arg-type]
-        after = hashing.assign_with_bounded_loads(grown, capacity)  # type: ignore[arg-type]
-        is_no_further = all(
-            grown_order.index(new_node) <= grown_order.index(old_node)
-            for grown_order, old_node, new_node in zip(grown, before, after, strict=True)
-        )
-        no_load_grows = all(after.count(node) <= before.count(node) for node in range(nodes))
-        return is_no_further and no_load_grows and all_of(before.count(node) <= capacity for node in range(nodes))  # type: ignore[return-value]
 
-    limits = (*between(0, drawn, len(orders) - 1), *between(0, places, nodes), bool_term(capacity * nodes >= keys))
-    return Claim(f"{keys} keys on {nodes} nodes", check, limits)
+        owners_before = hashing.assign_with_bounded_loads(old_orders, capacity)  # type: ignore[arg-type]
+        owners_after = hashing.assign_with_bounded_loads(new_orders, capacity)  # type: ignore[arg-type]
+
+        is_no_further = all(
+            order.index(after) <= order.index(before)
+            for order, before, after in zip(new_orders, owners_before, owners_after, strict=True)
+        )
+        no_load_grows = all(owners_after.count(node) <= owners_before.count(node) for node in range(nodes))
+        are_within_capacity = (owners_before.count(node) <= capacity for node in range(nodes))
+        return is_no_further and no_load_grows and all_of(are_within_capacity)  # type: ignore[return-value]
+
+    assumptions = (
+        *between(0, order_indexes, len(all_orders) - 1),
+        *between(0, new_node_places, nodes),
+        bool_term(capacity * nodes >= keys),
+    )
+    return Claim(f"{keys} keys on {nodes} nodes", check, assumptions)
 
 
 def prove_bounded_loads(*, deep: bool) -> ProofResult:
@@ -232,35 +240,46 @@ def sticky_claims() -> list[Claim]:
 
     Then, and only then, it draws a partition, and counts the bytes from 0 again.
     """
-    turn, size, batch, largest = (SymbolicInt(z3.Int(name)) for name in ("turn", "size", "batch", "largest"))
+    turn_bytes, record_bytes, batch_bytes, record_bytes_max = (
+        SymbolicInt(z3.Int(name)) for name in ("turn", "size", "batch", "largest")
+    )
     switch = unknown_bool("may_switch")
-    sizes = (*between(0, [turn], batch + batch - 1), *between(1, [size], largest), bool_term(batch >= 1))
+    assumptions = (
+        *between(0, [turn_bytes], batch_bytes + batch_bytes - 1),
+        *between(1, [record_bytes], record_bytes_max),
+        bool_term(batch_bytes >= 1),
+    )
 
     def append_record(may_switch: Any) -> tuple[bool, SymbolicBool]:
-        sticky: Any = StickyBytes(batch, CURRENT_PARTITION, turn)  # type: ignore[arg-type]
-        after = sticky.after_append(size, [NEXT_PARTITION], lambda: 0, may_switch=may_switch)
+        sticky: Any = StickyBytes(batch_bytes, CURRENT_PARTITION, turn_bytes)  # type: ignore[arg-type]
+        after = sticky.after_append(record_bytes, [NEXT_PARTITION], lambda: 0, may_switch=may_switch)
         has_switched = after.partition == NEXT_PARTITION
         return has_switched, all_of(
-            [after.produced_bytes == (0 if has_switched else turn + size), after.batch_bytes == batch]
+            [
+                after.produced_bytes == (0 if has_switched else turn_bytes + record_bytes),
+                after.batch_bytes == batch_bytes,
+            ]
         )
 
     def check() -> SymbolicBool:
         has_switched, is_correct = append_record(switch)
-        bytes_so_far = turn + size
+        bytes_so_far = turn_bytes + record_bytes
         if has_switched:
-            return all_of([is_correct, bytes_so_far >= batch, bytes_so_far <= 2 * batch - 1 + largest])
-        return all_of([is_correct, bytes_so_far < 2 * batch])
+            return all_of(
+                [is_correct, bytes_so_far >= batch_bytes, bytes_so_far <= 2 * batch_bytes - 1 + record_bytes_max]
+            )
+        return all_of([is_correct, bytes_so_far < 2 * batch_bytes])
 
     def check_without_delay() -> SymbolicBool:
         has_switched, is_correct = append_record(may_switch=True)
-        bytes_so_far = turn + size
+        bytes_so_far = turn_bytes + record_bytes
         if has_switched:
-            return all_of([is_correct, bytes_so_far >= batch, bytes_so_far < batch + largest])
-        return all_of([is_correct, bytes_so_far < batch])
+            return all_of([is_correct, bytes_so_far >= batch_bytes, bytes_so_far < batch_bytes + record_bytes_max])
+        return all_of([is_correct, bytes_so_far < batch_bytes])
 
     return [
-        Claim("the batch may delay the switch", check, sizes),
-        Claim("without delay", check_without_delay, (*sizes, bool_term(turn < batch))),
+        Claim("the batch may delay the switch", check, assumptions),
+        Claim("without delay", check_without_delay, (*assumptions, bool_term(turn_bytes < batch_bytes))),
     ]
 
 

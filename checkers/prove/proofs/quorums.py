@@ -26,6 +26,8 @@ RLIMIT = 20_000_000
 """The resource limit of Z3 for one query. Unlike a timeout, it does not depend on the machine."""
 Majority = Callable[[z3.ArithRef, z3.ArithRef], z3.BoolRef]
 """Whether a number of votes elects a leader, given the number of voters."""
+Query = tuple[str, z3.BoolRef]
+"""The name of an obligation, and a formula that is unsatisfiable if it is met."""
 
 
 def is_majority(votes: z3.ArithRef, voters: z3.ArithRef) -> z3.BoolRef:
@@ -64,21 +66,21 @@ def is_counted(first: z3.ExprRef, second: z3.ExprRef, voters: z3.ArithRef) -> z3
     return z3.And(overlap, z3.Implies(both > 0, share_a_voter(first, second)))
 
 
-def counting_queries() -> list[tuple[str, z3.BoolRef]]:
+def counting_queries() -> list[Query]:
     """The obligations that the facts hold for no voters, and are preserved by one more voter, for any two quorums."""
     none = z3.IntVal(0)
     more = SO_FAR + 1
-    nothing = z3.And(COUNT(FIRST, none) == 0, COUNT(SECOND, none) == 0, BOTH(FIRST, SECOND, none) == 0)
+    all_counts_are_zero = z3.And(COUNT(FIRST, none) == 0, COUNT(SECOND, none) == 0, BOTH(FIRST, SECOND, none) == 0)
     in_first, in_second = (MEMBER(NUMBERED(SO_FAR), quorum) for quorum in (FIRST, SECOND))
     one_more = z3.And(
         COUNT(FIRST, more) == COUNT(FIRST, SO_FAR) + z3.If(in_first, 1, 0),
         COUNT(SECOND, more) == COUNT(SECOND, SO_FAR) + z3.If(in_second, 1, 0),
         BOTH(FIRST, SECOND, more) == BOTH(FIRST, SECOND, SO_FAR) + z3.If(z3.And(in_first, in_second), 1, 0),
     )
-    kept = z3.Implies(is_counted(FIRST, SECOND, SO_FAR), is_counted(FIRST, SECOND, more))
+    stays_counted = z3.Implies(is_counted(FIRST, SECOND, SO_FAR), is_counted(FIRST, SECOND, more))
     return [
-        ("counted at first", z3.And(nothing, z3.Not(is_counted(FIRST, SECOND, none)))),
-        ("counted with one voter more", z3.And(SO_FAR >= 0, one_more, z3.Not(kept))),
+        ("counted at first", z3.And(all_counts_are_zero, z3.Not(is_counted(FIRST, SECOND, none)))),
+        ("counted with one voter more", z3.And(SO_FAR >= 0, one_more, z3.Not(stays_counted))),
     ]
 
 
@@ -87,9 +89,9 @@ def intersection(elects: Majority, added: int) -> z3.BoolRef:
 
     The voters are those of the larger cluster. The first quorum has none of the added ones.
     """
-    known = z3.And(1 + added <= VOTERS, is_counted(FIRST, SECOND, VOTERS))
+    assumed = z3.And(1 + added <= VOTERS, is_counted(FIRST, SECOND, VOTERS))
     elected = z3.And(elects(COUNT(FIRST, VOTERS), VOTERS - added), elects(COUNT(SECOND, VOTERS), VOTERS))
-    return z3.Implies(z3.And(known, elected), share_a_voter(FIRST, SECOND))
+    return z3.Implies(z3.And(assumed, elected), share_a_voter(FIRST, SECOND))
 
 
 def any_two_share_a_voter() -> z3.BoolRef:
@@ -99,9 +101,9 @@ def any_two_share_a_voter() -> z3.BoolRef:
 
 def quorums_by_count(elects: Majority) -> z3.BoolRef:
     """Any two quorums share a voter if every quorum is a majority, and the facts about cardinality hold."""
-    large = z3.ForAll([FIRST], elects(COUNT(FIRST, VOTERS), VOTERS))
+    all_are_majorities = z3.ForAll([FIRST], elects(COUNT(FIRST, VOTERS), VOTERS))
     counted = z3.ForAll([FIRST, SECOND], is_counted(FIRST, SECOND, VOTERS))
-    return z3.Implies(z3.And(VOTERS >= 1, large, counted), any_two_share_a_voter())
+    return z3.Implies(z3.And(VOTERS >= 1, all_are_majorities, counted), any_two_share_a_voter())
 
 
 # --------------------------------------------------------------------------------------------------------- the election
@@ -178,13 +180,13 @@ class Election:
         e, f = self.epochs
         voter, candidate = z3.Consts("voter candidate", self.voter)
         epoch = z3.Const("epoch", self.epoch)
-        free = z3.ForAll([d], z3.Not(self.vote(voter, epoch, d)))
-        cast = z3.And(w == voter, f == epoch, c == candidate)
-        changed = z3.ForAll([w, f, c], self.vote_after(w, f, c) == z3.Or(self.vote(w, f, c), cast))
-        same = z3.ForAll([e, c], z3.And(self.leads_after(e, c) == self.leads(e, c), self.same_quorum(e, c)))
+        has_not_voted = z3.ForAll([d], z3.Not(self.vote(voter, epoch, d)))
+        is_this_vote = z3.And(w == voter, f == epoch, c == candidate)
+        vote_is_added = z3.ForAll([w, f, c], self.vote_after(w, f, c) == z3.Or(self.vote(w, f, c), is_this_vote))
+        leaders_stay = z3.ForAll([e, c], z3.And(self.leads_after(e, c) == self.leads(e, c), self.same_quorum(e, c)))
         if self.votes_once:
-            return z3.And(free, changed, same)
-        return z3.And(changed, same)
+            return z3.And(has_not_voted, vote_is_added, leaders_stay)
+        return z3.And(vote_is_added, leaders_stay)
 
     def become_leader(self) -> z3.BoolRef:
         """A candidate becomes leader if a quorum has voted for it."""
@@ -195,9 +197,9 @@ class Election:
         epoch = z3.Const("epoch", self.epoch)
         quorum = z3.Const("quorum", self.quorum)
         elected = z3.ForAll([v], z3.Implies(self.member(v, quorum), self.vote(v, epoch, candidate)))
-        here = z3.And(e == epoch, c == candidate)
-        leads = z3.ForAll([e, c], self.leads_after(e, c) == z3.Or(self.leads(e, c), here))
-        quorum_is_recorded = self.elected_by_after(e, c) == z3.If(here, quorum, self.elected_by(e, c))
+        is_this_election = z3.And(e == epoch, c == candidate)
+        leads = z3.ForAll([e, c], self.leads_after(e, c) == z3.Or(self.leads(e, c), is_this_election))
+        quorum_is_recorded = self.elected_by_after(e, c) == z3.If(is_this_election, quorum, self.elected_by(e, c))
         same_votes = z3.ForAll([v, e, c], self.vote_after(v, e, c) == self.vote(v, e, c))
         return z3.And(elected, leads, z3.ForAll([e, c], quorum_is_recorded), same_votes)
 
@@ -205,7 +207,7 @@ class Election:
         """The quorum that has elected a leader does not change."""
         return self.elected_by_after(epoch, candidate) == self.elected_by(epoch, candidate)
 
-    def obligations(self) -> list[tuple[str, z3.BoolRef]]:
+    def obligations(self) -> list[Query]:
         """The obligations of the induction by name. Each formula must be unsatisfiable."""
         invariant = z3.And(self.one_vote_per_epoch(after=False), self.leaders_have_quorums(after=False))
         after = {
@@ -226,7 +228,7 @@ class Election:
 # ----------------------------------------------------------------------------------------------------------- the proofs
 
 
-def run_solver(queries: Iterable[tuple[str, z3.BoolRef]]) -> list[tuple[str, z3.CheckSatResult]]:
+def run_solver(queries: Iterable[Query]) -> list[tuple[str, z3.CheckSatResult]]:
     """The result of Z3 for each formula, which must be unsatisfiable."""
     results = []
     for name, formula in queries:
@@ -238,12 +240,12 @@ def run_solver(queries: Iterable[tuple[str, z3.BoolRef]]) -> list[tuple[str, z3.
     return results
 
 
-def intersection_queries(elects: Majority, added: int) -> list[tuple[str, z3.BoolRef]]:
+def intersection_queries(elects: Majority, added: int) -> list[Query]:
     """The obligations that quorums share a voter."""
     return [*counting_queries(), ("quorums share a voter", z3.Not(intersection(elects, added)))]
 
 
-def election_queries(elects: Majority, election: Election) -> list[tuple[str, z3.BoolRef]]:
+def election_queries(elects: Majority, election: Election) -> list[Query]:
     """The obligations for the election, including that any two quorums of a cluster share a voter."""
     return [
         *counting_queries(),
@@ -252,9 +254,7 @@ def election_queries(elects: Majority, election: Election) -> list[tuple[str, z3
     ]
 
 
-def prove_queries(
-    queries: list[tuple[str, z3.BoolRef]], controls: Sequence[tuple[str, list[tuple[str, z3.BoolRef]]]]
-) -> ProofResult:
+def prove_queries(queries: list[Query], controls: Sequence[tuple[str, list[Query]]]) -> ProofResult:
     """The result of a proof. In each negative control, at least one formula must be satisfiable."""
     started = now()
     results = run_solver(queries)

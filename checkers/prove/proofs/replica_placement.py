@@ -86,15 +86,15 @@ def index_off_by_one(partition: Any, number: Any, brokers: int, rounds: Any) -> 
 
 def rounds_claim(brokers: int) -> Claim:
     """Complete lists of `place_in_rounds`, for any start and shift: no broker twice, and leaders are even."""
-    names = list(range(10, 10 + brokers))  # so that an index can't pass for a broker id
+    broker_ids = list(range(10, 10 + brokers))  # so that an index can't pass for a broker id
 
     def check() -> bool:
         for first in range(2):
             rounds: Any = Rounds(START, SHIFT, first)  # type: ignore[arg-type]
-            lists = replica_placement.place_in_rounds(names, brokers + 1, brokers, rounds)
-            if not all(sorted(replicas) == names for replicas in lists):
+            lists = replica_placement.place_in_rounds(broker_ids, brokers + 1, brokers, rounds)
+            if not all(sorted(replicas) == broker_ids for replicas in lists):
                 return False
-            if not differ_by_one_at_most(leaders_of(lists, names)):
+            if not differ_by_one_at_most(leaders_of(lists, broker_ids)):
                 return False
         return True
 
@@ -115,10 +115,10 @@ def racks_of(racks: Racks) -> dict[int, str]:
     return {rack * 10 + broker: str(rack) for rack, brokers in enumerate(racks) for broker in range(brokers)}
 
 
-def is_spread_over_racks(replicas: Sequence[int], racks: dict[int, str]) -> bool:
+def is_spread_over_racks(replicas: Sequence[int], rack_of: dict[int, str]) -> bool:
     """Whether no broker is twice in a list, and no rack has a second replica before every rack has one."""
-    used = len({racks[broker] for broker in replicas})
-    return len(set(replicas)) == len(replicas) and used == min(len(replicas), len(set(racks.values())))
+    racks_used = len({rack_of[broker] for broker in replicas})
+    return len(set(replicas)) == len(replicas) and racks_used == min(len(replicas), len(set(rack_of.values())))
 
 
 TURN, ROUND, ROUNDS = (SymbolicInt(z3.Int(name)) for name in ("turn", "round", "rounds"))
@@ -133,7 +133,7 @@ def any_partition(brokers: int) -> tuple[SymbolicInt, tuple[z3.BoolRef, ...]]:
 def partition_over_racks(racks: Racks) -> Claim:
     """One partition of `place_one_over_racks`, with any number, start, shift and replication factor."""
     rack_of = racks_of(racks)
-    partition, divided = any_partition(len(rack_of))
+    partition, partition_bounds = any_partition(len(rack_of))
     placement: Any = (partition, Rounds(START, SHIFT))  # type: ignore[arg-type]
 
     def check() -> bool:
@@ -146,7 +146,8 @@ def partition_over_racks(racks: Racks) -> Claim:
                 return False
         return True
 
-    return Claim(f"a partition over racks of {racks}", check, (*divided, *between(0, [START, SHIFT], len(rack_of) - 1)))
+    assumptions = (*partition_bounds, *between(0, [START, SHIFT], len(rack_of) - 1))
+    return Claim(f"a partition over racks of {racks}", check, assumptions)
 
 
 def all_over_racks(racks: Racks) -> Claim:
@@ -190,29 +191,39 @@ def striped_claim(racks: Racks, partitions: int, fenced: int = 0) -> Claim:
     With one rack, the leaders also differ by one at most after any number of partitions.
     """
     rack_of = racks_of(racks)
-    brokers = [UsableBroker(broker, rack, i < fenced) for i, (broker, rack) in enumerate(rack_of.items())]
+    brokers = [UsableBroker(broker, rack, fenced=i < fenced) for i, (broker, rack) in enumerate(rack_of.items())]
     unfenced = [broker.id for broker in brokers if not broker.fenced]
+    are_racks_equal = fenced == 0 and len(set(racks)) == 1
 
     def is_right(replicas: list[int], factor: int) -> bool:
-        used = Counter(dict.fromkeys(rack_of.values(), 0))
-        used.update(rack_of[broker] for broker in replicas)
-        even = fenced > 0 or len(set(racks)) > 1 or differ_by_one_at_most(list(used.values()))
-        return len(set(replicas)) == len(replicas) == factor and replicas[0] in unfenced and even
+        are_distinct = len(set(replicas)) == len(replicas) == factor
+        rack_counts = replicas_per_rack(replicas, rack_of)
+        is_even = not are_racks_equal or differ_by_one_at_most(rack_counts)
+        return are_distinct and replicas[0] in unfenced and is_even
+
+    def holds_for(factor: int) -> bool:
+        placer = StripedPlacer.over(brokers, unknown_draws())
+        lists = list[list[int]]()
+        for _ in range(partitions):
+            lists.append(placer.place(factor))
+            if not is_right(lists[-1], factor):
+                return False
+            if len(racks) == 1 and not differ_by_one_at_most(leaders_of(lists, unfenced)):
+                return False
+        return True
 
     def check() -> bool:
-        for factor in range(1, len(rack_of) + 1):
-            placer = StripedPlacer.over(brokers, unknown_draws())
-            lists = list[list[int]]()
-            for _ in range(partitions):
-                lists.append(placer.place(factor))
-                if not is_right(lists[-1], factor):
-                    return False
-                if len(racks) == 1 and not differ_by_one_at_most(leaders_of(lists, unfenced)):
-                    return False
-        return True
+        return all(holds_for(factor) for factor in range(1, len(rack_of) + 1))
 
     bounds = tuple(z3.Int(f"draw{k}") >= 0 for k in range(DRAWS_MAX))
     return Claim(f"{partitions} partitions striped over racks of {racks}, {fenced} fenced", check, bounds)
+
+
+def replicas_per_rack(replicas: Sequence[int], rack_of: dict[int, str]) -> list[int]:
+    """How many of the replicas each rack has, also if it has none."""
+    counts = Counter(dict.fromkeys(rack_of.values(), 0))
+    counts.update(rack_of[broker] for broker in replicas)
+    return list(counts.values())
 
 
 def followers_from_any_rack(self: StripedPlacer, _leaders_turn: int, wanted: int) -> list[int]:

@@ -17,7 +17,7 @@ from functools import partial
 
 from logproof.checkers.host.clock import now
 from logproof.checkers.prove.induction.induction import INITIAL, SAFETY, Invariant
-from logproof.checkers.prove.induction.parallel import Task, control_of, run_sections, summarise
+from logproof.checkers.prove.induction.parallel import Task, prove_sections
 from logproof.checkers.prove.proof import Proof, ProofResult
 from logproof.specs.language import Variant, action
 from logproof.specs.language.instance import FIXED, at
@@ -89,7 +89,7 @@ def election_invariant(log_size: int) -> Invariant:
     """One leader per epoch, proved from few conjuncts."""
     instance = at(replication_induction.SPEC, replicas=REPLICAS, log_size=log_size)
     conjuncts = replication_induction.ELECTION_CONJUNCTS
-    return Invariant(instance, conjuncts, (one_leader_per_epoch,), (), UNBOUNDED)
+    return Invariant(instance, conjuncts, safety=(one_leader_per_epoch,), unbounded=UNBOUNDED)
 
 
 def unnamed_leaders_invariant() -> Invariant:
@@ -150,24 +150,18 @@ def prove_elections(*, deep: bool) -> ProofResult:
     invariant = election_invariant(ELECTION_LOG_SIZE)
     tasks = [Task(partial(election_invariant, ELECTION_LOG_SIZE), section) for section in invariant.sections]
     control = Task(unnamed_leaders_invariant, anyone_becomes_leader.__name__, ("replicas_obey_requests",))
-    *summaries, control_summary = run_sections([*tasks, control])
-    controls = (control_of(anyone_becomes_leader.__name__, control_summary),)
-    return summarise(summaries, controls, started)
+    return prove_sections(tasks, {anyone_becomes_leader.__name__: control}, started)
 
 
 def prove_replication(log_size: int, *, deep: bool) -> ProofResult:
     """All sections. A deep run has all ablations and versions as negative controls."""
     started = now()
-    breaks = BROKEN_VARIANTS if deep else BROKEN_VARIANTS[:USUAL_CONTROL_COUNT]
+    broken_variants = BROKEN_VARIANTS if deep else BROKEN_VARIANTS[:USUAL_CONTROL_COUNT]
     build = partial(replication_invariant, FIXED, REPLICAS, log_size)
     actions = [section for section in build().sections if section not in (INITIAL, SAFETY)]
     # Any order is sound. It decides which sections share a process, and Z3's effort depends on its earlier terms.
     tasks = [Task(build, section) for section in (SAFETY, INITIAL, *reversed(actions))]
-    summaries = run_sections([*tasks, *(control.task for control in breaks)])
-    controls = tuple(
-        control_of(control.variant, summary) for control, summary in zip(breaks, summaries[len(tasks) :], strict=True)
-    )
-    return summarise(summaries[: len(tasks)], controls, started)
+    return prove_sections(tasks, {broken.variant: broken.task for broken in broken_variants}, started)
 
 
 PROOFS = (

@@ -25,53 +25,66 @@ from logproof.checkers.prove.symbolic.values import SymbolicBool, SymbolicInt
 from logproof.model.group.assignors.sticky_constrained import keep_limit
 
 Room = Callable[[Any, Any, Any], Any]
+"""Like `keep_limit`: takes what a member owns, the quota, and how many members may still keep one more."""
 
-QUOTA, LONGER, OWNED, SURE, OVER, TAKEN = (SymbolicInt(term) for term in z3.Ints("quota longer owned sure over taken"))
-"""OWNED is how many partitions the next member owns. Of the members before it, SURE is the sum of min(owned, quota),
-OVER how many own more than the quota, and TAKEN how many have kept one more."""
-NONE_NEGATIVE = tuple((number >= 0).term for number in (QUOTA, LONGER, OWNED, SURE, OVER, TAKEN))
+QUOTA = SymbolicInt(z3.Int("quota"))
+LONGER = SymbolicInt(z3.Int("longer"))
+"""How many members get one partition more than the quota."""
+OWNED = SymbolicInt(z3.Int("owned"))
+"""How many partitions the next member owns."""
+WITHIN_QUOTA = SymbolicInt(z3.Int("sure"))
+"""The sum of min(owned, quota) of the members before it."""
+ABOVE_QUOTA = SymbolicInt(z3.Int("over"))
+"""How many of the members before it own more than the quota."""
+KEPT_EXTRA = SymbolicInt(z3.Int("taken"))
+"""How many of the members before it have kept one more than the quota."""
+NONE_NEGATIVE = tuple((number >= 0).term for number in (QUOTA, LONGER, OWNED, WITHIN_QUOTA, ABOVE_QUOTA, KEPT_EXTRA))
 
 
 def keeping_claims(room: Room) -> list[Claim]:
-    """What the code lets members keep: TAKEN is min(longer, OVER), and one more member preserves this."""
+    """What the code lets members keep: KEPT_EXTRA is min(longer, ABOVE_QUOTA), and one more member preserves this."""
 
     def with_one_more() -> SymbolicBool:
-        may_keep = room(OWNED, QUOTA, LONGER - TAKEN)
-        taken = TAKEN + 1 if OWNED >= QUOTA and may_keep > QUOTA else TAKEN
-        over = OVER + 1 if OWNED > QUOTA else OVER
+        may_keep = room(OWNED, QUOTA, LONGER - KEPT_EXTRA)
+        kept_extra = KEPT_EXTRA + 1 if OWNED >= QUOTA and may_keep > QUOTA else KEPT_EXTRA
+        above_quota = ABOVE_QUOTA + 1 if OWNED > QUOTA else ABOVE_QUOTA
         kept = min(OWNED, may_keep)
-        sure = min(OWNED, QUOTA)
-        return all_of([taken == min(LONGER, over), kept == sure + (taken - TAKEN)])
+        within_quota = min(OWNED, QUOTA)
+        return all_of([kept_extra == min(LONGER, above_quota), kept == within_quota + (kept_extra - KEPT_EXTRA)])
 
-    so_far = z3.If(LONGER.term < OVER.term, LONGER.term, OVER.term)
+    so_far = z3.If(LONGER.term < ABOVE_QUOTA.term, LONGER.term, ABOVE_QUOTA.term)
     return [
         Claim(
             "before the first member nothing is kept",
             lambda: min(LONGER, SymbolicInt(z3.IntVal(0))) == 0,
             NONE_NEGATIVE,
         ),
-        Claim("a member more keeps as much as may be", with_one_more, (*NONE_NEGATIVE, TAKEN.term == so_far)),
+        Claim("a member more keeps as much as may be", with_one_more, (*NONE_NEGATIVE, KEPT_EXTRA.term == so_far)),
     ]
 
 
 def bound_claims() -> list[Claim]:
     """What members can keep in any assignment with the same loads."""
-    kept, all_kept, used = (SymbolicInt(term) for term in z3.Ints("kept all_kept used"))
+    kept, all_kept, extras = (SymbolicInt(term) for term in z3.Ints("kept all_kept used"))
     is_longer = SymbolicBool(z3.Bool("is_longer"))
     load = z3.If(is_longer.term, QUOTA.term + 1, QUOTA.term)
 
     def with_one_more() -> SymbolicBool:
-        uses = is_longer and OWNED > QUOTA
-        over = OVER + 1 if OWNED > QUOTA else OVER
-        used_now = used + 1 if uses else used
-        return all_of([all_kept + kept <= SURE + min(OWNED, QUOTA) + used_now, used_now <= over])
+        keeps_extra = is_longer and OWNED > QUOTA
+        above_quota = ABOVE_QUOTA + 1 if OWNED > QUOTA else ABOVE_QUOTA
+        extras_now = extras + 1 if keeps_extra else extras
+        return all_of([all_kept + kept <= WITHIN_QUOTA + min(OWNED, QUOTA) + extras_now, extras_now <= above_quota])
 
     at_most = (kept.term <= OWNED.term, kept.term <= load, kept.term >= 0)
-    so_far = (all_kept.term <= SURE.term + used.term, used.term <= OVER.term, used.term >= 0)
-    in_the_end = (*so_far, used.term <= LONGER.term)
+    so_far = (all_kept.term <= WITHIN_QUOTA.term + extras.term, extras.term <= ABOVE_QUOTA.term, extras.term >= 0)
+    in_the_end = (*so_far, extras.term <= LONGER.term)
     return [
         Claim("no assignment lets a member more keep more", with_one_more, (*NONE_NEGATIVE, *at_most, *so_far)),
-        Claim("so none keeps more", lambda: all_kept <= SURE + min(LONGER, OVER), (*NONE_NEGATIVE, *in_the_end)),
+        Claim(
+            "so none keeps more",
+            lambda: all_kept <= WITHIN_QUOTA + min(LONGER, ABOVE_QUOTA),
+            (*NONE_NEGATIVE, *in_the_end),
+        ),
     ]
 
 

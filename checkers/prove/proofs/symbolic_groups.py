@@ -46,19 +46,23 @@ class UnknownGroup:
 
     members: int
     partitions: tuple[int, ...]
-    former: FormerOwners = FormerOwners.NOTHING
-    equal: bool = False
-    """Whether all members subscribe to the same topics."""
-    idle: bool = False
-    """Whether members may have no subscriptions."""
-    instances: bool = False
+    former_owners: FormerOwners = FormerOwners.NOTHING
+    has_equal_subscriptions: bool = False
+    allows_empty_subscriptions: bool = False
+    may_be_static: bool = False
     """Whether members may be static. Their instance ids have the reverse order."""
-    racks: bool = False
+    has_racks: bool = False
     """Whether members and replicas may be in any racks."""
 
     def __str__(self) -> str:
-        named = (self.former.value, *(name for name in ("equal", "idle", "instances", "racks") if getattr(self, name)))
-        return f"{self.size}: {', '.join(named)}"
+        options = {
+            "equal": self.has_equal_subscriptions,
+            "idle": self.allows_empty_subscriptions,
+            "instances": self.may_be_static,
+            "racks": self.has_racks,
+        }
+        labels = [self.former_owners.value, *(label for label, is_on in options.items() if is_on)]
+        return f"{self.size}: {', '.join(labels)}"
 
     @property
     def size(self) -> str:
@@ -83,38 +87,38 @@ class UnknownGroup:
         """The generation of each member."""
         return numbers("generation of ", self.members)
 
-    def wish(self, member: int, topic: str) -> SymbolicBool:
+    def subscribes(self, member: int, topic: str) -> SymbolicBool:
         """Whether a member subscribes to a topic."""
-        return unknown_bool(f"all want {topic}" if self.equal else f"{LETTERS[member]} wants {topic}")
+        return unknown_bool(f"all want {topic}" if self.has_equal_subscriptions else f"{LETTERS[member]} wants {topic}")
 
     def assumptions(self) -> tuple[z3.BoolRef, ...]:
         """The assumptions about everything unknown."""
         has_a_topic = [
-            z3.Or(*(self.wish(member, topic).term for topic in self.topics)) for member in range(self.members)
+            z3.Or(*(self.subscribes(member, topic).term for topic in self.topics)) for member in range(self.members)
         ]
-        if self.idle:
-            return tuple(self._former_assumptions())
-        return (*has_a_topic, *self._former_assumptions())
+        if self.allows_empty_subscriptions:
+            return tuple(self._ownership_assumptions())
+        return (*has_a_topic, *self._ownership_assumptions())
 
-    def _former_assumptions(self) -> list[z3.BoolRef]:
-        everyone = range(self.members)
-        everything = self.all_partitions
-        if self.former is FormerOwners.NOTHING:
+    def _ownership_assumptions(self) -> list[z3.BoolRef]:
+        members = range(self.members)
+        partitions = self.all_partitions
+        if self.former_owners is FormerOwners.NOTHING:
             return []
-        if self.former is FormerOwners.ONE:
-            return list(between(NO_OWNER, [owner(partition) for partition in everything], self.members - 1))
+        if self.former_owners is FormerOwners.ONE:
+            return list(between(NO_OWNER, [owner(partition) for partition in partitions], self.members - 1))
         facts = [generation.term >= NO_GENERATION for generation in self.generations]
-        if self.former is FormerOwners.ORDERLY:
+        if self.former_owners is FormerOwners.ORDERLY:
             facts += [
-                z3.Implies(claim(member, partition).term, self.wish(member, partition.topic).term)
-                for member in everyone
-                for partition in everything
+                z3.Implies(claim(member, partition).term, self.subscribes(member, partition.topic).term)
+                for member in members
+                for partition in partitions
             ]
-            for one, other in combinations(everyone, 2):
+            for one, other in combinations(members, 2):
                 same_generation = (self.generations[one] == self.generations[other]).term
                 facts += [
                     z3.Not(z3.And(claim(one, partition).term, claim(other, partition).term, same_generation))
-                    for partition in everything
+                    for partition in partitions
                 ]
         return facts
 
@@ -128,23 +132,24 @@ class UnknownGroup:
         return Group(tuple(self._member(member, owner_of) for member in range(self.members)), topics)
 
     def _racks_of(self, topic: str, count: int) -> tuple[tuple[str, ...], ...]:
-        if not self.racks:
+        if not self.has_racks:
             return ()
         return tuple(RACKS[choose_below(f"racks of {topic}-{partition}", len(RACKS))] for partition in range(count))
 
     def _member(self, member: int, owner_of: Callable[[TopicPartition], int | None]) -> Member:
-        has_any_claims = self.former in (FormerOwners.ORDERLY, FormerOwners.ANY)
+        has_any_claims = self.former_owners in (FormerOwners.ORDERLY, FormerOwners.ANY)
 
         def is_owned(partition: TopicPartition) -> bool:
             if has_any_claims:
                 return bool(claim(member, partition))
-            return self.former is FormerOwners.ONE and owner_of(partition) == member
+            return self.former_owners is FormerOwners.ONE and owner_of(partition) == member
 
         owned: Any = SymbolicSubset(self.all_partitions, is_owned)
-        subscriptions: Any = SymbolicSubset(self.topics, lambda topic: bool(self.wish(member, topic)))
+        subscriptions: Any = SymbolicSubset(self.topics, lambda topic: bool(self.subscribes(member, topic)))
         generation: Any = self.generations[member] if has_any_claims else 1
-        instance = LETTERS[-1 - member] if self.instances and unknown_bool(f"{LETTERS[member]} is static") else None
-        rack = MEMBER_RACKS[choose_below(f"rack of {LETTERS[member]}", len(MEMBER_RACKS))] if self.racks else None
+        is_static = self.may_be_static and bool(unknown_bool(f"{LETTERS[member]} is static"))
+        instance = LETTERS[-1 - member] if is_static else None
+        rack = MEMBER_RACKS[choose_below(f"rack of {LETTERS[member]}", len(MEMBER_RACKS))] if self.has_racks else None
         return Member(LETTERS[member], subscriptions, owned, generation, instance, rack)
 
 
@@ -176,29 +181,29 @@ def choose_below(name: str, count: int) -> int:
 
 
 class SymbolicSubset(Generic[T]):
-    """An unknown subset of some items, in order, which code can read like a tuple.
+    """An unknown subset of some candidates, in order, which code can read like a tuple.
 
-    Whether an item belongs to it is decided once, when the code first asks.
+    Whether an item belongs to it is decided once, by `decide`, when the code first asks.
     """
 
-    def __init__(self, things: Sequence[T], is_picked: Callable[[T], bool]) -> None:
-        self._things = things
-        self._is_picked = is_picked
-        self._known: dict[T, bool] = {}
+    def __init__(self, candidates: Sequence[T], decide: Callable[[T], bool]) -> None:
+        self._candidates = candidates
+        self._decide = decide
+        self._decided: dict[T, bool] = {}
 
-    def _picks(self, item: T) -> bool:
-        if item not in self._known:
-            self._known[item] = self._is_picked(item)
-        return self._known[item]
+    def _has(self, item: T) -> bool:
+        if item not in self._decided:
+            self._decided[item] = self._decide(item)
+        return self._decided[item]
 
     def __iter__(self) -> Iterator[T]:
-        return (item for item in self._things if self._picks(item))
+        return (item for item in self._candidates if self._has(item))
 
     def __contains__(self, item: T) -> bool:
-        return item in self._things and self._picks(item)
+        return item in self._candidates and self._has(item)
 
     def __len__(self) -> int:
         return sum(1 for _ in self)
 
     def __getitem__(self, part: slice) -> SymbolicSubset[T]:
-        return SymbolicSubset(self._things[part], self._picks)
+        return SymbolicSubset(self._candidates[part], self._has)

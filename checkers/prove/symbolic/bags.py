@@ -97,8 +97,8 @@ def digits(cell: Cell) -> list[z3.BoolRef]:
     if cell.scalar.kind == "bool":
         return [bool_term(cell.value)]
     members = as_set(SymbolicSet((truth(value=False),) * cell.scalar.high.bit_length()), cell.value)
-    is_there = not_(members.is_none())
-    return [*(and_(is_there, term) for term in members.terms), is_there]
+    is_not_none = not_(members.is_none())
+    return [*(and_(is_not_none, term) for term in members.terms), is_not_none]
 
 
 def sort_messages(record: SymbolicRecord, bag: BagSlots) -> None:
@@ -118,7 +118,7 @@ def is_set(record: SymbolicRecord, bag: BagSlots) -> bool:
 
 def are_equal(are_used: z3.BoolRef, first: list[Cell], second: list[Cell]) -> z3.BoolRef:
     """The condition that two slots have the same message."""
-    differences = (or_(*either) for pair in zip(first, second, strict=True) for either in comparisons(*pair))
+    differences = (or_(*orders) for pair in zip(first, second, strict=True) for orders in comparisons(*pair))
     return simplify(and_(are_used, not_(or_(*differences))))
 
 

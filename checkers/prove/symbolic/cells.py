@@ -67,7 +67,7 @@ class Table:
         }
 
     def __iter__(self) -> SymbolicIterator:
-        return SymbolicIterator(None, SymbolicRange(self.length), partial(Row, self))
+        return SymbolicIterator(values=None, span=SymbolicRange(self.length), pick=partial(Row, self))
 
     def __getitem__(self, index: Any) -> Row:
         if counts_from_end(index):

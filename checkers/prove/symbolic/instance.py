@@ -99,15 +99,15 @@ class SymbolicInstance:
                 f"{instance.spec.name}: {', '.join(unbounded)} may have any value, which needs unbounded integers; "
                 "bit-vectors have a largest one"
             )
-        opened = {name: SymbolicInt(z3.Int(f"bound!{name}")) for name in unbounded}
-        self.bounds: dict[str, Any] = instance.bounds | opened
-        self.opened = tuple(opened.values())
-        """The unbounded bounds."""
+        unknown_bounds = {name: SymbolicInt(z3.Int(f"bound!{name}")) for name in unbounded}
+        self.bounds: dict[str, Any] = instance.bounds | unknown_bounds
+        self.unknown_bounds = tuple(unknown_bounds.values())
+        """The symbolic values of the unbounded bounds."""
         refuse_open_sizes(instance.spec.state.fields.items(), self.bounds)
-        self.open_bounds = tuple(bool_term(value >= declared[name].low) for name, value in opened.items())
+        self.bounds_in_range = tuple(bool_term(value >= declared[name].low) for name, value in unknown_bounds.items())
         """The conditions that the unbounded bounds are not below their lowest values."""
-        self._language = Translator.of(instance)
-        self._language.accepting.add(cast("FunctionType", instance.spec.initial))
+        self._translator = Translator.of(instance)
+        self._translator.accepting.add(cast("FunctionType", instance.spec.initial))
         self._bags = instance.packing.bags
         self._rebound: dict[FunctionType, FunctionType] = {}
         self._blanks: dict[type[language.Record], SymbolicRecord] = {}
@@ -132,7 +132,7 @@ class SymbolicInstance:
         record = SymbolicRecord(self.instance.struct, UnknownValues(self, suffix))
         cells = tuple(cells_of(record))
         limits = (limit for cell in cells for limit in self.limits(cell.declared, cell.scalar, cell.value))
-        return SymbolicState(record, cells, (*self.open_bounds, *limits, *canonical_conditions(record, self._bags)))
+        return SymbolicState(record, cells, (*self.bounds_in_range, *limits, *canonical_conditions(record, self._bags)))
 
     def limits(self, declared: Any, scalar: Scalar, value: Any) -> Iterator[z3.BoolRef]:
         """The conditions that a value is in the range of its type."""
@@ -148,14 +148,19 @@ class SymbolicInstance:
     def step(self, action: BoundAction, state: SymbolicState, *assumptions: z3.BoolRef) -> SymbolicStep:
         """Run an action from a state, for all values of its parameters at once. The state is not changed."""
         parameters, limits = self.parameters(action)
+        arguments = [value for _, value in parameters]
         paths = Paths(state.cells, (*quantifier_free(state.in_range), *limits, *assumptions))
         function = by_positions(self.rebind(action.source), self._copy_of)
         with arithmetic.using_sort(self.numbers):
-            outcomes = self._run(paths, function, state.record, *(value for _, value in parameters))
+            outcomes = self._run(paths, function, state.record, *arguments)
+
+            # The action is enabled on the paths that return True. Together, they write the next state.
             fired = [path for outcome in outcomes for path in paths_that_return(outcome)]
-            enabled = simplify(or_(*(and_(*outcome.condition) for outcome in fired)))
-            unchanged = tuple(cell.value for cell in state.cells)
-            after = canonical_values(state, Paths.merge(fired).written, self._bags) if fired else unchanged
+            enabled = any_path_of(fired)
+            if fired:
+                after = canonical_values(state, Paths.merge(fired).written, self._bags)
+            else:
+                after = tuple(cell.value for cell in state.cells)
         self.paths_run += paths.paths_run
         return SymbolicStep(action, parameters, limits, enabled, after, tuple(paths.faults), paths.paths_run)
 
@@ -182,36 +187,35 @@ class SymbolicInstance:
     def initial(self, state: SymbolicState) -> InitialStates:
         """All initial states at once. Raises SpecError if there is none."""
         action = self.instance.initial
+
+        # `initial` writes into a state of defaults. It borrows the cells of `state`, which get their values back.
         before = [cell.value for cell in state.cells]
         for cell in state.cells:
             cell.value = self.default(cell)
         parameters, limits = self.array_parameters(action) if action.arrays else self.parameters(action)
-        paths = Paths(state.cells, (*self.open_bounds, *limits))
+        arguments = [value for _, value in parameters]
+        paths = Paths(state.cells, (*self.bounds_in_range, *limits))
         with arithmetic.using_sort(self.numbers):
             try:
-                outcomes = self._run(
-                    paths, self.rebind(action.source), state.record, *(value for _, value in parameters)
-                )
+                outcomes = self._run(paths, self.rebind(action.source), state.record, *arguments)
             finally:
                 for cell, value in zip(state.cells, before, strict=True):
                     cell.value = value
-            # An `initial` that returns nothing accepts all parameters.
-            completed = [
-                path
-                for outcome in outcomes
-                for path in ((outcome,) if outcome.returned is None else paths_that_return(outcome))
-            ]
-            accepted = simplify(or_(*(and_(*outcome.condition) for outcome in completed)))
+
+            # There is an initial state on each path that accepts the parameters.
+            accepting = [path for outcome in outcomes for path in paths_that_accept(outcome)]
+            accepted = any_path_of(accepting)
             if not paths.faults:
-                self.refuse_without_initial_state(*self.open_bounds, *limits, accepted)
-            values = Paths.merge(completed).written if completed else tuple(self.default(cell) for cell in state.cells)
+                self.refuse_without_initial_state(*self.bounds_in_range, *limits, accepted)
+
+            values = Paths.merge(accepting).written if accepting else tuple(self.default(cell) for cell in state.cells)
             written = canonical_values(state, values, self._bags)
         self.paths_run += paths.paths_run
         return InitialStates(limits, accepted, written, tuple(paths.faults))
 
-    def refuse_without_initial_state(self, *known: z3.BoolRef) -> None:
+    def refuse_without_initial_state(self, *conditions: z3.BoolRef) -> None:
         """Raise SpecError if there is no initial state, because every property would hold then."""
-        if solver(INITIAL_RLIMIT, self.numbers).check(*known) == z3.unsat:
+        if solver(INITIAL_RLIMIT, self.numbers).check(*conditions) == z3.unsat:
             raise self.instance.without_initial_state()
 
     def default(self, cell: Cell) -> Any:
@@ -237,7 +241,8 @@ class SymbolicInstance:
     def member_holds(self, member: Member, *states: SymbolicState) -> z3.BoolRef:
         """A predicate as a term, for one of the values for which it is declared."""
         cells = tuple(cell for state in states for cell in state.cells)
-        paths = Paths(cells, (*self.open_bounds, *quantifier_free(term for state in states for term in state.in_range)))
+        states_in_range = (term for state in states for term in state.in_range)
+        paths = Paths(cells, (*self.bounds_in_range, *quantifier_free(states_in_range)))
         with arithmetic.using_sort(self.numbers):
             outcomes = self._run(
                 paths, self.rebind(member.source), *(state.record for state in states), *member.binding
@@ -264,7 +269,7 @@ class SymbolicInstance:
         """
         assert isinstance(function, FunctionType)
         if function not in self._rebound:
-            self._language.translate_function(function)
+            self._translator.translate_function(function)
             rebind_names(function, self._rebound, self._replace_value)
             scope = self._rebound[function].__globals__
             builtin = {
@@ -411,6 +416,19 @@ def paths_that_return(outcome: PathResult) -> Iterator[PathResult]:
         yield PathResult((*outcome.condition, fires), returned=True, written=outcome.written)
 
 
+def paths_that_accept(outcome: PathResult) -> Iterator[PathResult]:
+    """The part of an outcome where `initial` accepts its parameters. If it returns nothing, it accepts all."""
+    if outcome.returned is None:
+        yield outcome
+    else:
+        yield from paths_that_return(outcome)
+
+
+def any_path_of(outcomes: Sequence[PathResult]) -> z3.BoolRef:
+    """The condition that one of some paths is taken."""
+    return simplify(or_(*(and_(*outcome.condition) for outcome in outcomes)))
+
+
 # --------------------------------------------------------------------------------------------------------------- tables
 # Constant tables that can be read at unknown indexes. The result is an if-then-else term, without forks.
 
@@ -427,9 +445,9 @@ class SymbolicTable(ConstantTable):
         """The element at an index."""
         if counts_from_end(index):
             index += len(self)
-        known = check_index(index, len(self))
-        if known is not None:
-            return super().__getitem__(known)
+        known_index = check_index(index, len(self))
+        if known_index is not None:
+            return super().__getitem__(known_index)
         return merge_elements([((index == i).term, element) for i, element in enumerate(self)])
 
 

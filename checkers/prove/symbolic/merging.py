@@ -42,7 +42,7 @@ def terms_of(value: Any) -> tuple[Any, ...]:
     if isinstance(value, Column):
         return value.arrays
     if isinstance(value, SymbolicSet):
-        return value.terms if value.absent is None else (*value.terms, value.absent)
+        return value.terms if value.none_term is None else (*value.terms, value.none_term)
     return (value.term,) if isinstance(value, SymbolicInt | SymbolicBool) else ()
 
 
@@ -58,7 +58,7 @@ def matching_terms(place: Any, value: Any) -> Iterator[tuple[Any, Any]]:
         converted = SymbolicBool(bool_term(value))
     elif isinstance(place, SymbolicSet):
         converted = place.convert(as_set(place, value) if isinstance(value, SymbolicInt) else value)
-        none = None if place.absent is None else converted.is_none()
+        none = None if place.none_term is None else converted.is_none()
         converted = SymbolicSet(converted.terms, none)
     else:
         converted = SymbolicInt(fit_to(place.term, place.operand(value)))
@@ -70,13 +70,15 @@ def value_from_terms(sample: Any, terms: tuple[Any, ...]) -> Any:
     if isinstance(sample, Column):
         return Column(sample.sample, terms)
     if isinstance(sample, SymbolicSet):
-        return SymbolicSet(terms) if sample.absent is None else SymbolicSet(terms[:-1], terms[-1])
+        return SymbolicSet(terms) if sample.none_term is None else SymbolicSet(terms[:-1], terms[-1])
     return type(sample)(*terms)
 
 
 def if_then_else(condition: z3.BoolRef, then: Any, otherwise: Any) -> Any:
     """One of two values, which must have the same type."""
-    if then is otherwise or (type(then) is int and type(otherwise) is int and then == otherwise):
+    if then is otherwise:
+        return then
+    if type(then) is int and type(otherwise) is int and then == otherwise:
         return then
     if isinstance(then, Column):
         pairs = zip(then.arrays, otherwise.arrays, strict=True)
@@ -100,7 +102,7 @@ def if_then_else_set(condition: z3.BoolRef, then: Any, otherwise: Any) -> Symbol
     left = as_set(sample, then)
     right = as_set(sample, otherwise)
     terms = tuple(simplify(ite(condition, a, b)) for a, b in zip(left.terms, right.terms, strict=True))
-    if left.absent is None and right.absent is None:
+    if left.none_term is None and right.none_term is None:
         return SymbolicSet(terms)
     return SymbolicSet(terms, simplify(ite(condition, left.is_none(), right.is_none())))
 

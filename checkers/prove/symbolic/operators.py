@@ -95,7 +95,7 @@ def insert(members: Any, member: Any) -> Any:
         return members | 1 << int(member)
     if not in_range(member, len(members.terms)):
         raise OutOfRange(f"{member} can't be a member of this set; its members are from 0 to {len(members.terms) - 1}")
-    return members.with_member(member, there=True)
+    return members.with_member(member, is_present=True)
 
 
 def remove(members: Any, member: Any) -> Any:
@@ -106,7 +106,7 @@ def remove(members: Any, member: Any) -> Any:
         raise OutOfRange(f"{member} can't be removed from a set; members are at least 0")
     if SymbolicBool(members.is_none()):
         raise OutOfRange("a member is removed from NONE, which is not a set")
-    return members.with_member(member, there=False)
+    return members.with_member(member, is_present=False)
 
 
 def in_range(member: Any, end: int) -> Any:
@@ -137,7 +137,7 @@ def size(members: Any) -> Any:
     if not isinstance(members, SymbolicSet):
         return int(members).bit_count() if members != NONE else MAX_SET
     present = count_true(members.terms)
-    return SymbolicInt(present if members.absent is None else if_term(members.absent, constant(MAX_SET), present))
+    return SymbolicInt(present if members.none_term is None else if_term(members.none_term, constant(MAX_SET), present))
 
 
 def as_number(value: Any) -> Any:

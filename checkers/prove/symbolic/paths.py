@@ -64,13 +64,13 @@ class Fault:
 class Fork:
     """A condition that Python asks for: its simplified form, the negation of that, and its value if it has only one."""
 
-    __slots__ = ("condition", "known", "no", "yes")
+    __slots__ = ("condition", "fixed_truth", "no", "yes")
 
     def __init__(self, condition: z3.BoolRef) -> None:
         self.condition = condition
         self.yes = simplify(condition)
         self.no = not_(self.yes)
-        self.known = known_truth(self.yes)
+        self.fixed_truth = known_truth(self.yes)
 
 
 class Infeasible(Exception):
@@ -107,8 +107,8 @@ class Paths:
         self._solver = z3.Solver()
         self._solver.set("rlimit", FEASIBLE_RLIMIT)
         add(self._solver, self.assumptions)
-        self._condition: list[z3.BoolRef] = []
-        self._known: dict[int, bool] = {}
+        self._path_condition: list[z3.BoolRef] = []
+        self._truths: dict[int, bool] = {}
         """The truth of the conditions that this path has decided or assumed, by their identity."""
         self._feasibility: dict[tuple[int, ...], tuple[bool, object]] = {}
         """Whether conditions are possible together. The terms are kept, so that no others get their ids."""
@@ -123,7 +123,7 @@ class Paths:
         self._path_count = 0
         """The number of paths of the current function that were queued."""
         self._function_name = ""
-        self._fresh = 0
+        self._fresh_count = 0
 
     # -------------------------------------------------------------------------------------------------- forks
 
@@ -138,13 +138,13 @@ class Paths:
         if fork is None:
             fork = Fork(condition)
             self._forks[key] = fork
-        known = self._known.get(identity(fork.yes), fork.known)
+        settled = self._truths.get(identity(fork.yes), fork.fixed_truth)
         if self._position == len(self._script):
-            self._script.append(self._choose_branch(fork) if known is None else known)
+            self._script.append(self._choose_branch(fork) if settled is None else settled)
         decision = bool(self._next_entry())
-        if known is None:
-            self._condition.append(fork.yes if decision else fork.no)
-            self._known[identity(fork.yes)] = decision
+        if settled is None:
+            self._path_condition.append(fork.yes if decision else fork.no)
+            self._truths[identity(fork.yes)] = decision
         return decision
 
     def choose(self, count: int) -> int:
@@ -160,21 +160,21 @@ class Paths:
 
         They get its value, its writes and its assumptions from the script. Its faults have been recorded already.
         """
-        place = self._position
-        depth = len(self._condition)
-        cells = len(self.cells)
-        if place == len(self._script):
+        position = self._position
+        condition_count = len(self._path_condition)
+        cell_count = len(self.cells)
+        if position == len(self._script):
             self._script.append(None)
-        done = self._next_entry()
-        if done is None:
+        recorded = self._next_entry()
+        if recorded is None:
             returned = compute()
-            if self._position == place + 1:  # otherwise it has decided something, and may give another result
-                self._script[place] = self._outcome(depth, cells, returned)
+            if self._position == position + 1:  # otherwise it has decided something, and may give another result
+                self._script[position] = self._outcome(condition_count, cell_count, returned)
             return returned
-        self._apply(done)
-        for condition in done.condition:
+        self._apply(recorded)
+        for condition in recorded.condition:
             self._assume(condition)
-        return cast("T", done.returned)
+        return cast("T", recorded.returned)
 
     def add_cells(self, cells: Iterable[Cell]) -> None:
         """Take the cells of a new record into the current path. Do so in `once`, so that its forks share the record."""
@@ -184,10 +184,10 @@ class Paths:
         """Continue with the values of an outcome, and with the records that it has made."""
         for cell, value in zip(self.cells, outcome.written, strict=True):
             cell.value = value
-        for cell, value in outcome.made.items():
+        for cell, value in outcome.new_cells.items():
             cell.value = value
-        if outcome.made:
-            self.add_cells(outcome.made)
+        if outcome.new_cells:
+            self.add_cells(outcome.new_cells)
 
     def _next_entry(self) -> Any:
         self._position += 1
@@ -200,12 +200,12 @@ class Paths:
     def fresh(self) -> z3.ArithRef:
         """A new, unknown number."""
         if self._position == len(self._script):
-            self._fresh += 1
-            self._script.append(z3.Int(f"any!{self._fresh}"))
+            self._fresh_count += 1
+            self._script.append(z3.Int(f"any!{self._fresh_count}"))
         return self._next_entry()
 
     def _choose_branch(self, fork: Fork) -> bool:
-        if len(self._condition) >= CONDITIONS_MAX:
+        if len(self._path_condition) >= CONDITIONS_MAX:
             raise TooManyPaths(self._function_name)
         if not self._possible(fork.yes):
             if self._has_given_up and not self._possible(fork.no):
@@ -224,7 +224,7 @@ class Paths:
             raise TooManyPaths(self._function_name)
 
     def _possible(self, condition: z3.BoolRef) -> bool:
-        terms = *self._condition, condition
+        terms = *self._path_condition, condition
         ids = tuple(map(identity, terms))
         if ids not in self._feasibility:
             verdict = check(self._solver, terms)
@@ -234,8 +234,8 @@ class Paths:
         return is_possible
 
     def _assume(self, condition: z3.BoolRef) -> None:
-        self._condition.append(condition)
-        self._known[identity(condition)] = True
+        self._path_condition.append(condition)
+        self._truths[identity(condition)] = True
 
     # ----------------------------------------------------------------------------------------------- calls
 
@@ -262,9 +262,9 @@ class Paths:
         """
         saved = (self._script, self._position, self._pending, self._path_count, self._function_name)
         cells = self.cells
-        before = [cell.value for cell in self.cells]
-        depth = len(self._condition)
-        known = dict(self._known)
+        values_before = [cell.value for cell in self.cells]
+        condition_count = len(self._path_condition)
+        truths_before = dict(self._truths)
         results: list[PathResult] = []
         self._pending = [[]]
         self._path_count = 0
@@ -274,18 +274,20 @@ class Paths:
                 self._script = self._pending.pop()
                 self._position = 0
                 try:
-                    results += self._run_path(function, arguments, named, depth)
+                    results += self._run_path(function, arguments, named, condition_count)
                 finally:
                     self.cells = cells
-                    for cell, value in zip(self.cells, before, strict=True):
+                    for cell, value in zip(self.cells, values_before, strict=True):
                         cell.value = value
-                del self._condition[depth:]
-                self._known = dict(known)
+                del self._path_condition[condition_count:]
+                self._truths = dict(truths_before)
         self._script, self._position, self._pending, self._path_count, self._function_name = saved
         return results
 
-    def _run_path(self, function: Callable[..., Any], arguments: Any, named: Any, depth: int) -> Iterator[PathResult]:
-        cells = len(self.cells)
+    def _run_path(
+        self, function: Callable[..., Any], arguments: Any, named: Any, condition_count: int
+    ) -> Iterator[PathResult]:
+        cell_count = len(self.cells)
         try:
             returned = function(*arguments, **named)
         except Infeasible:
@@ -298,16 +300,16 @@ class Paths:
             if is_from_engine(error):
                 where = place_of(error) or name_of(function)
                 raise UnsupportedError(f"{where}: can't be run on symbolic values: {error!r}") from error
-            self.faults.append(Fault(and_(*self._condition), message_of(error)))
+            self.faults.append(Fault(and_(*self._path_condition), message_of(error)))
             return
         self.paths_run += 1
-        yield self._outcome(depth, cells, returned)
+        yield self._outcome(condition_count, cell_count, returned)
 
-    def _outcome(self, depth: int, cells: int, returned: Any) -> PathResult:
+    def _outcome(self, condition_count: int, cell_count: int, returned: Any) -> PathResult:
         """What has happened since the path had this many conditions and cells."""
-        written = tuple([cell.value for cell in self.cells[:cells]])
-        new_cells = {cell: cell.value for cell in self.cells[cells:]} if has_reference(returned) else {}
-        return PathResult(tuple(self._condition[depth:]), returned, written, new_cells)
+        written = tuple([cell.value for cell in self.cells[:cell_count]])
+        new_cells = {cell: cell.value for cell in self.cells[cell_count:]} if has_reference(returned) else {}
+        return PathResult(tuple(self._path_condition[condition_count:]), returned, written, new_cells)
 
     @staticmethod
     def merge(outcomes: Sequence[PathResult]) -> PathResult:
@@ -316,8 +318,8 @@ class Paths:
         for outcome in reversed(outcomes[:-1]):
             condition = and_(*outcome.condition)
             pairs = zip(outcome.written, result.written, strict=True)
-            new_cells = dict(result.made)
-            for cell, value in outcome.made.items():
+            new_cells = dict(result.new_cells)
+            for cell, value in outcome.new_cells.items():
                 new_cells[cell] = if_then_else(condition, value, new_cells.get(cell, value))
             result = PathResult(
                 (),
@@ -335,7 +337,7 @@ class PathResult:
     condition: tuple[z3.BoolRef, ...]
     returned: Any
     written: tuple[Any, ...]
-    made: Mapping[Cell, Any] = field(default_factory=dict)
+    new_cells: Mapping[Cell, Any] = field(default_factory=dict)
     """The cells of the new records, with their values, if the returned value may refer to them."""
 
 

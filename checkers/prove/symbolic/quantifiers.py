@@ -12,11 +12,11 @@ from __future__ import annotations
 
 import dis
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from functools import lru_cache
 from types import CellType, CodeType, FunctionType, GeneratorType
-from typing import Any
+from typing import Any, NamedTuple
 
 import z3
 
@@ -32,6 +32,14 @@ ROUND_NUMBER, YIELDED = range(2)
 """The indexes in the result of `GeneratorExpression.one_round`."""
 
 
+class LoopEntry(NamedTuple):
+    """A loop that a run has entered."""
+
+    position: Any
+    """A number that grows with the rounds of the loop."""
+    faults_before: int
+
+
 @dataclass
 class QuantifierRound:
     """The current run of a generator expression, and the variables over which its loops quantify."""
@@ -41,17 +49,16 @@ class QuantifierRound:
     first_fault: int
     """The number of faults before this run."""
     bound: list[z3.ArithRef] = field(default_factory=list)
-    loops: list[tuple[Any, int]] = field(default_factory=list)
-    """For each loop that it has entered, a number that grows with the rounds, and how many faults there were before."""
+    loops: list[LoopEntry] = field(default_factory=list)
 
     def precedes(self, condition: z3.BoolRef, place: list[Any]) -> z3.BoolRef:
         """The formula that an element of this run meets a condition, before the loops reach the values in `place`."""
         fresh = [(variable, z3.FreshInt("any")) for variable in self.bound]
         is_before: Any = truth(value=False)
         # A lexicographic comparison, built from the innermost loop outwards.
-        for (own, _), other in reversed(list(zip(self.loops, place, strict=False))):
-            mine = z3.substitute(own, *fresh) if z3.is_expr(own) else own
-            is_before = z3.Or(mine < other, z3.And(mine == other, is_before))
+        for loop, other in reversed(list(zip(self.loops, place, strict=False))):
+            own = z3.substitute(loop.position, *fresh) if z3.is_expr(loop.position) else loop.position
+            is_before = z3.Or(own < other, z3.And(own == other, is_before))
         return exists([variable for _, variable in fresh], and_(z3.substitute(condition, *fresh), is_before))
 
 
@@ -72,20 +79,21 @@ class SymbolicRange:
 
     def __init__(self, *ends: Any) -> None:
         """Takes (end), (start, end) or, only with known values, (start, end, step)."""
-        self.known = range(*ends) if all(isinstance(end, int) for end in ends) else None
+        self.values = range(*ends) if all(isinstance(end, int) for end in ends) else None
+        """The plain range, or None if its start or its end is unknown."""
         self.start, self.end = (0, ends[0]) if len(ends) == 1 else ends[:2]
-        if self.known is None and len(ends) == 3:
+        if self.values is None and len(ends) == 3:
             raise SpecError("a range with a step must have a known start and end")
 
     def __iter__(self) -> SymbolicIterator:
-        return SymbolicIterator(self.known, self)
+        return SymbolicIterator(self.values, self)
 
     def __len__(self) -> int:
-        return len(range(int(self.start), int(self.end)) if self.known is None else self.known)
+        return len(range(int(self.start), int(self.end)) if self.values is None else self.values)
 
     def __contains__(self, value: Any) -> bool:
-        if self.known is not None and isinstance(value, int):
-            return value in self.known
+        if self.values is not None and isinstance(value, int):
+            return value in self.values
         return bool(value >= self.start) and bool(value < self.end)
 
     def choose_element(self, paths: Paths) -> Any:
@@ -108,17 +116,20 @@ class SymbolicIterator:
     """
 
     def __init__(
-        self, known: Any, span: SymbolicRange | None = None, pick: Callable[[Any], Any] = lambda value: value
+        self, values: Any, span: SymbolicRange | None = None, pick: Callable[[Any], Any] = lambda value: value
     ) -> None:
-        """For a container, the values are positions, and `pick` gives the element there or ABSENT."""
-        self.known = known
+        """`values` is None if only the `span` is known.
+
+        For a container, the values are positions, and `pick` gives the element there or ABSENT.
+        """
+        self.values = values
         self.span = span
         self.pick = pick
         self.position = 0
 
     def restarted(self) -> SymbolicIterator:
         """A new iterator over the same elements."""
-        return SymbolicIterator(self.known, self.span, self.pick)
+        return SymbolicIterator(self.values, self.span, self.pick)
 
     def __iter__(self) -> SymbolicIterator:
         return self
@@ -129,7 +140,7 @@ class SymbolicIterator:
         if current is None or caller.f_code is not current.code or caller.f_lasti not in loop_offsets(caller.f_code):
             return self.next_in_order()
         self.position += 1
-        if self.position > 1 or (self.known is not None and len(self.known) == 0):
+        if self.position > 1 or (self.values is not None and len(self.values) == 0):
             raise StopIteration
         element = self.pick(self.any_element(current))
         if element is ABSENT:
@@ -146,10 +157,10 @@ class SymbolicIterator:
 
     def element(self, position: int) -> Any:
         """The element at a position. Raises StopIteration on paths where the range is shorter."""
-        if self.known is not None:
-            if position == len(self.known):
+        if self.values is not None:
+            if position == len(self.values):
                 raise StopIteration
-            return self.known[position]
+            return self.values[position]
         assert self.span is not None
         value = self.span.start + position
         if position == INDEX_MAX:
@@ -160,15 +171,15 @@ class SymbolicIterator:
 
     def any_element(self, current: QuantifierRound) -> Any:
         """One element. Other paths take the other elements."""
-        if self.known is not None:
-            index = current.paths.choose(len(self.known))
-            current.loops.append((index, len(current.paths.faults)))
-            return self.known[index]
+        if self.values is not None:
+            index = current.paths.choose(len(self.values))
+            current.loops.append(LoopEntry(index, len(current.paths.faults)))
+            return self.values[index]
         assert self.span is not None
         value = self.span.choose_element(current.paths) if are_bits() else SymbolicInt(current.paths.fresh())
         if not are_bits():
             current.bound.append(value.term)
-            current.loops.append((value.term, len(current.paths.faults)))
+            current.loops.append(LoopEntry(value.term, len(current.paths.faults)))
         inside = SymbolicBool(and_(bool_term(value >= self.span.start), bool_term(value < self.span.end)))
         if not inside:
             raise StopIteration
@@ -185,7 +196,7 @@ def with_positions(container: Any) -> SymbolicIterator:
         element = plain.pick(position)
         return ABSENT if element is ABSENT else (position, element)
 
-    return SymbolicIterator(plain.known, plain.span, pick)
+    return SymbolicIterator(plain.values, plain.span, pick)
 
 
 def quantify(paths: Paths, values: Any, *, every: bool) -> SymbolicBool:
@@ -242,7 +253,7 @@ class GeneratorExpression:
         cells = tuple(CellType(names[name]) for name in self.code.co_freevars)
         self.function = FunctionType(self.code, generator.gi_frame.f_globals, self.code.co_name, closure=cells)
         self.rounds: list[QuantifierRound] = []
-        self.writes = False
+        self.has_written = False
 
     def one_round(self) -> tuple[int, tuple[Any, ...]]:
         """Run the expression for one element. Returns the number of the run, and the yielded element, if any."""
@@ -254,7 +265,7 @@ class GeneratorExpression:
             values = tuple(self.function(self.outermost.restarted()))
         finally:
             _rounds.pop()
-        self.writes |= any(cell.value is not value for cell, value in zip(self.paths.cells, before, strict=False))
+        self.has_written |= any(cell.value is not value for cell, value in zip(self.paths.cells, before, strict=False))
         return number, values
 
     def outcomes(self) -> list[PathResult]:
@@ -263,32 +274,40 @@ class GeneratorExpression:
         Raises SpecError if one changes the state, because the other runs would not see the change.
         """
         outcomes = self.paths.outcomes(self.one_round)
-        if self.writes:
+        if self.has_written:
             raise SpecError("a generator expression changes the state; use a loop instead")
         return outcomes
 
     def faults(self, deciding: list[tuple[int, z3.BoolRef]]) -> list[Fault]:
         """The faults of the runs, each under the condition that no earlier element was decisive.
 
+        `deciding` has the numbers of runs, each with the condition that its element is decisive.
+        """
+        faults = self.paths.faults
+        reachable_faults = []
+        for number, run in enumerate(self.rounds):
+            is_last = number + 1 == len(self.rounds)
+            end = len(faults) if is_last else self.rounds[number + 1].first_fault
+            for index in range(run.first_fault, end):
+                fault = faults[index]
+                place = [loop.position for loop in run.loops if loop.faults_before <= index]
+                condition = simplify(and_(fault.condition, *self.undecided_before(number, place, deciding)))
+                reachable_faults.append(Fault(condition, fault.message, (*run.bound, *fault.bound)))
+        return reachable_faults
+
+    def undecided_before(
+        self, number: int, place: list[Any], deciding: list[tuple[int, z3.BoolRef]]
+    ) -> Iterator[z3.BoolRef]:
+        """The conditions that no element is decisive before a run has its loops at the positions in `place`.
+
         Runs without a quantifier are in the order of their elements. For the others, the loops' values tell the order.
         """
-        reachable_faults = []
-        faults = self.paths.faults
-        rounds = self.rounds
-        for number, iteration in enumerate(rounds):
-            after = rounds[number + 1].first_fault if number + 1 < len(rounds) else len(faults)
-            for index in range(iteration.first_fault, after):
-                place = [value for value, before in iteration.loops if before <= index]
-                earlier = (
-                    negate(rounds[k].precedes(decides, place) if rounds[k].bound else decides)
-                    for k, decides in deciding
-                    if rounds[k].bound or k < number
-                )
-                condition = simplify(and_(faults[index].condition, *earlier))
-                reachable_faults.append(
-                    Fault(condition, faults[index].message, (*iteration.bound, *faults[index].bound))
-                )
-        return reachable_faults
+        for other_number, decides in deciding:
+            other = self.rounds[other_number]
+            if other.bound:
+                yield negate(other.precedes(decides, place))
+            elif other_number < number:
+                yield negate(decides)
 
 
 def exists(bound: list[z3.ArithRef], condition: z3.BoolRef) -> z3.BoolRef:

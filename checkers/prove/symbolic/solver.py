@@ -79,11 +79,11 @@ def check_entailment(
 
     Otherwise Z3's result for its negation, and the reason for "unknown".
     """
-    known = list(hypotheses)
+    formulas = list(hypotheses)
     constants = list[z3.ArithRef]()
-    plain = skolemize(goal, constants)
+    skolemized_goal = skolemize(goal, constants)
     query = solver(rlimit, numbers)
-    query.add(*known, *instances(known, constants), z3.Not(plain))
+    query.add(*formulas, *instances(formulas, constants), z3.Not(skolemized_goal))
     result = query.check()
     return result, query.reason_unknown() if result == z3.unknown else ""
 
@@ -101,10 +101,10 @@ class Hypotheses:
     def entail(self, goal: z3.BoolRef, *further: z3.BoolRef) -> bool:
         """Whether Z3 finds that a goal follows from these hypotheses and some further ones."""
         constants = list[z3.ArithRef]()
-        plain = skolemize(goal, constants)
+        skolemized_goal = skolemize(goal, constants)
         self._solver.push()
         try:
-            self._solver.add(*further, *instances((*self._universal, *further), constants), z3.Not(plain))
+            self._solver.add(*further, *instances((*self._universal, *further), constants), z3.Not(skolemized_goal))
             return bool(self._solver.check() == z3.unsat)
         finally:
             self._solver.pop()

@@ -105,16 +105,16 @@ class SymbolicArray(Aggregate):
             index += len(self)
         self.put(index, check_index(index, len(self.elements)), copy_value(value))
 
-    def at(self, index: Any, known: int | None) -> Any:
-        """The element at an index in range. `known` is the index if it is known."""
-        if known is not None:
-            return read(self.elements[known])
+    def at(self, index: Any, known_index: int | None) -> Any:
+        """The element at an index in range. `known_index` is what `check_index` has returned for it."""
+        if known_index is not None:
+            return read(self.elements[known_index])
         return merge_alternatives([((index == i).term, read(element)) for i, element in enumerate(self.elements)])
 
-    def put(self, index: Any, known: int | None, copies: Any, condition: z3.BoolRef | None = None) -> None:
+    def put(self, index: Any, known_index: int | None, copies: Any, condition: z3.BoolRef | None = None) -> None:
         """Write the element at an index in range. With a condition, write only where that holds."""
-        if known is not None:
-            write(self.elements[known], copies, condition)
+        if known_index is not None:
+            write(self.elements[known_index], copies, condition)
             return
         for i, element in enumerate(self.elements):
             here = (index == i).term
@@ -143,13 +143,13 @@ class SymbolicSequence(SymbolicRecord):
             index += self.count
         self.put(index, check_index(index, self.count), copy_value(value))
 
-    def at(self, index: Any, known: int | None) -> Any:
-        """The element at an index in range. `known` is the index if it is known."""
-        return self.values["items"].at(index, known)
+    def at(self, index: Any, known_index: int | None) -> Any:
+        """The element at an index in range. `known_index` is what `check_index` has returned for it."""
+        return self.values["items"].at(index, known_index)
 
-    def put(self, index: Any, known: int | None, copies: Any, condition: z3.BoolRef | None = None) -> None:
+    def put(self, index: Any, known_index: int | None, copies: Any, condition: z3.BoolRef | None = None) -> None:
         """Write the element at an index in range. With a condition, write only where that holds."""
-        self.values["items"].put(index, known, copies, condition)
+        self.values["items"].put(index, known_index, copies, condition)
 
     def has_element(self, value: Any) -> z3.BoolRef:
         """The condition that an element equals a value."""
@@ -217,24 +217,26 @@ class View(Aggregate):
     def __getitem__(self, index: Any) -> Any:
         if counts_from_end(index):
             index += length_of(self)
-        known = check_index(index, length_of(self))
-        return merge_alternatives([(condition, items.at(index, known)) for condition, items in self._alternatives])
+        known_index = check_index(index, length_of(self))
+        return merge_alternatives(
+            [(condition, items.at(index, known_index)) for condition, items in self._alternatives]
+        )
 
     def __setitem__(self, index: Any, value: Any) -> None:
         if counts_from_end(index):
             index += length_of(self)
-        known = check_index(index, length_of(self))
+        known_index = check_index(index, length_of(self))
         copies = copy_value(value)
         for condition, items in self._alternatives:
-            items.put(index, known, copies, condition)
+            items.put(index, known_index, copies, condition)
 
 
 def length_of(items: Any) -> Any:
     """Replaces `len` in spec code. The length of a sequence may be unknown."""
-    first = sample_of(items)
-    if isinstance(first, Table):
-        return first.length
-    return items.count if isinstance(first, SymbolicSequence) else len(first)
+    sample = sample_of(items)
+    if isinstance(sample, Table):
+        return sample.length
+    return items.count if isinstance(sample, SymbolicSequence) else len(sample)
 
 
 def sample_of(value: Any) -> Any:
@@ -267,13 +269,7 @@ def clone(node: Any) -> Any:
 def equal(left: Any, right: Any) -> z3.BoolRef:
     """The condition that two values are equal. Raises SpecError for values of different types."""
     if isinstance(left, View) or isinstance(right, View):
-        always = truth(value=True)
-        pairs = [
-            (and_(left_condition, right_condition), a, b)
-            for left_condition, a in flatten_alternatives(always, left)
-            for right_condition, b in flatten_alternatives(always, right)
-        ]
-        return or_(*(and_(condition, equal(a, b)) for condition, a, b in pairs))
+        return equal_alternatives(left, right)
     if not isinstance(left, Aggregate) and not isinstance(right, Aggregate):
         return bool_term(left == right)
     if isinstance(left, SymbolicMaybe) != isinstance(right, SymbolicMaybe):
@@ -284,6 +280,22 @@ def equal(left: Any, right: Any) -> z3.BoolRef:
         right = clone(right)
     if type(left) is not type(right):
         raise SpecError(f"{left!r} can't be compared with {right!r}, which has a different type")
+    return equal_contents(left, right)
+
+
+def equal_alternatives(left: Any, right: Any) -> z3.BoolRef:
+    """The condition that two values, of which one at least is a view, stand for equal alternatives."""
+    always = truth(value=True)
+    pairs = [
+        (and_(left_condition, right_condition), a, b)
+        for left_condition, a in flatten_alternatives(always, left)
+        for right_condition, b in flatten_alternatives(always, right)
+    ]
+    return or_(*(and_(condition, equal(a, b)) for condition, a, b in pairs))
+
+
+def equal_contents(left: Any, right: Any) -> z3.BoolRef:
+    """The condition that two arrays, two sequences or two records are equal."""
     if isinstance(left, SymbolicArray):
         return and_(*(equal(read(a), read(b)) for a, b in zip(left.elements, right.elements, strict=True)))
     if isinstance(left, SymbolicSequence):

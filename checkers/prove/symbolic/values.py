@@ -205,18 +205,18 @@ class SymbolicInt:
 
 
 class SymbolicSet:
-    """A set: one bool for each possible member. `absent` is the condition that it is NONE."""
+    """A set: one bool for each possible member. `none_term` is the condition that it is NONE, if it can be."""
 
-    __slots__ = ("absent", "terms")
+    __slots__ = ("none_term", "terms")
 
-    def __init__(self, terms: tuple[z3.BoolRef, ...], absent: z3.BoolRef | None = None) -> None:
+    def __init__(self, terms: tuple[z3.BoolRef, ...], none_term: z3.BoolRef | None = None) -> None:
         self.terms = terms
-        self.absent = absent
+        self.none_term = none_term
 
     def is_empty(self) -> z3.BoolRef:
         """The condition that this is the empty set, and not NONE."""
         empty = not_(or_(*self.terms))
-        return empty if self.absent is None else and_(empty, not_(self.absent))
+        return empty if self.none_term is None else and_(empty, not_(self.none_term))
 
     def of_mask(self, mask: int) -> SymbolicSet:
         """The set that a bit mask describes, or NONE. Raises SpecError for impossible members."""
@@ -246,7 +246,7 @@ class SymbolicSet:
 
     def __or__(self, other: object) -> SymbolicSet:
         right = self.convert(other)
-        if self.absent is None and right.absent is None:
+        if self.none_term is None and right.none_term is None:
             return self._each(right, or_)
         none = simplify(or_(self.is_none(), right.is_none()))
         return SymbolicSet(tuple(and_(not_(none), term) for term in self._each(right, or_).terms), none)
@@ -257,7 +257,7 @@ class SymbolicSet:
         if isinstance(other, SetComplement):
             return other & self
         right = self.convert(other)
-        if self.absent is None and right.absent is None:
+        if self.none_term is None and right.none_term is None:
             return self._each(right, and_)
         # NONE has every bit, so it leaves the other set as it is.
         terms = (
@@ -288,20 +288,26 @@ class SymbolicSet:
 
     def is_none(self) -> z3.BoolRef:
         """The condition that the set is NONE, whose bit mask has every bit."""
-        return truth(value=False) if self.absent is None else self.absent
+        return truth(value=False) if self.none_term is None else self.none_term
 
     def has(self, member: object) -> z3.BoolRef:
         """The condition that the set contains a member."""
         is_member = or_(*(and_(equals(member, index), term) for index, term in enumerate(self.terms)))
-        return is_member if self.absent is None else or_(and_(self.absent, bool_term(member >= 0)), is_member)  # type: ignore[operator]
+        if self.none_term is None:
+            return is_member
+        # NONE has every bit.
+        return or_(and_(self.none_term, bool_term(member >= 0)), is_member)  # type: ignore[operator]
 
-    def with_member(self, member: object, *, there: bool) -> SymbolicSet:
+    def with_member(self, member: object, *, is_present: bool) -> SymbolicSet:
         """The set after a member was added or removed."""
         marks = [(term, equals(member, index)) for index, term in enumerate(self.terms)]
-        if there:
-            present = not_(self.is_none())
-            return SymbolicSet(tuple(simplify(and_(present, or_(term, here))) for term, here in marks), self.absent)
-        return SymbolicSet(tuple(simplify(and_(term, not_(here))) for term, here in marks), self.absent)
+        if is_present:
+            is_not_none = not_(self.is_none())
+            return SymbolicSet(
+                tuple(simplify(and_(is_not_none, or_(term, matches))) for term, matches in marks),
+                self.none_term,
+            )
+        return SymbolicSet(tuple(simplify(and_(term, not_(matches))) for term, matches in marks), self.none_term)
 
 
 class SetComplement:
@@ -316,7 +322,7 @@ class SetComplement:
         left = self.members.convert(other)
         if not z3.is_false(simplify(self.members.is_none())):
             raise SpecError("a set that may be NONE has no complement")
-        if left.absent is not None and decide(left.absent):
+        if left.none_term is not None and decide(left.none_term):
             raise OutOfRange("members are removed from NONE, which is not a set")
         terms = zip(left.terms, self.members.terms, strict=True)
         return SymbolicSet(tuple(simplify(and_(a, not_(b))) for a, b in terms))

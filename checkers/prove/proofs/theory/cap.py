@@ -16,7 +16,7 @@ from collections.abc import Iterator
 import z3
 
 from logproof.checkers.prove.proof import Proof, ProofResult
-from logproof.checkers.prove.proofs.quorums import prove_queries
+from logproof.checkers.prove.proofs.quorums import Query, prove_queries
 from logproof.model.theory.cap import Replicas, Run, every_run, steps
 
 STATE = z3.DeclareSort("State")
@@ -58,7 +58,7 @@ def is_outdated_at_most(run: Run, messages: int) -> Iterator[z3.BoolRef]:
             values.append(written)
 
 
-def protocol_exists(operations: int, messages: int, *, may_refuse: bool = False) -> tuple[str, z3.BoolRef]:
+def protocol_exists(operations: int, messages: int, *, may_refuse: bool = False) -> Query:
     """The query whether a protocol is linearizable in every run of this many operations."""
     demands = (
         demand
@@ -79,10 +79,10 @@ def prove_cap(*, deep: bool) -> ProofResult:
         ("a side that may refuse", [protocol_exists(OPERATIONS, messages=0, may_refuse=True)]),
         ("responses that may be outdated", [("outdated", z3.And(z3.Distinct(*VALUES), *outdated))]),
     ]
-    too_few = [
+    with_too_few_messages = [
         protocol_exists(length, messages) for length in range(2, OPERATIONS + 1) for messages in range(length - 1)
     ]
-    return prove_queries(too_few, controls)
+    return prove_queries(with_too_few_messages, controls)
 
 
 PROOFS = (

@@ -1,9 +1,9 @@
 """The proof of logical clocks, by induction over the events of a run: for any number of processes, events and messages.
 
 A run grows by one event at a time. The clock of the new event is computed by the functions of `model.theory.clocks`
-themselves, which are called on unknown numbers. The invariant says for all events e and f that e is known to f exactly
-if f's clock counts as many events of e's process as e's own clock does. All formulas are free of quantifiers: the
-invariant is assumed only for the few events that a step concerns, which is enough.
+themselves, which are called on unknown numbers. The invariant says for all events e and f that e happened before f, or
+is f, exactly if f's clock counts as many events of e's process as e's own clock does. All formulas are free of
+quantifiers: the invariant is assumed only for the few events that a step concerns, which is enough.
 
 Source: Mattern, Virtual Time and Global States of Distributed Systems (1989), theorem 10; Lamport (1978), for the
 clock condition.
@@ -19,7 +19,7 @@ from itertools import product
 import z3
 
 from logproof.checkers.prove.proof import Proof, ProofResult
-from logproof.checkers.prove.proofs.quorums import prove_queries
+from logproof.checkers.prove.proofs.quorums import Query, prove_queries
 from logproof.checkers.prove.symbolic.paths import Paths
 from logproof.checkers.prove.symbolic.values import SymbolicInt
 from logproof.model.theory.clocks import Entry, lamport_time, vector_entry
@@ -31,8 +31,8 @@ HAPPENED = z3.Function("happened", EVENT, z3.BoolSort())
 PROCESS_OF = z3.Function("process_of", EVENT, PROCESS)
 LATEST = z3.Function("latest", PROCESS, EVENT)
 """The latest event of a process, or the event "none"."""
-KNOWN = z3.Function("known", EVENT, EVENT, z3.BoolSort())
-"""Whether the first event happened before the second one, or is the same."""
+IN_PAST_OF = z3.Function("known", EVENT, EVENT, z3.BoolSort())
+"""Whether the first event is in the causal past of the second one: it happened before that, or is the same."""
 VECTOR = z3.Function("vector", EVENT, PROCESS, z3.IntSort())
 LAMPORT = z3.Function("lamport", EVENT, z3.IntSort())
 NONE, NEW, SENDER = z3.Consts("none new sender", EVENT)
@@ -41,7 +41,6 @@ HERE, ANY = z3.Consts("here any", PROCESS)
 """The process of the new event, and an arbitrary one."""
 E, F = z3.Consts("e f", EVENT)
 PROCESSES = HERE, ANY, PROCESS_OF(E), PROCESS_OF(F)
-Query = tuple[str, z3.BoolRef]
 
 
 class Clocks:
@@ -55,9 +54,9 @@ class Clocks:
         """The latest event of a process."""
         return LATEST(process)
 
-    def known(self, event: z3.ExprRef, to: z3.ExprRef) -> z3.BoolRef:
+    def is_in_past_of(self, event: z3.ExprRef, later: z3.ExprRef) -> z3.BoolRef:
         """Whether an event happened before another one, or is the same."""
-        return KNOWN(event, to)
+        return IN_PAST_OF(event, later)
 
     def vector(self, event: z3.ExprRef, process: z3.ExprRef) -> z3.ArithRef:
         """An entry of an event's vector clock."""
@@ -73,8 +72,8 @@ class AfterNewEvent(Clocks):
 
     def __init__(self, entry: Entry, time: Callable[[int, int], int]) -> None:
         """Call the rules of the clocks on unknown numbers."""
-        self.own = term_of(partial(entry, is_own=True))
-        self.foreign = term_of(partial(entry, is_own=False))
+        self.own_entry = term_of(partial(entry, is_own=True))
+        self.foreign_entry = term_of(partial(entry, is_own=False))
         self.time = term_of(time)
 
     def happened(self, event: z3.ExprRef) -> z3.BoolRef:
@@ -85,15 +84,15 @@ class AfterNewEvent(Clocks):
         """The new event is the latest one of its process."""
         return z3.If(process == HERE, NEW, LATEST(process))
 
-    def known(self, event: z3.ExprRef, to: z3.ExprRef) -> z3.BoolRef:
-        """The new event knows what the previous one of its process knew, and what the sender of the message knew."""
-        is_known = z3.Or(event == NEW, KNOWN(event, LATEST(HERE)), KNOWN(event, SENDER))
-        return z3.If(to == NEW, is_known, z3.And(event != NEW, KNOWN(event, to)))
+    def is_in_past_of(self, event: z3.ExprRef, later: z3.ExprRef) -> z3.BoolRef:
+        """The past of the new event is itself, the past of the previous one of its process, and that of the sender."""
+        is_in_past_of_new = z3.Or(event == NEW, IN_PAST_OF(event, LATEST(HERE)), IN_PAST_OF(event, SENDER))
+        return z3.If(later == NEW, is_in_past_of_new, z3.And(event != NEW, IN_PAST_OF(event, later)))
 
     def vector(self, event: z3.ExprRef, process: z3.ExprRef) -> z3.ArithRef:
         """The clock of the new event follows from two others."""
         clocks = VECTOR(LATEST(HERE), process), VECTOR(SENDER, process)
-        new = z3.If(process == HERE, self.own(*clocks), self.foreign(*clocks))
+        new = z3.If(process == HERE, self.own_entry(*clocks), self.foreign_entry(*clocks))
         return z3.If(event == NEW, new, VECTOR(event, process))
 
     def lamport(self, event: z3.ExprRef) -> z3.ArithRef:
@@ -109,26 +108,33 @@ def term_of(rule: Callable[[int, int], int]) -> Callable[[z3.ArithRef, z3.ArithR
 
 
 def invariant(run: Clocks, e: z3.ExprRef, f: z3.ExprRef, q: z3.ExprRef) -> Iterator[Query]:
-    """The conjuncts for any two events and any process."""
-    knows = run.known(e, f)
-    own = run.vector(e, PROCESS_OF(e))
-    both = z3.And(run.happened(e), run.happened(f))
+    """The conjuncts for any two events `e` and `f`, and any process `q`."""
+    in_past = run.is_in_past_of
+    e_up_to_f = in_past(e, f)
+    own_count = run.vector(e, PROCESS_OF(e))
+    both_happened = z3.And(run.happened(e), run.happened(f))
     yield "no event is none", z3.Not(run.happened(NONE))
-    yield "none has seen nothing", z3.And(run.vector(NONE, q) == 0, run.lamport(NONE) == 0, z3.Not(run.known(e, NONE)))
-    yield "an event knows itself", z3.Implies(run.happened(e), z3.And(own >= 1, run.lamport(e) >= 1, run.known(e, e)))
+    yield "none has seen nothing", z3.And(run.vector(NONE, q) == 0, run.lamport(NONE) == 0, z3.Not(in_past(e, NONE)))
+    yield (
+        "an event knows itself",
+        z3.Implies(run.happened(e), z3.And(own_count >= 1, run.lamport(e) >= 1, in_past(e, e))),
+    )
     yield (
         "the latest event of a process",
         z3.Or(run.latest(q) == NONE, z3.And(run.happened(run.latest(q)), PROCESS_OF(run.latest(q)) == q)),
     )
-    yield "events of a process are in order", z3.Implies(run.happened(e), run.known(e, run.latest(PROCESS_OF(e))))
+    yield "events of a process are in order", z3.Implies(run.happened(e), in_past(e, run.latest(PROCESS_OF(e))))
     yield (
         "nobody counts further than the process itself",
         z3.Implies(run.happened(f), run.vector(f, q) <= run.vector(run.latest(q), q)),
     )
-    yield "known exactly if counted", z3.Implies(both, (own <= run.vector(f, PROCESS_OF(e))) == knows)
-    yield "clocks only grow", z3.Implies(z3.And(both, knows), run.vector(e, q) <= run.vector(f, q))
-    yield "no circle", z3.Implies(z3.And(both, knows, run.known(f, e)), e == f)
-    yield "Lamport clocks grow", z3.Implies(z3.And(both, knows, e != f), run.lamport(e) < run.lamport(f))
+    yield (
+        "known exactly if counted",
+        z3.Implies(both_happened, (own_count <= run.vector(f, PROCESS_OF(e))) == e_up_to_f),
+    )
+    yield "clocks only grow", z3.Implies(z3.And(both_happened, e_up_to_f), run.vector(e, q) <= run.vector(f, q))
+    yield "no circle", z3.Implies(z3.And(both_happened, e_up_to_f, in_past(f, e)), e == f)
+    yield "Lamport clocks grow", z3.Implies(z3.And(both_happened, e_up_to_f, e != f), run.lamport(e) < run.lamport(f))
 
 
 @cache
@@ -143,15 +149,18 @@ def vector_order(run: Clocks) -> list[Query]:
 
     That a vector is not above another one is used for the process of E, and that they differ for the process of F.
     """
-    both = z3.And(run.happened(E), run.happened(F))
-    before = z3.And(run.known(E, F), E != F)
+    both_happened = z3.And(run.happened(E), run.happened(F))
+    before = z3.And(run.is_in_past_of(E, F), E != F)
     below = run.vector(E, PROCESS_OF(E)) <= run.vector(F, PROCESS_OF(E))
     return [
-        ("a lower vector happened before", z3.And(both, E != F, below, z3.Not(before))),
-        ("what happened before has no larger entry", z3.And(both, before, run.vector(E, ANY) > run.vector(F, ANY))),
+        ("a lower vector happened before", z3.And(both_happened, E != F, below, z3.Not(before))),
+        (
+            "what happened before has no larger entry",
+            z3.And(both_happened, before, run.vector(E, ANY) > run.vector(F, ANY)),
+        ),
         (
             "what happened before differs",
-            z3.And(both, before, run.vector(E, PROCESS_OF(F)) == run.vector(F, PROCESS_OF(F))),
+            z3.And(both_happened, before, run.vector(E, PROCESS_OF(F)) == run.vector(F, PROCESS_OF(F))),
         ),
     ]
 
@@ -162,10 +171,13 @@ def clock_queries(entry: Entry = vector_entry, time: Callable[[int, int], int] =
     is_next = z3.And(
         z3.Not(HAPPENED(NEW)), NEW != NONE, PROCESS_OF(NEW) == HERE, z3.Or(SENDER == NONE, HAPPENED(SENDER))
     )
-    empty = [z3.Not(HAPPENED(e)) for e in (E, F, NONE)] + [LATEST(q) == NONE for q in PROCESSES]
-    empty += [VECTOR(NONE, q) == 0 for q in PROCESSES] + [LAMPORT(NONE) == 0, z3.Not(KNOWN(E, NONE))]
+    is_empty_run = [z3.Not(HAPPENED(e)) for e in (E, F, NONE)] + [LATEST(process) == NONE for process in PROCESSES]
+    is_empty_run += [VECTOR(NONE, process) == 0 for process in PROCESSES] + [
+        LAMPORT(NONE) == 0,
+        z3.Not(IN_PAST_OF(E, NONE)),
+    ]
     return [
-        *((f"at first: {name}", z3.And(*empty, z3.Not(goal))) for name, goal in invariant(Clocks(), E, F, ANY)),
+        *((f"at first: {name}", z3.And(*is_empty_run, z3.Not(goal))) for name, goal in invariant(Clocks(), E, F, ANY)),
         *(
             (f"one more event: {name}", z3.And(induction_hypothesis(), is_next, z3.Not(goal)))
             for name, goal in invariant(after, E, F, ANY)

@@ -117,12 +117,12 @@ def test_what_was_injected_is_gone_afterwards() -> None:
 @pytest.mark.parametrize(
     ("assignor", "unknown", "paths"),
     [
-        ("range", UnknownGroup(3, (2, 1), FormerOwners.ANY, idle=True), 2**6),
-        ("roundrobin", UnknownGroup(2, (1, 1), instances=True), 3**2 * 2**2),
+        ("range", UnknownGroup(3, (2, 1), FormerOwners.ANY, allows_empty_subscriptions=True), 2**6),
+        ("roundrobin", UnknownGroup(2, (1, 1), may_be_static=True), 3**2 * 2**2),
         ("sticky", UnknownGroup(2, (1, 1), FormerOwners.ONE), 3**2 * 3**2),
         ("sticky", UnknownGroup(2, (1,), FormerOwners.ANY), 2**2 * 6),
-        ("server-uniform", UnknownGroup(2, (1,), FormerOwners.ONE, idle=True), 2**2 * 3),
-        ("range", UnknownGroup(2, (1,), racks=True), 3 * 3**2),
+        ("server-uniform", UnknownGroup(2, (1,), FormerOwners.ONE, allows_empty_subscriptions=True), 2**2 * 3),
+        ("range", UnknownGroup(2, (1,), has_racks=True), 3 * 3**2),
     ],
 )
 def test_there_is_a_path_for_each_group_that_an_assignor_tells_apart(
