@@ -35,7 +35,10 @@ class Expression:
         message = f"{self.text} has no value here: {CALL_AN_INSTANCE}"
         raise SpecError(message)
 
-    __lt__ = __le__ = __gt__ = __ge__ = _has_no_value
+    __lt__ = _has_no_value
+    __le__ = _has_no_value
+    __gt__ = _has_no_value
+    __ge__ = _has_no_value
 
     def __index__(self) -> int:
         return self._has_no_value()

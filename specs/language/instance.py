@@ -10,7 +10,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from types import FunctionType, ModuleType
-from typing import Any, cast
+from typing import Any, NamedTuple, cast
 
 from logproof.specs.language import (
     Ablation,
@@ -57,6 +57,14 @@ FIXED = "fixed"
 """The name of the variant in which no guard is switched off."""
 
 
+class TakenElement(NamedTuple):
+    """The element that a parameter of a step stands for."""
+
+    parameter: str
+    shape: Shape
+    value: Any
+
+
 @dataclass(frozen=True, slots=True)
 class Step:
     """An action with the values of its parameters."""
@@ -67,8 +75,8 @@ class Step:
     """The values as they are printed: sets as sets, and named values by their names."""
     elements: tuple[tuple[str, ElementOf], ...] = field(default=(), compare=False, repr=False)
     """The parameters that are still shown as the positions of elements."""
-    taken: tuple[tuple[str, Shape, Any], ...] = field(default=(), compare=False, repr=False)
-    """The parameters whose elements are known, each with its element's shape and value."""
+    taken: tuple[TakenElement, ...] = field(default=(), compare=False, repr=False)
+    """The elements of the parameters, as far as they are known."""
 
     def taken_in(self, state: Record) -> Step:
         """The step with its elements shown as they are in the state before it."""
@@ -80,7 +88,7 @@ class Step:
         for name, domain in self.elements:
             with suppress(Finding):  # a stored step may no longer be possible
                 container = domain.container_in(state, values)
-                taken.append((name, container.struct.slots.element, container[values[name]]))
+                taken.append(TakenElement(name, container.struct.slots.element, container[values[name]]))
         shown |= {name: shape.show(element) for name, shape, element in taken}
         return Step(self.action, self.parameters, tuple(shown.values()), taken=tuple(taken))
 
@@ -174,9 +182,8 @@ class Instance:
         """The width in bits of the integers in which the compiled code stores fields."""
         struct = resolve_record(self.spec.state, self.bounds, self.spec.name)
         records = (resolve_record(record, self.bounds, record.__name__) for record in self.spec.records)
-        extremes = [
-            limit for shape in (struct, *records) for scalar in scalars_in(shape) for limit in (scalar.low, scalar.high)
-        ]
+        scalars = [scalar for shape in (struct, *records) for scalar in scalars_in(shape)]
+        extremes = [limit for scalar in scalars for limit in (scalar.low, scalar.high)]
         return next(
             bits
             for bits in STORAGE_BITS
@@ -201,7 +208,7 @@ class Instance:
             if record in refinement.upper.records and record not in self.spec.records:
                 bounds = {bound.name: bound.default for bound in refinement.upper.bounds}
                 bounds |= {name: evaluate(value, self.bounds) for name, value in refinement.bounds.items()}
-                return Instance(refinement.upper, bounds, Variant(FIXED, "")).shape_of(record)
+                return Instance(refinement.upper, bounds, Variant(FIXED, doc="")).shape_of(record)
         struct = resolve_record(record, self.bounds, record.__name__)
         check_kinds([(self.struct.name, self.struct), (struct.name, struct)])
         return struct_with_limit(struct, signed_max(self.storage_bits))
@@ -334,9 +341,11 @@ class Instance:
         Most parameters are written to fields, so the values in the state are tried first.
         """
         wanted = self.encode(state)
-        held = {value_at(state, path) for path, _ in self.struct.leaves()}
-        likely = [sorted(value for value in held if scalar.allows(value)) for _, scalar in self.initial.parameters]
-        guesses = itertools.islice(itertools.product(*likely), GUESSES_MAX)
+        values_in_state = {value_at(state, path) for path, _ in self.struct.leaves()}
+        likely_values = [
+            sorted(value for value in values_in_state if scalar.allows(value)) for _, scalar in self.initial.parameters
+        ]
+        guesses = itertools.islice(itertools.product(*likely_values), GUESSES_MAX)
         if any(initial is not None and self.encode(initial) == wanted for initial in map(self.initial_state, guesses)):
             return True
         return any(self.encode(initial) == wanted for initial in self.initial_states())
@@ -484,11 +493,11 @@ def variants(spec: Spec) -> dict[str, Variant]:
     named |= {variant.name: variant for variant in spec.variants}
     for flag in spec.ablations:
         named.setdefault(flag.name, Variant(flag.name, flag.doc, (cast("bool", flag),), expects=flag.expects))
-    known = {bound.name for bound in spec.bounds} | {flag.name for flag in spec.ablations}
+    constants_read = {bound.name for bound in spec.bounds} | {flag.name for flag in spec.ablations}
     for variant in named.values():
         ablations = [flag.name for flag in cast("tuple[Ablation, ...]", variant.ablations)]
         bounds = [bound for expected in variant.expects for bound in expected.bounds]
-        unread = [name for name in (*ablations, *bounds) if name not in known]
+        unread = [name for name in (*ablations, *bounds) if name not in constants_read]
         if unread:
             raise SpecError(f"{spec.name}, variant {variant.name}: no code of the spec reads {', '.join(unread)}")
     return named
@@ -506,11 +515,11 @@ def at(spec: Spec, variant: str = FIXED, /, **bounds: int) -> Instance:
         if name not in declared:
             raise SpecError(f"{spec.name} has no bound {name!r}; it has {', '.join(declared) or 'none'}")
         declared[name].check(value)
-    known = variants(spec)
-    if variant not in known:
-        raise SpecError(f"{spec.name} has no variant {variant!r}; it has {', '.join(known)}")
+    by_name = variants(spec)
+    if variant not in by_name:
+        raise SpecError(f"{spec.name} has no variant {variant!r}; it has {', '.join(by_name)}")
     values = {name: bounds.get(name, bound.default) for name, bound in declared.items()}
-    return Instance(spec, values, known[variant])
+    return Instance(spec, values, by_name[variant])
 
 
 __all__ = [

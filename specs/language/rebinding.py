@@ -45,12 +45,12 @@ def outer_value(function: FunctionType, name: str) -> object:
     return function.__globals__.get(name, getattr(builtins, name, MISSING))
 
 
-def rebind_names(function: FunctionType, known: dict[FunctionType, FunctionType], value_of: ValueLookup) -> None:
-    """Add to `known` the function with other values for its defaults and for the names that it does not assign."""
+def rebind_names(function: FunctionType, copies: dict[FunctionType, FunctionType], value_of: ValueLookup) -> None:
+    """Add to `copies` the function with other values for its defaults and for the names that it does not assign."""
     scope = dict(function.__globals__)
     cells = tuple(CellType() for _ in function.__closure__ or ())
     rebound = FunctionType(function.__code__, scope, function.__name__, closure=cells)
-    known[function] = rebound  # before its names get values, since they may lead back to this function
+    copies[function] = rebound  # before its names get values, since they may lead back to this function
     rebound.__dict__.update(function.__dict__)
     for name in dict.fromkeys(path[0] for path in names_read(function.__code__)):
         if name in scope and name.isidentifier():  # pytest adds others, such as "@pytest_ar", to explain assertions
@@ -69,17 +69,17 @@ def names_read(code: CodeType) -> tuple[tuple[str, ...], ...]:
     Each has the attributes that are read from it: `log.LIMIT` is ("log", "LIMIT").
     """
     names: list[tuple[str, ...]] = []
-    follows = False  # whether the instruction before read a name, or an attribute of one
+    follows_a_name = False  # whether the instruction before read a name, or an attribute of one
     for instruction in dis.get_instructions(code):
         kind = instruction.opname
         name = instruction.argval
-        if follows and kind in ("LOAD_ATTR", "LOAD_METHOD"):
+        if follows_a_name and kind in ("LOAD_ATTR", "LOAD_METHOD"):
             names[-1] += (name,)
         elif kind in ("LOAD_GLOBAL", "LOAD_NAME") or (kind == "LOAD_DEREF" and name in code.co_freevars):
             names.append((name,))
-            follows = True
+            follows_a_name = True
         elif kind != "EXTENDED_ARG":
-            follows = False
+            follows_a_name = False
         if isinstance(name, CodeType):
             names += [path for path in names_read(name) if path[0] not in code.co_cellvars]
     return tuple(names)

@@ -14,7 +14,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from enum import IntEnum
 from functools import cached_property
-from typing import Any, cast
+from typing import Any, NamedTuple, cast
 
 from logproof.specs.language.constants import SpecError, evaluate
 from logproof.specs.language.fields import (
@@ -388,7 +388,8 @@ def resolve_scalar(field: FieldType[Any], bounds: Mapping[str, int], where: str)
         element = resolve_scalar(field.element, bounds, where)
         if field.size is not None:
             raise SpecError(f"{where}: only a set of records has a size: write SetOf(...) with the type alone")
-        if element.low < 0 or (element.low > 0 and not element.is_enum) or element.high >= MAX_SET:
+        has_valid_low = element.low == 0 or (element.low > 0 and element.is_enum)
+        if not has_valid_low or element.high >= MAX_SET:
             message = (
                 f"{where}: a set of {element.low}..{element.high}; members must be from 0 to {MAX_SET - 1} at most"
             )
@@ -481,17 +482,17 @@ def counted_parts(field: object, where: str) -> Counted | None:
 
 def resolve_counted(field: Counted, bounds: Mapping[str, int], where: str) -> Struct:
     """The shape of a field that has a count and slots, with given bounds."""
-    kind, holds = field.words
+    noun, element_noun = field.words
     element = resolve(field.element, bounds, where)
     size = number(field.size, bounds, where)
     if size < 1:
-        raise SpecError(f"{where}: a {kind} of {size} at these bounds; it must hold one {holds} at least")
+        raise SpecError(f"{where}: a {noun} of {size} at these bounds; it must hold one {element_noun} at least")
     if isinstance(element, Vector):
-        raise SpecError(f"{where}: a {kind} holds numbers or records: put the array into a Record")
+        raise SpecError(f"{where}: a {noun} holds numbers or records: put the array into a Record")
     name = element.name if isinstance(element, Struct) else element.kind
     if holds_bag(element):
-        raise SpecError(f"{where}: a {holds} of type {name} holds a bag, which {holds}s can't")
-    slots = vector(element, size + 1, None, where)  # with the slot that is always blank
+        raise SpecError(f"{where}: a {element_noun} of type {name} holds a bag, which {element_noun}s can't")
+    slots = vector(element, size + 1, index=None, where=where)  # with the slot that is always blank
     fields = (("count", Scalar(0, size, "int")), ("items", slots), ("removed", element))
     size_bounds = tuple(dict.fromkeys(bound.name for bound in getattr(field.size, "bounds", ())))
     return Struct(f"{field.name}[{name}]", field.record, fields, where, size_bounds)
@@ -510,8 +511,8 @@ def needs_tidying(shape: Shape) -> bool:
         return needs_tidying(shape.element)
     if isinstance(shape, Scalar):
         return shape.has_gaps
-    is_plain = not shape.is_counted or (shape.is_bag and not shape.is_set)
-    return not is_plain or any(needs_tidying(inner) for _, inner in shape.fields)
+    is_sequence = shape.is_counted and not shape.is_bag
+    return is_sequence or shape.is_set or any(needs_tidying(inner) for _, inner in shape.fields)
 
 
 def make_blank(shape: Shape, value: Any) -> None:
@@ -525,9 +526,9 @@ def make_blank(shape: Shape, value: Any) -> None:
     elif isinstance(shape, Struct) and shape.is_counted:
         slots = value.values["items"].values
         if shape.is_set and 0 < value.count < len(slots):
-            kept = [element for index, element in enumerate(value.elements) if element not in slots[:index]]
-            slots[: len(kept)] = kept
-            value.values["count"] = len(kept)
+            distinct = [element for index, element in enumerate(value.elements) if element not in slots[:index]]
+            slots[: len(distinct)] = distinct
+            value.values["count"] = len(distinct)
         value.values["removed"] = shape.slots.element.default()
         for index in range(len(value.elements), len(slots)):
             slots[index] = shape.slots.element.default()
@@ -538,28 +539,37 @@ def make_blank(shape: Shape, value: Any) -> None:
             make_blank(inner, value.values[name])
 
 
-def ids_in(shape: Shape, path: Path = ()) -> Iterator[tuple[str, int, Path]]:
-    """The ids in a shape and those that index its arrays: the kind, the number of ids of this kind, and the path."""
+class IdUse(NamedTuple):
+    """A place at which a shape has ids, or an array that they index."""
+
+    kind: str
+    members: int
+    """The number of ids of this kind."""
+    path: Path
+
+
+def ids_in(shape: Shape, path: Path = ()) -> Iterator[IdUse]:
+    """The ids in a shape, and those that index its arrays."""
     if isinstance(shape, Struct):
         for name, inner in shape.fields:
             yield from ids_in(inner, (*path, name))
     elif isinstance(shape, Vector):
         if shape.index is not None:
-            yield shape.index, shape.length, path
+            yield IdUse(shape.index, shape.length, path)
         yield from ids_in(shape.element, path)
     elif shape.is_id:
-        yield shape.kind, shape.high + 1, path
+        yield IdUse(shape.kind, shape.high + 1, path)
     elif shape.element is not None:
         yield from ids_in(shape.element, path)
 
 
 def check_kinds(shapes: Iterable[tuple[str, Shape]]) -> None:
     """Raise SpecError if two shapes have different numbers of ids of the same kind. Each shape comes with its name."""
-    known: dict[str, tuple[int, str]] = {}
+    first_uses: dict[str, tuple[int, str]] = {}
     for name, shape in shapes:
         for kind, members, path in ids_in(shape):
             where = ".".join(map(str, (name, *path)))
-            first_members, first = known.setdefault(kind, (members, where))
+            first_members, first = first_uses.setdefault(kind, (members, where))
             if first_members != members:
                 raise SpecError(
                     f"{first} is of {first_members} ids of kind {kind!r}, and {where} of {members}: ids of one kind "

@@ -76,7 +76,7 @@ class Fairness:
 
     def __post_init__(self) -> None:
         """Check the types of the arguments."""
-        check_arguments(self, {}, {"actions": FUNCTION})
+        check_arguments(self, single={}, many={"actions": FUNCTION})
         for function in self.actions:
             for name in element_domains(function):
                 if self.each is True or name in (self.each or ()):
@@ -126,7 +126,8 @@ class Refinement:
     def __post_init__(self) -> None:
         """Check the types of the arguments."""
         bounds = instance_of(Mapping, "a dict of the upper spec's bounds")
-        check_arguments(self, {"upper": instance_of(Spec, "a Spec"), "mapping": FUNCTION, "bounds": bounds}, {})
+        single = {"upper": instance_of(Spec, "a Spec"), "mapping": FUNCTION, "bounds": bounds}
+        check_arguments(self, single, many={})
 
     @property
     def name(self) -> str:
@@ -180,7 +181,15 @@ class Spec:
     """Actions that need not fire, and `reachable` predicates that need not be met, whatever the bounds are."""
 
     def __post_init__(self) -> None:
-        """Check the types of the arguments."""
+        """Check the arguments, and give functions of the same factory different names."""
+        self._check_types()
+        self._check_fairness()
+        properties: tuple[Callable[..., bool], ...] = (*self.invariants, *self.step_properties)
+        for group in (self.actions, properties, self.reachable):
+            name_apart(group)
+
+    def _check_types(self) -> None:
+        """Raise SpecError unless all arguments have the right types."""
         single = {"name": TEXT, "doc": TEXT, "state": STATE, "initial": FUNCTION}
         functions = dict.fromkeys(("actions", "invariants", "step_properties", "reachable", "constraints"), FUNCTION)
         parts = {
@@ -194,23 +203,19 @@ class Spec:
             ),
         }
         check_arguments(self, single, functions | parts)
+
+    def _check_fairness(self) -> None:
+        """Raise SpecError if a liveness property asks for fairness of something that is no action of any variant."""
         all_actions = set(self.actions)
         for variant in self.variants:
             all_actions.update(variant.adds)
             all_actions.update(new for _, new in variant.replaces)
-        fair = [
-            (eventually.name, action)
-            for eventually in self.liveness
-            for fairness in eventually.fairness
-            for action in fairness.actions
-        ]
-        for promise, action in fair:
-            if action not in all_actions:
-                text = f"{promise} asks for fairness of {show(action)}, which is no action of the spec"
-                raise SpecError(f"{self.name}: {text}")
-        properties: tuple[Callable[..., bool], ...] = (*self.invariants, *self.step_properties)
-        for group in (self.actions, properties, self.reachable):
-            name_apart(group)
+        for eventually in self.liveness:
+            fair_actions = [action for fairness in eventually.fairness for action in fairness.actions]
+            for action in fair_actions:
+                if action not in all_actions:
+                    text = f"{eventually.name} asks for fairness of {show(action)}, which is no action of the spec"
+                    raise SpecError(f"{self.name}: {text}")
 
     @cached_property
     def _constants(self) -> UsedConstants:

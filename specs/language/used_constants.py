@@ -91,7 +91,8 @@ def sort_by_declaration(constants: Iterable[Constant]) -> tuple[Constant, ...]:
         if other is not constant:
             places = " and at ".join(":".join(map(str, candidate.place)) for candidate in (other, constant))
             raise SpecError(f"{constant.name} is declared at {places}: give one of them another name")
-    files = [file for file, _ in (constant.place for constant in ordered)]
+    all_places = [constant.place for constant in ordered]
+    files = [file for file, _line in all_places]
 
     def position(constant: Bound | Ablation) -> tuple[int, int]:
         file, line = constant.place
