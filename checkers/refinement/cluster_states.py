@@ -206,14 +206,13 @@ class PartitionStates(PartitionObserver, Journal):
 
         With the `events` of a run, the journal ends when min.insync.replicas changes: a saved trace has one value.
         """
-        brokers = list(partition.replicas)
-        self.brokers = brokers
+        self.brokers = list(partition.replicas)
         self.min_isr = partition.state.min_isr
         self.is_of_a_run = events is not None
         is_disputed = any(replica.state.min_isr != self.min_isr for replica in partition.replicas.values())
         self.min_isr_changes = [(0, self.min_isr)] if is_disputed else []
         """From which position on steps are taken with which min.insync.replicas. Empty while all nodes know one."""
-        oracle = oracle_for(partition.settings, len(brokers), self.min_isr)
+        oracle = oracle_for(partition.settings, len(self.brokers), self.min_isr)
         Journal.__init__(self, oracle, () if events is None else events)
         self.leader_epochs = Ranks()
         self.partition_epochs = Ranks()
@@ -223,7 +222,7 @@ class PartitionStates(PartitionObserver, Journal):
         self.partition = partition
         self.replicas = partition.replicas
         self.committed = metadata
-        self.index = {broker: index for index, broker in enumerate(brokers)}
+        self.index = {broker: index for index, broker in enumerate(self.brokers)}
         self.find_columns()
         self.member_masks: dict[frozenset[int], int] = {}
         self.metadata_start = 0
@@ -236,9 +235,9 @@ class PartitionStates(PartitionObserver, Journal):
         self.batch_ends = {broker: log.ends for broker, log in self.whole.items()}
         self.crossings: dict[int, Crossing | None] = {}
         """The followers whose fetches touch a gap, with what they will have after the response."""
-        self.fetch_fields: dict[int, Part] = dict.fromkeys(brokers, NO_FETCH)
+        self.fetch_fields: dict[int, Part] = dict.fromkeys(self.brokers, NO_FETCH)
         """The fetch of each follower or its response, as the spec has it."""
-        self.high_watermarks = dict.fromkeys(brokers, 0)
+        self.high_watermarks = dict.fromkeys(self.brokers, 0)
         """The high watermarks of leaders, in batches.
 
         In a journal that was resumed, also those that followers have fetched with.

@@ -83,18 +83,10 @@ def cluster_with(  # noqa: PLR0913 - each is one feature
     configs = tuple(replace(usual, name=topic) if isinstance(topic, str) else topic for topic in topics or ("orders",))
     names = tuple(topic.name for topic in configs)
     group = replace(group_with("eager" if protocol == "classic" else protocol, names), switches=bugs.group)
-    groups = (group,) if members else ()
-    cluster = Settings(
-        brokers=brokers,
-        topics=configs,
-        groups=groups,
-        offsets_topic=replace(usual, name=OFFSETS_TOPIC, is_compacted=True),
+    cluster = replace(
+        quick_cluster(brokers, configs, bugs),
+        groups=(group,) if members else (),
         quorum=replace(QUORUM, switches=bugs.quorum) if controllers == 3 else None,
-        replica_fetch_wait_max_ms=50,
-        fetch_size=8,
-        log_cleanup_interval_ms=200,
-        switches=bugs.cluster,
-        producer_switches=bugs.state,
         disk=DiskSettings() if disks else None,
     )
     system = with_clients(cluster, bugs, acks, counts)
@@ -105,6 +97,20 @@ def cluster_with(  # noqa: PLR0913 - each is one feature
     if bug is not None and (needed := missing_argument(bug, system)):
         raise ValueError(f"bug={bug!r}: this cluster lacks the part that has the bug; add {needed}")
     return system
+
+
+def quick_cluster(brokers: int, topics: tuple[Topic, ...], bugs: Bugs) -> Settings:
+    """Brokers with short waits and small fetches."""
+    return Settings(
+        brokers=brokers,
+        topics=topics,
+        offsets_topic=replace(usual_topic(brokers), name=OFFSETS_TOPIC, is_compacted=True),
+        replica_fetch_wait_max_ms=50,
+        fetch_size=8,
+        log_cleanup_interval_ms=200,
+        switches=bugs.cluster,
+        producer_switches=bugs.state,
+    )
 
 
 def usual_topic(brokers: int) -> Topic:

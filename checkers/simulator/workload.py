@@ -73,7 +73,7 @@ class Write(Action):
         if not leaders:
             return False
         leader = run.choices.pick(leaders, "leader")
-        return run.scheduler.perform(Produce(partition.id, leader, self.acks))
+        return run.scheduler.perform(Produce(partition.id, leader, 1 if self.acks == 1 else ACKS_ALL))
 
 
 @dataclass(frozen=True)

@@ -136,12 +136,8 @@ def number_messages(ledger: Ledger) -> Messages:
     payload = of_sends_and_deliveries("payload")
     acknowledged = np.flatnonzero(sends.status[has_offset] == Status.CERTAIN)
     rival_rows, rival_of_row = _find_rivals(slot, payload, acknowledged, send_count, len(slot_log))
-    rival_slot = np.zeros(rival_of_row.max(initial=NONE) + 1, np.int64)
-    rival_slot[rival_of_row] = slot[rival_rows]
-    first, rival_number = _numbers_of(slot_log, rival_slot)
-    number = first[slot]
-    number[rival_rows] = rival_number[rival_of_row]
-    del slot, first
+    number, rival_slot = _number_rows(slot, slot_log, rival_rows, rival_of_row)
+    del slot  # it has an entry for each row, and the arrays below need the memory
     begin, offset, is_rival = _lay_out(len(ledger.logs), slot_log, slot_offset, rival_slot)
     size = len(offset)
     of_send = np.full(len(sends), NONE)
@@ -167,6 +163,16 @@ def number_messages(ledger: Ledger) -> Messages:
         is_written=is_written,
         is_void=is_failed & ~is_written,
     )
+
+
+def _number_rows(slot: Ints, slot_log: Ints, rival_rows: Ints, rival_of_row: Ints) -> tuple[Ints, Ints]:
+    """The number of each row's message, and the slot of each rival."""
+    rival_slot = np.zeros(rival_of_row.max(initial=NONE) + 1, np.int64)
+    rival_slot[rival_of_row] = slot[rival_rows]
+    first_of_slot, rival_number = _numbers_of(slot_log, rival_slot)
+    number = first_of_slot[slot]
+    number[rival_rows] = rival_number[rival_of_row]
+    return number, rival_slot
 
 
 def _number_slots(log: Ints, offset: Ints, logs: int) -> _Slots:
