@@ -27,7 +27,7 @@ def start_offsets(cluster: Cluster, broker: int) -> dict[PartitionId, int]:
 
 
 def unread_deletions(cluster: Cluster, broker: int, before: Mapping[PartitionId, int]) -> Iterator[str]:
-    """A warning for each group that has lost records since a broker's logs had some start offsets."""
+    """A warning for each group that has lost unread records. `before` has the earlier start offsets of the logs."""
     for partition, start in start_offsets(cluster, broker).items():
         if start == before.get(partition, start) or partition not in cluster.metadata.partitions:
             continue
@@ -35,9 +35,9 @@ def unread_deletions(cluster: Cluster, broker: int, before: Mapping[PartitionId,
         name = f"{topic}-{cluster.metadata.topics[topic].index(partition)}"
         for group_id, group in readers_of(cluster, topic):
             commit = group.offsets.committed.get(partition)
-            first = max(before[partition], 0 if commit is None else commit.offset)
-            if first < start:
-                deleted = f"offsets {first} to {start - 1} of {name}"
+            first_unread = max(before[partition], 0 if commit is None else commit.offset)
+            if first_unread < start:
+                deleted = f"offsets {first_unread} to {start - 1} of {name}"
                 yield f"retention has deleted {deleted}, which the group {group_id!r} has not read and committed"
 
 

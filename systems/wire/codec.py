@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import struct
 import sys
+from collections.abc import Callable
 from functools import cache
 from io import BytesIO
 from typing import Any, Final, NamedTuple, cast
@@ -77,7 +78,8 @@ def decode_response(header: Header, frame: bytes) -> Fields:
     """The fields of the response to a request with some header. Raises Malformed."""
     # In every version of ApiVersions, the error code follows the four bytes of the correlation id.
     is_too_new = header.api_key == API_KEYS["ApiVersions"] and frame[4:6] == ErrorCode.unsupported_version.to_bytes(2)
-    _, body = decode(response_schema(header.api_key, 0 if is_too_new else header.version), frame)
+    version = 0 if is_too_new else header.version
+    _, body = decode(response_schema(header.api_key, version), frame)
     return body
 
 
@@ -129,7 +131,8 @@ def encode_for_consumers(schema: Any, fields: Fields) -> bytes:
 def decode_for_consumers(schema: Any, data: bytes) -> Fields:
     """The fields of a `SUBSCRIPTION` or an `ASSIGNMENT`, without those of later versions. Empty if it is neither."""
     try:
-        fields, _ = entity_coder(schema).read(data, CONSUMER_VERSION_BYTES, [0])
+        elements = [0]  # as in `decode`
+        fields, _ = entity_coder(schema).read(data, CONSUMER_VERSION_BYTES, elements)
     except UNREADABLE:
         return {}
     return cast("Fields", fields)
@@ -150,25 +153,29 @@ def offset_commit_of_version_2(frame: bytes) -> bytes:
             raise Malformed("no OffsetCommitRequest of version 1: it ends too soon")
         return data
 
-    def string() -> bytes:
+    def read_string() -> bytes:
+        """A string with its length, which is -1 for null."""
         size = read_exactly(2)
         return size + read_exactly(max(int.from_bytes(size, signed=True), 0))
 
-    client_id = string()
-    group_id = string()
+    def read_partition() -> bytes:
+        index_and_offset = read_exactly(4 + 8)
+        _timestamp = read_exactly(8)
+        metadata = read_string()
+        return index_and_offset + metadata
+
+    def read_topic() -> bytes:
+        name = read_string()
+        return name + read_array(read_partition)
+
+    def read_array(read_element: Callable[[], bytes]) -> bytes:
+        count = read_exactly(4)
+        return count + b"".join(read_element() for _ in range(int.from_bytes(count)))
+
+    client_id = read_string()
+    group_id = read_string()
     generation = read_exactly(4)
-    member_id = string()
+    member_id = read_string()
     default_retention = (-1).to_bytes(8, signed=True)
-    parts = [head, client_id, group_id, generation, member_id, default_retention]
-    topics = read_exactly(4)
-    parts.append(topics)
-    for _ in range(int.from_bytes(topics)):
-        topic = string()
-        partitions = read_exactly(4)
-        parts += topic, partitions
-        for _ in range(int.from_bytes(partitions)):
-            index_and_offset = read_exactly(4 + 8)
-            _timestamp = read_exactly(8)
-            metadata = string()
-            parts += index_and_offset, metadata
-    return b"".join(parts)
+    topics = read_array(read_topic)
+    return b"".join((head, client_id, group_id, generation, member_id, default_retention, topics))

@@ -21,10 +21,12 @@ from uuid import UUID
 
 Fields = dict[str, Any]
 Put = Callable[[bytes], object]
+"""Appends bytes to a message."""
 NUMBERS: Final[Mapping[str, str]] = {
     "bool": "?", "int8": "b", "int16": "h", "uint16": "H", "int32": "i", "int64": "q", "float64": "d",
     "error_code": "h", "timedelta_i32": "i", "timedelta_i64": "q", "datetime_i64": "q",
 }  # fmt: skip
+"""The format of `struct` for each type of number."""
 BLANKS: Final[Mapping[str, object]] = {"string": "", "bytes": b"", "records": b"", "uuid": None, "datetime_i64": -1}
 """What a field has if nobody sets it, and the protocol has no default. For other types, it is 0."""
 ELEMENTS_MAX: Final = 1_000_000
@@ -50,6 +52,7 @@ class Coder(NamedTuple):
 
 
 Tagged = Mapping[int, tuple[str, Coder]]
+"""The name and the coder of each tagged field, by its tag."""
 
 
 class Field(NamedTuple):
@@ -89,10 +92,10 @@ def layout_of(schema: type) -> tuple[Field, ...]:
 
 
 def steps_of(schema: type) -> Iterator[tuple[Any, ...]]:
-    """The fields without tags.
+    """The steps that read or write the fields without tags. They are plain tuples, which unpack faster.
 
-    For numbers in a row, it has their layout, names and defaults, and None. For any other field, it has None, the name,
-    the bytes of the default, and the coder.
+    Several numbers in a row are one step: (their `Struct`, their names, their defaults, None).
+    Any other field is a step of its own: (None, its name, the bytes of its default, its coder).
     """
     plain = (field for field in layout_of(schema) if field.tag is None)
     # Numbers have the key True, so neighbours form one group. Any other field has its own name, and stays alone.
@@ -107,26 +110,29 @@ def steps_of(schema: type) -> Iterator[tuple[Any, ...]]:
             yield None, single.name, coder.bytes_of(single.default), coder
 
 
+def tagged_fields_of(schema: type) -> Tagged:
+    """The fields with tags."""
+    return {field.tag: (field.name, field_coder(schema, field)) for field in layout_of(schema) if field.tag is not None}
+
+
 @cache
 def entity_coder(schema: Any) -> Coder:
     """The coder of an entity. Tagged fields are only there if they are set."""
     steps = list(steps_of(schema))
     is_flexible = schema.__flexible__
     tag_count_bytes = 1 if is_flexible else 0
-    tagged = {
-        field.tag: (field.name, field_coder(schema, field)) for field in layout_of(schema) if field.tag is not None
-    }
+    tagged = tagged_fields_of(schema)
     tagged_names = frozenset(name for name, _ in tagged.values())
 
     def read(frame: bytes, position: int, elements: list[int]) -> tuple[Fields, int]:
         values: Fields = {}
         for layout, key, _, coder in steps:
-            if layout is None:
+            if layout is None:  # a single field, whose name is `key`
                 values[key], position = coder.read(frame, position, elements)
-            else:
+            else:  # numbers in a row, whose names are in `key`
                 values.update(zip(key, layout.unpack_from(frame, position)))  # noqa: B905 - a keyword would slow it down
                 position += layout.size
-        has_tags = is_flexible and frame[position]
+        has_tags = is_flexible and frame[position]  # a flexible entity ends with a count of tagged fields, and these
         end = read_tags(frame, position, elements, tagged, values) if has_tags else position + tag_count_bytes
         return values, end
 
@@ -141,20 +147,21 @@ def entity_coder(schema: Any) -> Coder:
         if tagged and not tagged_names.isdisjoint(values):
             write_tags(values, put, tagged)
         elif is_flexible:
-            put(b"\0")
+            put(b"\0")  # no tagged fields
 
     return Coder(read, write)
 
 
 def field_coder(schema: Any, field: Field) -> Coder:
     if field.is_array:
-        return sized_coder(schema, field, field_coder(schema, field._replace(is_array=False, is_nullable=False)))
+        element = field_coder(schema, field._replace(is_array=False, is_nullable=False))
+        return sized_coder(schema, field, element)
     if field.nested is not None:
         return nullable(entity_coder(field.nested)) if field.is_nullable else entity_coder(field.nested)
     if field.kind == "uuid":
         return Coder(read_uuid, lambda value, put: put(bytes(16) if value is None else value.bytes))
     if field.kind not in NUMBERS:
-        return sized_coder(schema, field, None)
+        return sized_coder(schema, field, element=None)
     layout = struct.Struct(f">{NUMBERS[field.kind]}")
     return Coder(
         lambda frame, position, _: (layout.unpack_from(frame, position)[0], position + layout.size),
@@ -175,7 +182,7 @@ def sized_coder(schema: Any, field: Field, element: Coder | None) -> Coder:
         if not is_compact:
             (size,) = fixed.unpack_from(frame, position)
             position += fixed.size
-        else:
+        else:  # a varint of one byte needs no call
             size, position = (frame[position], position + 1) if frame[position] < 0x80 else read_varint(frame, position)
             size -= 1
         if not 0 <= size <= len(frame) - position:
@@ -257,8 +264,8 @@ def counted_range(size: int, elements: list[int]) -> range:
 
 def read_tags(frame: bytes, position: int, elements: list[int], tagged: Tagged, values: Fields) -> int:
     """Add the tagged fields that are known. Returns the position behind all."""
-    tags, position = read_varint(frame, position)
-    for _ in counted_range(min(tags, len(frame)), elements):
+    tag_count, position = read_varint(frame, position)
+    for _ in counted_range(min(tag_count, len(frame)), elements):
         tag, position = read_varint(frame, position)
         size, position = read_varint(frame, position)
         if size > len(frame) - position:

@@ -38,7 +38,7 @@ from logproof.model.protocol import (
     TransactionalProduceRequest,
 )
 from logproof.systems.wire.apis.call import Call, Endpoints, Refusal, Registry
-from logproof.systems.wire.apis.topics import create
+from logproof.systems.wire.apis.topics import BROKER_DEFAULT, create
 from logproof.systems.wire.live_cluster import LiveCluster
 from logproof.systems.wire.settings import BrokerSettings, warnings_about
 
@@ -93,17 +93,18 @@ class Control:
     # -- topics
 
     async def create_topic(
-        self, name: str, partitions: int = -1, replicas: int = -1, config: Mapping[str, str] | None = None
+        self,
+        name: str,
+        partitions: int = BROKER_DEFAULT,
+        replicas: int = BROKER_DEFAULT,
+        config: Mapping[str, str] | None = None,
     ) -> None:
-        """Create a topic. -1 is the default of the brokers."""
+        """Create a topic."""
         try:
             await create(self._call(), name, (partitions, replicas), config or {})
         except Refusal as refusal:
-            size = "".join(
-                f", {count} {noun}"
-                for count, noun in ((partitions, "partitions"), (replicas, "replicas"))
-                if count != -1
-            )
+            numbers = {"partitions": partitions, "replicas": replicas}
+            size = "".join(f", {number} {noun}" for noun, number in numbers.items() if number != BROKER_DEFAULT)
             raise UserError(f"topic {name!r}{size}: {refusal}") from None
 
     def partitions(self, topic: str) -> tuple[PartitionId, ...]:
@@ -130,9 +131,8 @@ class Control:
 
     def batch_of(self, entries: Sequence[tuple[bytes | None, bytes | None]]) -> bytes:
         """A batch with some keys and values, and the current time."""
-        return encode(
-            Batch(0, [Record(number, self.cluster.now, key, value) for number, (key, value) in enumerate(entries)])
-        )
+        new_records = [Record(offset, self.cluster.now, key, value) for offset, (key, value) in enumerate(entries)]
+        return encode(Batch(base_offset=0, records=new_records))
 
     async def write(self, topic: str, index: int, batch: bytes) -> int:
         """Append a batch with acks=all. Returns its offset."""
@@ -154,11 +154,12 @@ class Control:
 
         name = f"logproof-{next(self._transactions)}"
         partition = self.partition(topic, index)
-        coordinator = self.leader(TRANSACTIONS_TOPIC, 0)
+        coordinator = self.leader(TRANSACTIONS_TOPIC, index=0)
         session = await send_request(coordinator, InitTransactionsRequest(name, (NO_PRODUCER_ID, NO_EPOCH), version=1))
         producer = session.producer_id, session.producer_epoch
         await send_request(coordinator, AddPartitionsToTxnRequest(name, producer, partition, version=1))
-        batch = encode(Batch(0, new_records, producer=Producer(*producer, 0), is_transactional=True))
+        sender = Producer(session.producer_id, session.producer_epoch, base_sequence=0)
+        batch = encode(Batch(base_offset=0, records=new_records, producer=sender, is_transactional=True))
         write = TransactionalProduceRequest(name, round(WAIT_SECONDS * 1000), partition, batch, version=1)
         offset = (await send_request(self.leader(topic, index), write)).base_offset
         await send_request(coordinator, EndTxnRequest(name, producer, commits, version=1))
@@ -170,7 +171,14 @@ class Control:
         log = replica.log
         batches = log.read(max(offset, log.start_offset), len(log.batches), replica.last_stable_offset)
         return [
-            StoredRecord(index, record.offset, record.timestamp, record.key, record.value, record.headers)
+            StoredRecord(
+                partition=index,
+                offset=record.offset,
+                timestamp=record.timestamp,
+                key=record.key,
+                value=record.value,
+                headers=record.headers,
+            )
             for batch in log.committed_only(batches)
             for record in records(batch.data)
             if record.offset >= log.start_offset
@@ -198,12 +206,16 @@ class Control:
         offsets = tuple(
             PartitionOffset(partition, offset=0) for topic in topics for partition in self.partitions(topic)
         )
-        await self._send_to_coordinator(OffsetCommitRequest(NO_MEMBER, None, NO_GENERATION, offsets, group_id=group_id))
+        request = OffsetCommitRequest(
+            NO_MEMBER, instance_id=None, generation=NO_GENERATION, offsets=offsets, group_id=group_id
+        )
+        await self._send_to_coordinator(request)
 
     def _send_to_coordinator(self, request: GroupRequest) -> asyncio.Future[Any]:
         partition = self.cluster.model.offsets_partition(request.group_id)
         assert partition is not None
-        return self.cluster.send_request(partition.state.leader or 0, request)
+        broker = partition.state.leader or 0  # without a leader, any broker will do
+        return self.cluster.send_request(broker, request)
 
     def expel(self, group_id: str, member: int) -> None:
         """Remove a member as if its session had ended."""
@@ -211,7 +223,9 @@ class Control:
             return
         request: GroupRequest = LeaveGroupRequest(member, group_id=group_id)
         if not isinstance(hosted.group, ClassicGroup):
-            request = ConsumerGroupHeartbeatRequest(member, None, LEAVES, owned=0, group_id=group_id)
+            request = ConsumerGroupHeartbeatRequest(
+                member, instance_id=None, member_epoch=LEAVES, owned=0, group_id=group_id
+            )
         self._send_to_coordinator(request).cancel()
 
     def rebalance(self, group_id: str) -> bool:
@@ -225,11 +239,11 @@ class Control:
             template = next(iter(group.members.values()))
             for member in (NO_MEMBER, visitor):  # the first request only gets it a member id (KIP-394)
                 join = JoinGroupRequest(
-                    member,
-                    visitor,
-                    None,
-                    NO_GENERATION,
-                    template.owned,
+                    member_id=member,
+                    spare=visitor,
+                    instance_id=None,
+                    generation=NO_GENERATION,
+                    owned=template.owned,
                     timeouts_ms=template.timeouts_ms,
                     group_id=group_id,
                 )
@@ -237,9 +251,10 @@ class Control:
             self.expel(group_id, visitor)
         else:
             topics = next(iter(group.members.values())).topics
-            self._send_to_coordinator(
-                ConsumerGroupHeartbeatRequest(visitor, None, JOINS, 0, topics, group_id=group_id)
-            ).cancel()
+            heartbeat = ConsumerGroupHeartbeatRequest(
+                visitor, instance_id=None, member_epoch=JOINS, owned=0, topics=topics, group_id=group_id
+            )
+            self._send_to_coordinator(heartbeat).cancel()
             seconds = VISIT_HEARTBEATS * self.cluster.settings.number(HEARTBEAT_INTERVAL) / 1000
             self.cluster.loop.call_later(seconds, self.expel, group_id, visitor)
         return True
@@ -251,7 +266,7 @@ async def until(condition: Callable[[], bool], description: str) -> None:
     while waited < WAIT_SECONDS:
         if condition():
             return
-        pause = max(waited / 8, 0.001)
+        pause = max(waited / 8, 0.001)  # the pauses grow, so a long wait costs little
         await asyncio.sleep(pause)
         waited += pause
     raise TimeoutError(f"waited {WAIT_SECONDS:.0f} s for {description}")

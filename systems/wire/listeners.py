@@ -12,7 +12,7 @@ import asyncio
 import socket
 import ssl
 from collections import deque
-from collections.abc import Awaitable, Callable, Iterator, Mapping
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import Final
@@ -22,7 +22,7 @@ from logproof.systems.faults.process import LOOPBACK
 from logproof.systems.faults.proxy import SIZE_BYTES, let_others_run
 from logproof.systems.wire.apis.call import Call, Disconnect, Endpoints
 from logproof.systems.wire.apis.records import is_plain_write, produce_together
-from logproof.systems.wire.apis.table import API_VERSIONS, APIS
+from logproof.systems.wire.apis.table import API_VERSIONS, APIS, Api
 from logproof.systems.wire.codec import (
     API_KEYS,
     ErrorCode,
@@ -56,6 +56,22 @@ async def pass_through(_call: Call, serve: Serve) -> Fields | None:
     return await serve()
 
 
+def refuse_version(header: Header, api: Api) -> bytes:
+    """The response to an ApiVersions whose version is not served (KIP-511). Raises Malformed for any other API."""
+    if header.api_key != API_VERSIONS:
+        raise Malformed(f"{api.name} has versions {api.lowest} to {api.highest}, not {header.version}")
+    supported = {"api_key": API_VERSIONS, "min_version": api.lowest, "max_version": api.highest}
+    refusal = {"error_code": ErrorCode.unsupported_version, "api_keys": [supported]}
+    return encode_response(header._replace(version=0), refusal)
+
+
+async def respond_to_writes(writes: Sequence[tuple[Header, Call]]) -> bytes:
+    """Serve plain writes as one. Returns all their responses, in order."""
+    responses = await produce_together([call for _, call in writes])
+    frames = [encode_response(header, fields) for (header, _), fields in zip(writes, responses, strict=True)]
+    return b"".join(frames)
+
+
 class Listeners:
     """A port for each broker. `warn` gets the reason why a connection was closed."""
 
@@ -70,6 +86,7 @@ class Listeners:
         self.warn = warn
         self._servers: list[asyncio.Server] = []
         self._connections: dict[asyncio.Task[None], tuple[int, asyncio.StreamWriter]] = {}
+        """The broker and the writer of each connection, by the task that serves it."""
         self._users: Mapping[str, str] = {}
         self._tls: ssl.SSLContext | None = None
         self._unfinished_bytes = 0
@@ -130,8 +147,8 @@ class Listeners:
 
     def drop_connections(self, broker: int | None = None) -> None:
         """Close the connections to one broker, or to all. Requests that have not reached a broker never will."""
-        for task, (number, writer) in self._connections.items():
-            if broker in (None, number):
+        for task, (connected_broker, writer) in self._connections.items():
+            if broker in (None, connected_broker):
                 writer.transport.abort()
                 task.cancel()
 
@@ -186,13 +203,13 @@ class Listeners:
 
     async def _read_frames(self, reader: asyncio.StreamReader, rest: bytearray) -> list[bytes]:
         """The next requests, without their sizes. `rest` has what has arrived behind them. Raises Malformed."""
-        counted = 0
+        counted_bytes = 0
         try:
             while not (frames := self._take_frames(rest)):
-                more = len(rest) - SMALL_BYTES - counted
-                if more > 0:
-                    counted += more
-                    self._unfinished_bytes += more
+                uncounted_bytes = len(rest) - SMALL_BYTES - counted_bytes
+                if uncounted_bytes > 0:
+                    counted_bytes += uncounted_bytes
+                    self._unfinished_bytes += uncounted_bytes
                     limit = self.endpoints.cluster.settings.number("queued.max.request.bytes")
                     if self._unfinished_bytes > limit:
                         raise Malformed(
@@ -203,7 +220,7 @@ class Listeners:
                 rest += data
             return frames
         finally:
-            self._unfinished_bytes -= counted
+            self._unfinished_bytes -= counted_bytes
 
     def _take_frames(self, data: bytearray) -> list[bytes]:
         """Remove the complete frames from some bytes. Raises Malformed if the first one can't be a request."""
@@ -228,11 +245,12 @@ class Listeners:
         return frames
 
     async def _respond(self, broker: int, login: Login, frames: deque[bytes]) -> bytes:
-        """The response to the first frame, and maybe to the next ones. They are removed."""
+        """Remove the first frame, and respond to it. Writes that follow a write may be removed and served with it."""
         frame = frames.popleft()
         if login.is_raw:
             token: bytes = login.authenticate(frame).get("auth_bytes", b"")
             return b"" if login.failure else len(token).to_bytes(SIZE_BYTES) + token
+
         header = read_header(frame)
         if (header.api_key, header.version) == OLD_OFFSET_COMMIT:
             frame = offset_commit_of_version_2(frame)
@@ -241,24 +259,22 @@ class Listeners:
         if api is None:
             raise Malformed(f"it does not serve the API with key {header.api_key}")
         if not api.lowest <= header.version <= api.highest:
-            if header.api_key != API_VERSIONS:
-                raise Malformed(f"{api.name} has versions {api.lowest} to {api.highest}, not {header.version}")
-            supported = {"api_key": API_VERSIONS, "min_version": api.lowest, "max_version": api.highest}
-            refusal = {"error_code": ErrorCode.unsupported_version, "api_keys": [supported]}
-            return encode_response(header._replace(version=0), refusal)
+            return refuse_version(header, api)
         if not login.is_done and api.name not in BEFORE_LOGIN:
             raise Malformed(f"the client sends {api.name} without a login; set security.protocol and sasl.mechanism")
+
         client_id, body = decode_request(header, frame)
-        call = Call(self.endpoints, broker, api.name, header.version, client_id, body, login=login)
-        cluster = self.endpoints.cluster
-        if frames and self.intercept is pass_through and not (cluster.down or cluster.cut) and is_plain_write(call):
-            calls = [(header, call), *self._take_writes(call, frames)]
-            responses = await produce_together([write for _, write in calls])
-            return b"".join(
-                [encode_response(its_header, fields) for (its_header, _), fields in zip(calls, responses, strict=True)]
-            )
+        call = Call(self.endpoints, broker, api.name, header.version, client_id=client_id, body=body, login=login)
+        if frames and self._is_undisturbed and is_plain_write(call):
+            return await respond_to_writes([(header, call), *self._take_writes(call, frames)])
         response = await self.intercept(call, partial(api.handle, call))
         return b"" if response is None else encode_response(header, response)
+
+    @property
+    def _is_undisturbed(self) -> bool:
+        """Whether nothing intercepts requests, and no broker has a fault."""
+        cluster = self.endpoints.cluster
+        return self.intercept is pass_through and not (cluster.down or cluster.cut)
 
     def _take_writes(self, first: Call, frames: deque[bytes]) -> Iterator[tuple[Header, Call]]:
         """Remove the plain writes that follow one and are like it. A malformed frame stays for its turn."""
@@ -268,7 +284,7 @@ class Listeners:
                 if header.api_key != API_KEYS[first.api] or header.version != first.version:
                     return
                 client_id, body = decode_request(header, frames[0])
-                call = Call(self.endpoints, first.broker, first.api, first.version, client_id, body)
+                call = Call(self.endpoints, first.broker, first.api, first.version, client_id=client_id, body=body)
                 is_alike = call.body["acks"] == first.body["acks"] and call.body["timeout"] == first.body["timeout"]
                 if not (is_alike and is_plain_write(call)):
                     return

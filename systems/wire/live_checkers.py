@@ -23,6 +23,7 @@ from logproof.model.transactions.settings import TransactionSettings
 JOURNAL_MAX: Final = 1 << 18
 """A new journal begins when that of a partition has this many numbers, or when it has used most of its room."""
 USED_MAX: Final = RECORDS * 3 // 4
+"""How many of the spec's records, or of its epochs, are most of a journal's room."""
 
 
 class Decisions(TransactionObserver):
@@ -59,16 +60,17 @@ class PartitionChecker:
     states: PartitionStates
     checker: SpecChecker | None = None
     checked: int = 0
+    """How many numbers of the journal were checked."""
     steps: int = 0
     earlier_steps: int = 0
     """The steps of the journals before this one."""
-    lapse: str = ""
+    why_unchecked: str = ""
     """Why steps between two journals were not checked."""
     has_failed: bool = False
 
     @property
-    def is_due(self) -> bool:
-        """Whether a new journal should begin."""
+    def needs_new_journal(self) -> bool:
+        """Whether the journal has stopped or is nearly full, and the partition is still to be checked."""
         states = self.states
         is_over = states.stopped or max(len(states.ids), states.epochs) > USED_MAX or len(states.journal) > JOURNAL_MAX
         return bool(is_over) and not (self.has_failed or states.partition.is_deleted)
@@ -93,12 +95,13 @@ class PartitionChecker:
     def renew(self, offset: int) -> str | None:
         """Check the journal to its end, and begin another one at the partition's `settled_offset`."""
         old = self.states
-        if (problem := self.find_wrong_step(is_last=True)) is None:
+        problem = self.find_wrong_step(is_last=True)
+        if problem is None:
             self.states = PartitionStates(old.partition, old.committed, offset=offset)
             self.earlier_steps = self.steps
             self.checker = None
             self.checked = 0
-            self.lapse = self.lapse or old.stopped
+            self.why_unchecked = self.why_unchecked or old.stopped
         return problem
 
 
@@ -136,8 +139,11 @@ class LiveCheckers(Observer):
         for records in self.cluster.log[self.metadata_offset :]:
             self.changed.update(record.partition for record in records if isinstance(record, PartitionChange))
         self.metadata_offset = len(self.cluster.log)
-        for partition in filter(None, map(self.partitions.get, self.changed)):
-            offset = settled_offset(partition.states.partition) if partition.is_due else None
+        for partition_id in self.changed:
+            partition = self.partitions.get(partition_id)
+            if partition is None or not partition.needs_new_journal:
+                continue
+            offset = settled_offset(partition.states.partition)
             if offset is None:
                 continue
             if problem := partition.renew(offset):
@@ -158,7 +164,8 @@ class LiveCheckers(Observer):
         coordinator = self.cluster.brokers[broker].groups.coordinator_of(request.group_id)
         if coordinator is not None and coordinator.is_active:
             hosted = coordinator.groups.get(request.group_id)
-            self.groups[request.group_id].see(None if hosted is None else hosted.group, None if is_handled else request)
+            group = None if hosted is None else hosted.group
+            self.groups[request.group_id].see(group, None if is_handled else request)
 
     def check(self, *, is_last: bool = False) -> None:
         """Check the steps since the last time. The last check also looks for changes that no step has reported."""
@@ -167,7 +174,9 @@ class LiveCheckers(Observer):
             for partition_id, partition in self.partitions.items()
             if is_last or len(partition.states.journal) > partition.checked
         }
-        self.wrong += filter(None, (partition.find_wrong_step(is_last=is_last) for partition in changed.values()))
+        for partition in changed.values():
+            if wrong_step := partition.find_wrong_step(is_last=is_last):
+                self.wrong.append(wrong_step)
         self.changed.update(changed)
         self.renew()
         for name, group in self.groups.items():
@@ -186,13 +195,13 @@ class LiveCheckers(Observer):
     @property
     def unchecked(self) -> list[str]:
         """What has had steps that were not checked, and why."""
-        large = (name for name, checker in self.groups.items() if checker.was_too_large)
+        large_groups = (name for name, checker in self.groups.items() if checker.was_too_large)
         reasons = [
             f"{partition.name}: {why}"
             for partition in self.partitions.values()
-            if (why := partition.states.stopped or partition.lapse)
+            if (why := partition.states.stopped or partition.why_unchecked)
         ]
-        reasons += (f"group {name!r}: it had more than {SIZES[-1]} members or partitions" for name in large)
+        reasons += (f"group {name!r}: it had more than {SIZES[-1]} members or partitions" for name in large_groups)
         if self.decisions.was_too_large:
             reasons.append(f"a transaction with more than {SIZES[-1]} partitions")
         return reasons

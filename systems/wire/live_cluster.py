@@ -74,6 +74,7 @@ COMPACTION_SECONDS: Final = 30.0
 ROUTINE: Final = events.SendHeartbeat, events.CheckSessions, events.CheckLogs
 """The events of an idle cluster. If they change a partition, others follow."""
 MAY_SLEEP: Final = events.CheckParked, events.CheckIsr
+"""The events whose timers sleep while their partition is at rest."""
 
 
 def settings_of_model(transaction_version: int, given: BrokerSettings) -> Settings:
@@ -121,12 +122,15 @@ class LiveCluster:
         self.transactions = system.cluster.transactions
         self.checkers = LiveCheckers(self.transactions)
         self._nodes = Deployment(system, self.checkers if is_checked else Observer())
-        self.model = self.checkers.cluster = self._nodes.cluster
+        self.model = self._nodes.cluster
+        self.checkers.cluster = self.model
         self.model.context.check_records = check_records_quickly
         self.model.context.fetch_batches_max = FETCH_BATCHES_MAX
         self.brokers = range(SETTINGS.brokers)
         self.down = set[int]()
+        """The brokers that are killed."""
         self.cut = set[int]()
+        """The brokers that are cut off from the other nodes."""
         self.on_kill: list[Callable[[int], None]] = []
         self.warn: Callable[[str], None] = lambda _: None
         """A callback for each setting that has no effect, and for unread records that retention deletes."""
@@ -134,7 +138,8 @@ class LiveCluster:
         """The first exception of the brokers' own code."""
         is_simulated = isinstance(self.loop, VirtualLoop)
         self._zero_ms = 1000 * EPOCH_SECONDS if is_simulated else epoch_ms() - round(self.loop.time() * 1000)
-        self._numbers = count()
+        """The time since 1970 at which the clock of the event loop has shown 0."""
+        self._request_numbers = count()
         self._lives = Counter[int]()
         """How often each broker was killed. A timer of an earlier life has no effect."""
         self._waiting: dict[RequestId, asyncio.Future[Any]] = {}
@@ -163,9 +168,10 @@ class LiveCluster:
 
     def send_request(self, broker: int, request: Request) -> asyncio.Future[Any]:
         """Take a request to a broker. Cancel the future if no response is to come."""
-        request_id = RequestId(OUTSIDE, next(self._numbers))
+        request_id = RequestId(OUTSIDE, next(self._request_numbers))
         self._has_news = True
-        response = self._waiting[request_id] = self.loop.create_future()
+        response = self.loop.create_future()
+        self._waiting[request_id] = response
         if broker not in self.down:
             self._handle(broker, request_id, request)
         self._settle()
@@ -237,14 +243,18 @@ class LiveCluster:
         """Abort the open transaction of a producer, and fence it, as if its time were up."""
         metadata = self.model.metadata
         leader = metadata.partitions[metadata.topics[TRANSACTIONS_TOPIC][0]].leader
-        self.send_request(leader or 0, InitTransactionsRequest(transactional_id, (NO_PRODUCER_ID, NO_EPOCH))).cancel()
+        broker = leader or 0  # without a leader, any broker will do
+        self.send_request(broker, InitTransactionsRequest(transactional_id, (NO_PRODUCER_ID, NO_EPOCH))).cancel()
 
     def move_leader(self, partition: PartitionId) -> int | None:
         """Let the next replica that is in sync lead. Returns it, or None if there is none."""
         state = self.model.metadata.partitions[partition]
         first = state.replicas.index(state.leader) + 1 if state.leader is not None else 0
         candidates = (*state.replicas[first:], *state.replicas[:first])
-        return next((broker for broker in candidates if self.perform(events.Elect(partition, broker))), None)
+        for broker in candidates:
+            if self.perform(events.Elect(partition, broker)):
+                return broker
+        return None
 
     # -- time
 
@@ -281,7 +291,8 @@ class LiveCluster:
 
     def _deliver(self, message: Message, now: int) -> None:
         ends = message.sender, message.receiver
-        if self.down.isdisjoint(ends) and (self.cut.isdisjoint(ends) or message.sender == message.receiver):
+        is_connected = self.cut.isdisjoint(ends) or message.sender == message.receiver
+        if is_connected and self.down.isdisjoint(ends):
             self._nodes.perform(message.delivery, now)
         elif message.loss is not None:
             self.loop.call_later(LOSS_SECONDS, self._perform_late, message.loss)
@@ -323,9 +334,9 @@ class LiveCluster:
                     self._perform_late(event)
             self.loop.call_later(COMPACTION_SECONDS, self._compact_regularly)
 
-    def _is_at_rest(self, number: PartitionId) -> bool:
+    def _is_at_rest(self, partition_id: PartitionId) -> bool:
         """Whether all replicas are in sync and reachable, know that all is committed, and wait for the leader."""
-        if (partition := self.model.partitions.get(number)) is None:
+        if (partition := self.model.partitions.get(partition_id)) is None:
             return True
         state = partition.state
         replicas = [partition.replicas[broker] for broker in partition.state.replicas]
@@ -335,10 +346,10 @@ class LiveCluster:
             for replica in replicas
             for offset in (replica.high_watermark, replica.log.end_offset)
         }
-        waits = all(
+        are_fetches_parked = all(
             broker == state.leader or isinstance(partition.fetches[broker], ParkedFetch) for broker in state.replicas
         )
-        return waits and len(marks) == 1 and state.isr - self.down - self.cut == set(state.replicas)
+        return are_fetches_parked and len(marks) == 1 and state.isr - self.down - self.cut == set(state.replicas)
 
     def _wake(self, *partitions: PartitionId) -> None:
         for partition in partitions:

@@ -49,9 +49,11 @@ def is_one_sound_record(header: BatchHeader, data: bytes, config: LogConfig) -> 
         return False
     deltas = data[start + 1 : start + 3]
     header_count = data[position + value_length // 2 :]
+    # The record must fill the batch. Its two deltas and its count of headers must each be one byte, which is 0.
     is_whole = length == 2 * (len(data) - start) and deltas + header_count == bytes(3)
     is_key_valid = not config.compacts if key_length == NULL_LENGTH else key_length % 2 == 0
-    return is_whole and is_key_valid and (value_length == NULL_LENGTH or value_length % 2 == 0)
+    is_value_valid = value_length == NULL_LENGTH or value_length % 2 == 0
+    return is_whole and is_key_valid and is_value_valid
 
 
 def is_sound(header: BatchHeader, data: bytes, config: LogConfig) -> bool:
@@ -64,7 +66,7 @@ def is_sound(header: BatchHeader, data: bytes, config: LogConfig) -> bool:
         return False
     headers_max = min(config.max_message_bytes // RECORD_BYTES_MIN, ITEMS_MAX) - header.record_count
     cursor = np.zeros(1, np.int64)
-    least_key = 0 if config.compacts else -1
+    least_key = 0 if config.compacts else -1  # the length of null is -1
     delta = largest_timestamp_delta(
         np.frombuffer(bytearray(body), np.uint8), cursor, header.record_count, headers_max, least_key
     )

@@ -20,6 +20,7 @@ from logproof.checkers.history.history import Json
 from logproof.model.log.records.batch import NO_TIMESTAMP, CorruptBatch, records
 from logproof.model.log.records.record import Record
 from logproof.model.log.validation import split_batches
+from logproof.model.protocol import NO_OFFSET
 from logproof.systems.wire.apis.call import Call, RequestedPartition
 from logproof.systems.wire.codec import Fields
 from logproof.systems.wire.control import StoredRecord
@@ -45,8 +46,16 @@ class Send(NamedTuple):
     process: int
 
 
+class ReadPosition(NamedTuple):
+    """The offset at which the next poll of a client begins in a partition."""
+
+    client_id: str
+    history_key: str
+    offset: int
+
+
 def content_of(key: str, record: Record | StoredRecord) -> Content:
-    """The content of a record in the log with a key."""
+    """The content of a record. `key` names its partition in the history."""
     return Content(key, record.timestamp, record.key, record.value)
 
 
@@ -62,13 +71,14 @@ class Recording:
         self.record = record
         self._messages = count(1)
         self._processes = count()
-        self._idle: list[int] = []
+        self._idle_processes: list[int] = []
         self._awaiting_response: dict[Content, deque[Send]] = defaultdict(deque)
         self._latest: dict[Content, str] = {}
-        self._places: dict[tuple[Content, int], str] = {}
-        """The message of which the broker has said that it has an offset."""
-        self._readers: dict[tuple[str, str, int], int] = {}
-        """The process that has polled up to an offset, by client id, key and offset."""
+        """The last message that was sent with each content."""
+        self._at_offset: dict[tuple[Content, int], str] = {}
+        """The message with some content that the broker has reported at an offset."""
+        self._readers: dict[ReadPosition, int] = {}
+        """The process that has polled up to each position."""
         self._topics: dict[str, list[int]] = defaultdict(list)
         """The ids that each name has had."""
 
@@ -90,45 +100,48 @@ class Recording:
                 continue
             text = (content.value or b"")[:TEXT_MAX].decode(errors="replace")
             message = f"{next(self._messages)}: {text}"
-            self._latest[content] = self._latest[without_timestamp(content)] = message
-            sends.append(Send(content, message, self._idle.pop() if self._idle else next(self._processes)))
-            self.record(Event("invoke", sends[-1].process, "send", [["send", key, message]]))
+            self._latest[content] = message
+            self._latest[without_timestamp(content)] = message
+            process = self._idle_processes.pop() if self._idle_processes else next(self._processes)
+            sends.append(Send(content, message, process))
+            self.record(Event("invoke", process, "send", [["send", key, message]]))
         return sends
 
     def complete(self, sends: Iterable[Send], offset: int, *, is_acknowledged: bool) -> None:
-        """The broker has put a batch at an offset, or (-1) does not say so."""
-        for place, send in enumerate(sends, offset):
+        """The broker has put a batch at an offset, or (NO_OFFSET) does not say so."""
+        for record_offset, send in enumerate(sends, offset):
             if offset >= 0:
-                self._places[send.content, place] = self._places[without_timestamp(send.content), place] = send.message
+                self._at_offset[send.content, record_offset] = send.message
+                self._at_offset[without_timestamp(send.content), record_offset] = send.message
             if offset >= 0 and is_acknowledged:
                 self.record(
-                    Event("ok", send.process, "send", [["send", send.content.history_key, [place, send.message]]])
+                    Event(
+                        "ok", send.process, "send", [["send", send.content.history_key, [record_offset, send.message]]]
+                    )
                 )
-                self._idle.append(send.process)
+                self._idle_processes.append(send.process)
             else:
                 self._awaiting_response[send.content].append(send)
 
     def poll(self, client: str, key: str, offset: int, found: Iterable[Record | StoredRecord]) -> None:
         """A client has got records from an offset on."""
         contents = [(content_of(key, record), record.offset) for record in found if record.offset >= offset]
-        polled: list[Json] = [
-            [
-                record_offset,
-                self._message(content, record_offset) or self._message(without_timestamp(content), record_offset),
-            ]
-            for content, record_offset in contents
-        ]
+        polled = list[Json]()
+        for content, record_offset in contents:
+            message = self._message(content, record_offset) or self._message(without_timestamp(content), record_offset)
+            polled.append([record_offset, message])
         if polled:
-            known = self._readers.pop((client, key, offset), None)
-            process = next(self._processes) if known is None else known
+            process = self._readers.pop(ReadPosition(client, key, offset), None)
+            if process is None:
+                process = next(self._processes)
             fields = {"group": f"client {client}"}
             _, last_offset = contents[-1]
-            self._readers[client, key, last_offset + 1] = process
+            self._readers[ReadPosition(client, key, last_offset + 1)] = process
             self.record(Event("invoke", process, "poll", [["poll"]], fields=fields))
             self.record(Event("ok", process, "poll", [["poll", {key: polled}]], fields=fields))
 
     def _message(self, content: Content, offset: int) -> str:
-        return self._places.get((content, offset)) or self._latest.get(content, "")
+        return self._at_offset.get((content, offset)) or self._latest.get(content, "")
 
     # -- requests
 
@@ -138,20 +151,20 @@ class Recording:
             return await self._produce(call, serve, has_response=has_response)
         response = await serve()
         if call.api == "Fetch" and response is not None and has_response:
-            requested = call.partitions(call.body["topics"], "partitions", "partition")
-            for entry, reply in zip(requested, responses_in(response, "partitions"), strict=True):
-                if reply["records"] and (key := self._key(call, entry)):
+            partitions = call.partitions(call.body["topics"], index="partition")
+            for requested, reply in zip(partitions, responses_in(response, "partitions"), strict=True):
+                if reply["records"] and (key := self._key(call, requested)):
                     batches = (batch for header, batch in split_batches(reply["records"]) if not header.is_control)
                     fetched = (record for batch in batches for record in records(batch))
-                    self.poll(call.client_id, key, entry.fields["fetch_offset"], fetched)
+                    self.poll(call.client_id, key, requested.fields["fetch_offset"], fetched)
         return response
 
     async def _produce(self, call: Call, serve: Serve, *, has_response: bool) -> Fields | None:
         sends = [
             self._send(call, requested)
-            for requested in call.partitions(call.body["topic_data"], "partition_data", "index")
+            for requested in call.partitions(call.body["topic_data"], key="partition_data", index="index")
         ]
-        offsets = [-1] * len(sends)
+        offsets = [NO_OFFSET] * len(sends)
         try:
             response = await serve()
             if response is not None:

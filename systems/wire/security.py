@@ -18,7 +18,7 @@ from logproof.systems.wire.codec import ErrorCode, Fields
 
 SCRAM_DIGESTS: Final = {"SCRAM-SHA-256": "sha256", "SCRAM-SHA-512": "sha512"}
 MECHANISMS: Final = "PLAIN", *SCRAM_DIGESTS
-"""The requests about credentials name those of SCRAM by their places here."""
+"""The requests about credentials name those of SCRAM by their indexes here."""
 ITERATIONS: Final = 4096
 
 

@@ -31,6 +31,7 @@ class Setting(NamedTuple):
     default: str
     kind: int
     values: range | str
+    """A range of numbers, or a regular expression."""
     of_broker: str = ""
 
     def problem(self, name: str, value: str | None) -> str | None:
@@ -147,8 +148,8 @@ class BrokerSettings:
         self.given = {name: text_of(value) for name, value in (given or {}).items()}
         for name, value in self.given.items():
             if name not in BROKER_SETTINGS:
-                known = get_close_matches(name, BROKER_SETTINGS) or BROKER_SETTINGS
-                raise UserError(f"the brokers have no setting {name!r}, but they have {', '.join(known)}")
+                suggestions = get_close_matches(name, BROKER_SETTINGS) or BROKER_SETTINGS
+                raise UserError(f"the brokers have no setting {name!r}, but they have {', '.join(suggestions)}")
             if problem := BROKER_SETTINGS[name].problem(name, value):
                 raise UserError(problem)
         self.of_topics = {
@@ -213,17 +214,17 @@ def topic_of(name: str, partitions: int, replicas: int, config: Mapping[str, str
     """
     min_lag_ms, max_lag_ms, segment_ms = (int(value_in(config, name)) for name in COMPACTION_TIMES)
     policy = value_in(config, "cleanup.policy")
-    retention_ms = int(config.get("retention.ms", -1))
+    retention_ms = int(config.get("retention.ms", -1))  # -1 means no limit
     if retention_ms < 0 and "compact" in policy:
         retention_ms = NEVER  # with both policies, records can still be deleted by request
     return Topic(
         name,
         partitions,
         replicas,
-        int(value_in(config, "min.insync.replicas")),
-        value_in(config, "unclean.leader.election.enable").lower() == "true",
-        retention_ms if retention_ms >= 0 and "delete" in policy else None,
-        "compact" in policy,
+        min_insync_replicas=int(value_in(config, "min.insync.replicas")),
+        unclean_leader_election_enable=value_in(config, "unclean.leader.election.enable").lower() == "true",
+        retention_ms=retention_ms if retention_ms >= 0 and "delete" in policy else None,
+        is_compacted="compact" in policy,
         delete_retention_ms=int(config["delete.retention.ms"]) if "delete.retention.ms" in config else None,
         configs=tuple((key, value.strip()) for key, value in config.items()),
         min_compaction_lag_ms=max(min_lag_ms, min(max_lag_ms, segment_ms)) if "compact" in policy else 0,

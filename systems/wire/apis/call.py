@@ -1,16 +1,21 @@
-"""One request of a client, and what the translations share: the numbers that stand for names, and for opaque bytes."""
+"""One request of a client, and what the handlers of all APIs share.
+
+The brokers of the model know member ids, instance ids and opaque bytes only as numbers. `Registry` translates them.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Awaitable, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import groupby
+from operator import itemgetter
 from typing import Any, Final, Generic, NamedTuple, TypeVar, cast
 from uuid import UUID
 
 from logproof.model.cluster.controller import TOPIC_NAME
 from logproof.model.cluster.replica import Replica
 from logproof.model.controller.metadata import Metadata
+from logproof.model.group.partitions import PartitionSet
 from logproof.model.protocol import (
     GROUP_RESPONSES,
     NO_MEMBER,
@@ -119,7 +124,8 @@ class LastHeartbeat(NamedTuple):
     client_id: str = ""
     topics: Sequence[str] = ()
     pattern: str = ""
-    owned: int = 0
+    """The regular expression that it subscribes to, if any."""
+    owned: PartitionSet = 0
     rack_id: str | None = None
 
 
@@ -131,7 +137,7 @@ class Registry:
     instances: Numbering[str] = field(default_factory=Numbering)
     offers: Numbering[Offer] = field(default_factory=Numbering)
     assignments: Numbering[bytes] = field(default_factory=lambda: Numbering(b""))
-    heard: dict[tuple[str, int], LastHeartbeat] = field(default_factory=dict)
+    last_heartbeats: dict[tuple[str, int], LastHeartbeat] = field(default_factory=dict)
     """Keyed by the group and the member, since clients choose their member ids."""
     protocols: dict[str, ElectedProtocol] = field(default_factory=dict)
     """The protocol of the last generation of each classic group."""
@@ -174,15 +180,24 @@ class Endpoints:
 
 
 class RequestedPartition(NamedTuple):
-    """A partition in a request: the fields of its topic, its own, its index, and its id if the broker knows it."""
+    """A partition in a request."""
 
     topic: Fields
+    """The name and the id of its topic. The name is empty if the request has only an id, which is unknown."""
     fields: Fields
+    """What the request says about the partition."""
     number: int
+    """Its index within the topic."""
     partition: PartitionId | None
+    """Its id in the model, or None if the broker does not know it."""
 
     @property
-    def unknown(self) -> Error:
+    def topic_partition(self) -> tuple[str, int]:
+        """The name of its topic, and its index."""
+        return self.topic["name"], self.number
+
+    @property
+    def unknown_error(self) -> Error:
         """The error if the broker does not know it."""
         return Error.UNKNOWN_TOPIC_OR_PARTITION if self.topic["name"] else Error.UNKNOWN_TOPIC_ID
 
@@ -275,7 +290,10 @@ class Call:
     def partitions(
         self, topics: Iterable[Fields] | None, key: str = "partitions", index: str = "partition_index"
     ) -> list[RequestedPartition]:
-        """The partitions of a request, or (None) all. A topic has them under a key, as numbers or as fields."""
+        """The partitions of the topics in a request. If `topics` is None, all that the broker knows.
+
+        Each topic lists its partitions under `key`: as indexes, or as fields that have the index under `index`.
+        """
         if topics is None:
             return self.partitions(self.as_topics(self.metadata.partitions))
         partitions = list[RequestedPartition]()
@@ -297,12 +315,12 @@ class Call:
     def as_topics(self, partitions: Iterable[PartitionId]) -> Iterator[Fields]:
         """Topics with the indexes of some partitions, as far as these exist."""
         states = self.metadata.partitions
-        places = sorted(
+        topic_partitions = sorted(
             (states[partition].topic.name, states[partition].index) for partition in partitions if partition in states
         )
-        for name, topic_places in groupby(places, key=lambda place: place[0]):
+        for name, of_topic in groupby(topic_partitions, key=itemgetter(0)):
             label = {"name": name, "topic_name": name, "topic_id": topic_id_of(self.metadata.topics[name])}
-            yield label | {"partitions": [index for _, index in topic_places]}
+            yield label | {"partitions": [index for _, index in of_topic]}
 
 
 def topic_id_of(partitions: Sequence[PartitionId]) -> UUID:
@@ -310,10 +328,17 @@ def topic_id_of(partitions: Sequence[PartitionId]) -> UUID:
     return UUID(int=FIRST_TOPIC_ID + partitions[0])
 
 
-def paired(named: Iterable[RequestedPartition], results: Iterable[Any]) -> Iterator[tuple[RequestedPartition, Any]]:
+def without_repeats(partitions: Iterable[RequestedPartition]) -> list[RequestedPartition]:
+    """Each partition of a request once. Of several entries for a partition, the last one counts."""
+    return list({requested.topic_partition: requested for requested in partitions}.values())
+
+
+def paired(
+    partitions: Iterable[RequestedPartition], results: Iterable[Any]
+) -> Iterator[tuple[RequestedPartition, Any]]:
     """Each partition with its result. There are only results for those that the broker knows; the others get None."""
     remaining = iter(results)
-    return ((requested, None if requested.partition is None else next(remaining)) for requested in named)
+    return ((requested, None if requested.partition is None else next(remaining)) for requested in partitions)
 
 
 def by_topic(responses: Iterable[tuple[RequestedPartition, Fields]], key: str = "partitions") -> list[Fields]:

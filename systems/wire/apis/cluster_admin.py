@@ -11,7 +11,7 @@ from typing import Final
 from logproof.model.cluster import events
 from logproof.model.cluster.controller import Controller
 from logproof.model.events import CONTROLLER
-from logproof.model.protocol import AlterPartitionReassignmentsRequest, Error
+from logproof.model.protocol import NO_TIME, AlterPartitionReassignmentsRequest, Error
 from logproof.systems.wire.apis.call import (
     CLUSTER_ID,
     LOG_DIR,
@@ -31,6 +31,7 @@ CONTROLLER_ENDPOINT = 2
 PREFERRED = 0
 UNCLEAN = 1
 METADATA_LOG: Final = "__cluster_metadata", 0
+"""The topic and the partition of the controllers' log."""
 
 
 async def describe_cluster(call: Call) -> Fields:
@@ -42,12 +43,11 @@ async def describe_cluster(call: Call) -> Fields:
             ErrorCode.mismatched_endpoint_type if kind == CONTROLLER_ENDPOINT else ErrorCode.unsupported_endpoint_type
         )
         return {"error_code": error, "error_message": "This is the address of a broker."}
-    numbers = (
-        broker
+    brokers = [
+        call.address(broker) | {"is_fenced": broker in fenced}
         for broker in call.endpoints.cluster.brokers
         if broker not in fenced or body.get("include_fenced_brokers")
-    )
-    brokers = [call.address(broker) | {"is_fenced": broker in fenced} for broker in numbers]
+    ]
     response = {"cluster_id": CLUSTER_ID, "controller_id": call.broker, "brokers": brokers}
     if body["include_cluster_authorized_operations"]:
         response["cluster_authorized_operations"] = CLUSTER_OPERATIONS
@@ -58,18 +58,19 @@ async def describe_quorum(call: Call) -> Fields:
     """Describe the only controller, and how far the brokers have read its log. Offsets count batches."""
     model = call.endpoints.cluster.model
     now = call.endpoints.cluster.now
-    end = len(model.log)
+    end_offset = len(model.log)
 
     def replica(number: int, offset: int) -> Fields:
-        times = dict.fromkeys(("last_fetch_timestamp", "last_caught_up_timestamp"), now if offset == end else -1)
+        caught_up_ms = now if offset == end_offset else NO_TIME
+        times = {"last_fetch_timestamp": caught_up_ms, "last_caught_up_timestamp": caught_up_ms}
         return {"replica_id": number, "log_end_offset": offset, **times}
 
     def describe_partition(topic: Fields, partition: Fields) -> Fields:
         if (topic["topic_name"], partition["partition_index"]) != METADATA_LOG:
             return partition | failure(Error.UNKNOWN_TOPIC_OR_PARTITION)
         observers = [replica(broker.number, broker.metadata_offset) for broker in model.brokers]
-        nodes = {"leader_id": CONTROLLER, "current_voters": [replica(CONTROLLER, end)], "observers": observers}
-        return partition | nodes | {"leader_epoch": 1, "high_watermark": end}
+        nodes = {"leader_id": CONTROLLER, "current_voters": [replica(CONTROLLER, end_offset)], "observers": observers}
+        return partition | nodes | {"leader_epoch": 1, "high_watermark": end_offset}
 
     topics = [
         topic | {"partitions": [describe_partition(topic, partition) for partition in topic["partitions"]]}
@@ -97,12 +98,12 @@ async def alter_replica_log_dirs(call: Call) -> Fields:
             return ErrorCode.log_dir_not_found
         return ErrorCode.replica_not_available if call.replica(requested.partition) is None else Error.NONE
 
-    named = (
+    moves = (
         (directory["path"], requested)
         for directory in call.body["dirs"]
         for requested in call.partitions(directory["topics"])
     )
-    topics = by_topic((requested, {"error_code": error_of(path, requested)}) for path, requested in named)
+    topics = by_topic((requested, {"error_code": error_of(path, requested)}) for path, requested in moves)
     return {"results": [topic | {"topic_name": topic["name"]} for topic in topics]}
 
 
@@ -118,14 +119,14 @@ async def elect_leaders(call: Call) -> Fields:
         assert partition is not None
         state = cluster.model.metadata.partitions[partition]
         if kind == PREFERRED:
-            require(state.leader != state.replicas[0], ErrorCode.election_not_needed)
-            require(
-                cluster.perform(events.Elect(partition, state.replicas[0])), ErrorCode.preferred_leader_not_available
-            )
+            preferred = state.replicas[0]
+            require(state.leader != preferred, ErrorCode.election_not_needed)
+            is_elected = cluster.perform(events.Elect(partition, preferred))
+            require(is_elected, ErrorCode.preferred_leader_not_available)
         else:
             require(state.leader is None, ErrorCode.election_not_needed)
             elections = (cluster.perform(events.ElectUncleanly(partition, broker)) for broker in state.replicas)
-            require(any(elections), ErrorCode.eligible_leaders_not_available)
+            require(any(elections), ErrorCode.eligible_leaders_not_available)  # it stops at the first success
 
     wanted = call.body["topic_partitions"]
     results = [
@@ -157,10 +158,9 @@ async def alter_partition_reassignments(call: Call) -> Fields:
         target = None if replicas is None else tuple(replicas)
         await call.send_to_controller(AlterPartitionReassignmentsRequest(((partition, target),)))
 
-    named = call.partitions(call.body["topics"])
     results = [
         (requested, await outcome_of(reassign(requested.partition, requested.fields["replicas"])))
-        for requested in named
+        for requested in call.partitions(call.body["topics"])
     ]
     return {"allow_replication_factor_change": may_resize, "responses": by_topic(results)}
 

@@ -27,12 +27,18 @@ from logproof.systems.wire.settings import (
     warnings_about,
 )
 
+# The types of resources, beside TOPIC.
 BROKER = 4
 BROKER_LOGGER = 8
 CLIENT_METRICS = 16
 GROUP = 32
 RESOURCES: Final = TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP
-SET, DELETE, APPEND, SUBTRACT = OPERATIONS = range(4)
+# The operations of IncrementalAlterConfigs.
+SET = 0
+DELETE = 1
+APPEND = 2
+SUBTRACT = 3
+OPERATIONS: Final = SET, DELETE, APPEND, SUBTRACT
 # Where a value comes from, as in Kafka's ConfigSource. A dynamic one was set while the brokers run.
 DYNAMIC_TOPIC_CONFIG = 1
 DYNAMIC_BROKER_CONFIG = 2
@@ -49,7 +55,10 @@ SECRET: Final = re.compile(r".*(password|jaas\.config|keystore\.key|certificates
 
 
 def entry_of(call: Call, name: str, setting: Setting, override: str | None, of_broker: str) -> Fields:
-    """A setting, with the settings that it falls back to."""
+    """A setting as DescribeConfigs reports it, with the settings that it falls back to.
+
+    `override` is what is set for the topic itself, and `of_broker` the name of the broker's setting behind it.
+    """
     given = call.settings.given.get(of_broker)
     sources = (
         (name, override, DYNAMIC_TOPIC_CONFIG),
@@ -78,35 +87,42 @@ def entries_of(call: Call, kind: int, name: str) -> list[Fields]:
         return entries_of_topic(call, call.config_of(name))
     entries: dict[str, Fields] = {}
     if kind == GROUP:
-        entries = {key: entry_of(call, key, setting, None, f"group.{key}") for key, setting in GROUP_SETTINGS.items()}
+        entries = {
+            key: entry_of(call, key, setting, override=None, of_broker=f"group.{key}")
+            for key, setting in GROUP_SETTINGS.items()
+        }
     # The resources whose dynamic settings apply. A later one overrides an earlier one.
     layers = [(name, DYNAMIC_GROUP_CONFIG if kind == GROUP else DYNAMIC_DEFAULT_BROKER_CONFIG)]
     if kind == BROKER and name:
         require(name == str(call.broker), ErrorCode.invalid_request, f"This is broker {call.broker}, not {name}.")
-        listener = "{}://{host}:{port}".format(call.endpoints.security_protocol, **call.address(call.broker))
-        node_config = {"node.id": name, "broker.id": name, "log.dirs": LOG_DIR, "advertised.listeners": listener}
-        fixed = (
-            *(entry_of(call, key, setting, None, key) for key, setting in BROKER_SETTINGS.items()),
-            *plain_entries(node_config, STATIC_BROKER_CONFIG),
-        )
-        entries = {entry["name"]: entry | {"read_only": True} for entry in fixed}
+        entries = static_entries_of_broker(call)
         layers = [("", DYNAMIC_DEFAULT_BROKER_CONFIG), (name, DYNAMIC_BROKER_CONFIG)]
     for resource, source in layers:
-        entries |= {
-            entry["name"]: entry for entry in plain_entries(call.registry.configs.get((kind, resource), {}), source)
-        }
+        config = call.registry.configs.get((kind, resource), {})
+        entries |= {entry["name"]: entry for entry in plain_entries(config, source)}
     return list(entries.values())
+
+
+def static_entries_of_broker(call: Call) -> dict[str, Fields]:
+    """The settings that the broker has started with, by their names. They are read-only."""
+    node_id = str(call.broker)
+    address = call.address(call.broker)
+    listener = f"{call.endpoints.security_protocol}://{address['host']}:{address['port']}"
+    node_config = {"node.id": node_id, "broker.id": node_id, "log.dirs": LOG_DIR, "advertised.listeners": listener}
+    entries = [entry_of(call, key, setting, override=None, of_broker=key) for key, setting in BROKER_SETTINGS.items()]
+    entries += plain_entries(node_config, STATIC_BROKER_CONFIG)
+    return {entry["name"]: entry | {"read_only": True} for entry in entries}
 
 
 def plain_entries(config: Mapping[str, str], source: int) -> list[Fields]:
     """Settings of which only the values are known. Those of passwords are not reported."""
-    entry = {"config_source": source, "config_type": STRING, "documentation": None}
-    return [
-        entry
-        | {"name": name, "value": value}
-        | ({"value": None, "is_sensitive": True} if SECRET.fullmatch(name) else {})
-        for name, value in config.items()
-    ]
+    entries = list[Fields]()
+    for name, value in config.items():
+        entry = {"config_source": source, "config_type": STRING, "documentation": None, "name": name, "value": value}
+        if SECRET.fullmatch(name):
+            entry |= {"value": None, "is_sensitive": True}
+        entries.append(entry)
+    return entries
 
 
 async def describe_configs(call: Call) -> Fields:
@@ -141,27 +157,33 @@ async def alter_configs(call: Call) -> Fields:
 
     async def alter(kind: int, name: str, changes: list[Fields]) -> None:
         require(counts[kind, name] == 1, ErrorCode.invalid_request, "Each resource must appear at most once.")
-        if kind != TOPIC:
+        if kind == TOPIC:
+            await alter_topic(call, name, changes)
+        else:
             alter_without_effect(call, kind, name, changes)
-            return
-        old = call.config_of(name)
-        defaults = call.settings.of_topics
-        overrides = apply_changes(old if call.api == "IncrementalAlterConfigs" else {}, changes, defaults)
-        new = defaults | overrides
-        require(TOPIC_NAME.fullmatch(name), ErrorCode.invalid_topic_exception)
-        if problem := config_error(new):
-            raise Refusal(ErrorCode.invalid_config, problem)
-        call.require_topic(name)
-        if not call.body["validate_only"]:
-            await call.send_to_controller(AlterConfigsRequest((topic_of(name, 0, 0, new),)))
-            call.registry.configs[TOPIC, name] = {key: value.strip() for key, value in overrides.items()}
-            call.endpoints.cluster.warn_of(f"topic {name}: {text}" for text in warnings_about(new, defaults | old))
 
-    results = (
-        (resource, alter(resource["resource_type"], resource["resource_name"], resource["configs"]))
-        for resource in resources
-    )
-    return {"responses": [resource | await outcome_of(work) for resource, work in results]}
+    responses = list[Fields]()
+    for resource in resources:
+        outcome = await outcome_of(alter(resource["resource_type"], resource["resource_name"], resource["configs"]))
+        responses.append(resource | outcome)
+    return {"responses": responses}
+
+
+async def alter_topic(call: Call, name: str, changes: list[Fields]) -> None:
+    """Change the settings of a topic. Raises Refusal."""
+    old = call.config_of(name)
+    defaults = call.settings.of_topics
+    overrides = apply_changes(old if call.api == "IncrementalAlterConfigs" else {}, changes, defaults)
+    new = defaults | overrides
+    require(TOPIC_NAME.fullmatch(name), ErrorCode.invalid_topic_exception)
+    if problem := config_error(new):
+        raise Refusal(ErrorCode.invalid_config, problem)
+    call.require_topic(name)
+    if not call.body["validate_only"]:
+        topic = topic_of(name, partitions=0, replicas=0, config=new)  # the controller keeps the topic's size
+        await call.send_to_controller(AlterConfigsRequest((topic,)))
+        call.registry.configs[TOPIC, name] = {key: value.strip() for key, value in overrides.items()}
+        call.endpoints.cluster.warn_of(f"topic {name}: {text}" for text in warnings_about(new, defaults | old))
 
 
 def alter_without_effect(call: Call, kind: int, name: str, changes: list[Fields]) -> None:
@@ -173,8 +195,10 @@ def alter_without_effect(call: Call, kind: int, name: str, changes: list[Fields]
     )
     old = call.registry.configs.get((kind, name), {})
     new = apply_changes(old if call.api == "IncrementalAlterConfigs" else {}, changes)
-    fixed = ", ".join(key for key in new if kind == BROKER and key in BROKER_SETTINGS)
-    require(not fixed, ErrorCode.invalid_request, f"Here, {fixed} can only be set when the brokers start.")
+    static_names = ", ".join(key for key in new if kind == BROKER and key in BROKER_SETTINGS)
+    require(
+        not static_names, ErrorCode.invalid_request, f"Here, {static_names} can only be set when the brokers start."
+    )
     if kind == GROUP:
         for key, value in new.items():
             require(GROUP_SETTING_NAME.fullmatch(key), ErrorCode.invalid_config, f"Unknown group config name: {key}")
@@ -185,10 +209,10 @@ def alter_without_effect(call: Call, kind: int, name: str, changes: list[Fields]
         call.registry.configs[kind, name] = new
         brokers = f"broker {name}" if name else "all brokers"
         who = f"group {name}" if kind == GROUP else brokers
-        changed = (
-            key if SECRET.fullmatch(key) else f"{key}={value}" for key, value in new.items() if old.get(key) != value
-        )
-        call.endpoints.cluster.warn_of(f"{who}: {text} has no effect here" for text in changed)
+        for key, value in new.items():
+            if old.get(key) != value:
+                shown = key if SECRET.fullmatch(key) else f"{key}={value}"
+                call.endpoints.cluster.warn(f"{who}: {shown} has no effect here")
 
 
 def apply_changes(old: Mapping[str, str], changes: list[Fields], defaults: Mapping[str, str] = {}) -> dict[str, str]:
@@ -211,13 +235,17 @@ def apply_changes(old: Mapping[str, str], changes: list[Fields], defaults: Mappi
                 ErrorCode.invalid_config,
                 f"{name} is no list.",
             )
-            present = re.findall(r"[^,\s]+", value_in({**defaults, **config}, name))
-            named = [item.strip() for item in value.split(",")]
-            value = ",".join(
-                item for item in dict.fromkeys(present + named) if operation == APPEND or item not in named
-            )
+            value = changed_list(value_in({**defaults, **config}, name), operation, value)
         if operation == DELETE:
             config.pop(name, None)
         else:
             config[name] = value
     return config
+
+
+def changed_list(old: str, operation: int, operand: str) -> str:
+    """A list after APPEND or SUBTRACT. It has each item once. Commas separate the items of both lists."""
+    old_items = re.findall(r"[^,\s]+", old)
+    given_items = [item.strip() for item in operand.split(",")]
+    items = dict.fromkeys(old_items + given_items)
+    return ",".join(item for item in items if operation == APPEND or item not in given_items)

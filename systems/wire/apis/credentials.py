@@ -17,20 +17,20 @@ ITERATIONS: Final = range(4096, 16384 + 1)
 
 async def describe_credentials(call: Call) -> Fields:
     """Report the mechanisms of users, and their iterations."""
-    known = call.registry.credentials
-    counts = Counter(
-        [user["name"] for user in call.body["users"] or ()]
-        or [user for user, credentials in known.items() if credentials]
-    )
+    by_user = call.registry.credentials
+    users = [user["name"] for user in call.body["users"] or ()]
+    if not users:  # then it asks for all
+        users = [user for user, credentials in by_user.items() if credentials]
+    counts = Counter(users)
 
     def describe_user(user: str) -> Fields:
         if counts[user] > 1:
             return failure(ErrorCode.duplicate_resource)
-        if not known.get(user):
+        if not by_user.get(user):
             return failure(ErrorCode.resource_not_found)
         infos = (
             {"mechanism": MECHANISMS.index(name), "iterations": credential.iterations}
-            for name, credential in known[user].items()
+            for name, credential in by_user[user].items()
         )
         return {"credential_infos": sorted(infos, key=lambda info: info["mechanism"])}
 
@@ -39,7 +39,7 @@ async def describe_credentials(call: Call) -> Fields:
 
 async def alter_credentials(call: Call) -> Fields:
     """Delete or set one credential of each of some users."""
-    known = call.registry.credentials
+    by_user = call.registry.credentials
     requested = defaultdict[str, list[Fields]](list)
     for change in (*call.body["deletions"], *call.body["upsertions"]):
         requested[change["name"]].append(change)
@@ -47,10 +47,11 @@ async def alter_credentials(call: Call) -> Fields:
     async def alter(user: str, changes: list[Fields]) -> None:
         change = changes[0]
         require(user, ErrorCode.unacceptable_credential, "The name of a user can't be empty.")
-        require(0 < change["mechanism"] < len(MECHANISMS), ErrorCode.unsupported_sasl_mechanism)
+        is_scram = 0 < change["mechanism"] < len(MECHANISMS)  # the first one is PLAIN
+        require(is_scram, ErrorCode.unsupported_sasl_mechanism)
         mechanism = MECHANISMS[change["mechanism"]]
         iterations = change.get("iterations")  # a deletion has none
-        require(iterations is not None or mechanism in known.get(user, ()), ErrorCode.resource_not_found)
+        require(iterations is not None or mechanism in by_user.get(user, ()), ErrorCode.resource_not_found)
         require(
             iterations is None or iterations in ITERATIONS,
             ErrorCode.unacceptable_credential,
@@ -58,9 +59,9 @@ async def alter_credentials(call: Call) -> Fields:
         )
         require(len(changes) == 1, ErrorCode.duplicate_resource, "A request can change only one credential of a user.")
         if iterations is None:
-            del known[user][mechanism]
+            del by_user[user][mechanism]
         else:
-            known.setdefault(user, {})[mechanism] = Credential.of(
+            by_user.setdefault(user, {})[mechanism] = Credential.of(
                 mechanism, change["salt"], change["salted_password"], iterations
             )
 

@@ -73,15 +73,15 @@ async def list_groups(call: Call) -> Fields:
 def member_of(call: Call, group_id: str, number: int, instance: int | None) -> Fields:
     """What both protocols report of a member."""
     registry = call.registry
-    heard = registry.heard.get((group_id, number), LastHeartbeat())
+    last_heartbeat = registry.last_heartbeats.get((group_id, number), LastHeartbeat())
     return {
         "member_id": registry.member_id(number),
         **dict.fromkeys(("group_instance_id", "instance_id"), registry.instance_id(instance)),
-        "client_id": heard.client_id,
-        "rack_id": heard.rack_id,
+        "client_id": last_heartbeat.client_id,
+        "rack_id": last_heartbeat.rack_id,
         "client_host": CLIENT_HOST,
-        "subscribed_topic_names": heard.topics,
-        "subscribed_topic_regex": heard.pattern,
+        "subscribed_topic_names": last_heartbeat.topics,
+        "subscribed_topic_regex": last_heartbeat.pattern,
     }
 
 
@@ -99,23 +99,21 @@ async def describe_groups(call: Call) -> Fields:
         if not isinstance(group, ClassicGroup):
             error = group if isinstance(group, ErrorCode) else ErrorCode.group_id_not_found
             is_silent = error == ErrorCode.group_id_not_found and call.version < 6
-            groups.append(
-                {"group_id": group_id, "group_state": "Dead"}
-                | (authorized_operations(call) if is_silent else failure(error))
-            )
+            outcome = authorized_operations(call) if is_silent else failure(error)
+            groups.append({"group_id": group_id, "group_state": "Dead"} | outcome)
             continue
-        name = registry.protocols[group_id].name if group.state is State.STABLE else ""
+        protocol_name = registry.protocols[group_id].name if group.state is State.STABLE else ""
         # For a real client, `owned` and `assignment` are numbers that stand for its opaque bytes.
         members = [
             member_of(call, group_id, number, member.instance)
-            | {"member_metadata": dict(registry.offers.values[member.owned].protocols).get(name, b"")}
+            | {"member_metadata": dict(registry.offers.values[member.owned].protocols).get(protocol_name, b"")}
             | {"member_assignment": registry.assignments.values[member.assignment]}
             for number, member in group.members.items()
         ]
         groups.append(
             summary_of(call, group_id, group)
             | authorized_operations(call)
-            | {"protocol_data": name, "members": members}
+            | {"protocol_data": protocol_name, "members": members}
         )
     return {"groups": groups}
 

@@ -19,7 +19,7 @@ from logproof.model.group.assignors.java_hash_order import hash_order, string_ha
 from logproof.model.group.coordinator.classic_group import ClassicGroup
 from logproof.model.group.coordinator.consumer_group import ConsumerGroup
 from logproof.model.group.coordinator.coordinator import HostedGroup
-from logproof.model.group.partitions import partitions_of, set_of
+from logproof.model.group.partitions import PartitionSet, partitions_of, set_of
 from logproof.model.group.settings import Protocol
 from logproof.model.protocol import (
     JOINS,
@@ -28,6 +28,7 @@ from logproof.model.protocol import (
     NO_GENERATION,
     NO_MEMBER,
     ConsumerGroupHeartbeatRequest,
+    ConsumerGroupHeartbeatResponse,
     Error,
     FindCoordinatorRequest,
     FindTransactionCoordinatorRequest,
@@ -47,6 +48,8 @@ GROUP = 0
 TRANSACTION = 1
 UNKNOWN_MEMBER: Final = "\0"
 """The id of no member."""
+NO_ADDRESS: Final[Fields] = {"node_id": -1, "port": -1}
+"""What FindCoordinator reports with an error."""
 UNCHANGED_TIMEOUT: Final = -1
 """The rebalance timeout of a heartbeat that leaves it out."""
 
@@ -55,16 +58,14 @@ async def find_coordinator(call: Call) -> Fields:
     """Report the coordinator of each key."""
     coordinators = list[Fields]()
     for key in call.body.get("coordinator_keys", [call.body.get("key")]):
-        result: Fields = {"key": key, "node_id": -1, "port": -1, "error_message": None}
+        result: Fields = {"key": key, **NO_ADDRESS, "error_message": None}
         if (kind := call.body.get("key_type", GROUP)) not in (GROUP, TRANSACTION):
             coordinators.append(result | {"error_code": ErrorCode.invalid_request})
             continue
-        response = await call.send_request(
-            FindCoordinatorRequest(key) if kind == GROUP else FindTransactionCoordinatorRequest(key)
-        )
-        coordinators.append(
-            result | ({"error_code": response.error} if response.error else call.address(response.node_id))
-        )
+        request = FindCoordinatorRequest(key) if kind == GROUP else FindTransactionCoordinatorRequest(key)
+        response = await call.send_request(request)
+        outcome = {"error_code": response.error} if response.error else call.address(response.node_id)
+        coordinators.append(result | outcome)
     # Before version 4, there is one key, whose result is at the top of the response.
     return {"coordinators": coordinators, **(coordinators[0] if coordinators else {})}
 
@@ -134,38 +135,56 @@ def subscription_in(offer: Offer) -> tuple[str, ...]:
     return tuple(decode_for_consumers(SUBSCRIPTION, metadata).get("topics", ()))
 
 
+def offer_of(body: Fields) -> Offer:
+    """The protocols in a JoinGroup."""
+    protocols = tuple((protocol["name"], bytes(protocol["metadata"])) for protocol in body["protocols"])
+    return Offer(body["protocol_type"], protocols)
+
+
+def join_error(call: Call, member: int, offer: Offer) -> int:
+    """Why a JoinGroup does not get to the coordinator, or NONE if it does."""
+    group_id = call.body["group_id"]
+    if not group_id:
+        return ErrorCode.invalid_group_id
+    least_ms = call.settings.number("group.min.session.timeout.ms")
+    most_ms = call.settings.number("group.max.session.timeout.ms")
+    if not least_ms <= call.body["session_timeout"] <= most_ms:
+        return ErrorCode.invalid_session_timeout
+    is_unknown_member = member != NO_MEMBER and not exists(hosted_group(call, group_id))
+    if not is_unknown_member and elect_protocol([offer, *offers_in(call, group_id).values()]) is None:
+        return Error.INCONSISTENT_GROUP_PROTOCOL
+    return Error.NONE
+
+
 async def join_group(call: Call) -> Fields:
     """Let a member join a classic group. A client of an old version need not ask for its member id first."""
     body = call.body
     registry = call.registry
     group_id = call.body["group_id"]
-    protocols = tuple((protocol["name"], bytes(protocol["metadata"])) for protocol in body["protocols"])
-    offer = Offer(body["protocol_type"], protocols)
+    offer = offer_of(body)
     member, instance = identity(call, body)
     refusal = {"member_id": body["member_id"], "generation_id": NO_GENERATION, "protocol_name": None}
-    if not group_id:
-        return refusal | {"error_code": ErrorCode.invalid_group_id}
-    least_ms, most_ms = (call.settings.number(f"group.{limit}.session.timeout.ms") for limit in ("min", "max"))
-    if not least_ms <= body["session_timeout"] <= most_ms:
-        return refusal | {"error_code": ErrorCode.invalid_session_timeout}
-    is_unknown_member = member != NO_MEMBER and not exists(hosted_group(call, group_id))
-    if not is_unknown_member and elect_protocol([offer, *offers_in(call, group_id).values()]) is None:
-        return refusal | {"error_code": Error.INCONSISTENT_GROUP_PROTOCOL}
-    assigned_member = (
-        registry.new_member(body.get("group_instance_id") or call.client_id) if member == NO_MEMBER else member
-    )
+    if error := join_error(call, member, offer):
+        return refusal | {"error_code": error}
+
+    # Note the member, with a new member id if it has none.
+    assigned_member = member
+    if member == NO_MEMBER:
+        assigned_member = registry.new_member(body.get("group_instance_id") or call.client_id)
     call.endpoints.members.add((group_id, assigned_member))
-    registry.heard.setdefault((group_id, assigned_member), LastHeartbeat(call.client_id))
+    registry.last_heartbeats.setdefault((group_id, assigned_member), LastHeartbeat(call.client_id))
     group = classic_group(call, group_id)
     if group and not group.generation:  # an earlier group may have had this id
         registry.protocols.pop(group_id, None)
+
+    rebalance_timeout_ms = max(body.get("rebalance_timeout") or body["session_timeout"], 1)  # version 0 has none
     request = JoinGroupRequest(
-        member,
-        assigned_member,
-        instance,
-        NO_GENERATION,
-        registry.offers.number(offer),
-        timeouts_ms=(body["session_timeout"], max(body.get("rebalance_timeout") or body["session_timeout"], 1)),
+        member_id=member,
+        spare=assigned_member,
+        instance_id=instance,
+        generation=NO_GENERATION,
+        owned=registry.offers.number(offer),
+        timeouts_ms=(body["session_timeout"], rebalance_timeout_ms),
         topics=subscription_in(offer),
         changes_protocol=changes_protocol(call, instance, offer),
         group_id=group_id,
@@ -186,9 +205,9 @@ def join_response(call: Call, offer: Offer, response: JoinGroupResponse) -> Fiel
     group_id = call.body["group_id"]
     protocol = registry.protocols.get(group_id)
     if protocol is None or protocol.generation != response.generation or len(response.members or ()) == 1:
-        name = elect_protocol([*offers_in(call, group_id).values()] or [offer]) or ""
-        registry.protocols[group_id] = ElectedProtocol(response.generation, offer.protocol_type, name)
-    _, protocol_type, name = registry.protocols[group_id]
+        offers = list(offers_in(call, group_id).values()) or [offer]
+        protocol = ElectedProtocol(response.generation, offer.protocol_type, elect_protocol(offers) or "")
+        registry.protocols[group_id] = protocol
     group = classic_group(call, group_id)
     leader = group.leader if group else None
     if response.members is None and leader == response.member_id:
@@ -197,14 +216,14 @@ def join_response(call: Call, offer: Offer, response: JoinGroupResponse) -> Fiel
         {
             "member_id": registry.member_id(member.member),
             "group_instance_id": registry.instance_id(member.instance),
-            "metadata": dict(registry.offers.values[member.owned].protocols).get(name, b""),
+            "metadata": dict(registry.offers.values[member.owned].protocols).get(protocol.name, b""),
         }
         for member in response.members or ()
     ]
     return {
         "generation_id": response.generation,
-        "protocol_type": protocol_type,
-        "protocol_name": name,
+        "protocol_type": protocol.protocol_type,
+        "protocol_name": protocol.name,
         "leader": registry.member_id(response.member_id if members else leader),
         "member_id": registry.member_id(response.member_id),
         "members": members,
@@ -227,16 +246,8 @@ async def sync_group(call: Call) -> Fields:
     """Take the assignments of the leader, and send a member its own."""
     body = call.body
     registry = call.registry
-    claimed_protocol = (body.get("protocol_type"), body.get("protocol_name"))
-    protocol = registry.protocols.get(body["group_id"])
     member, _ = identity(call, body)
-    is_inconsistent = (
-        member in offers_in(call, body["group_id"])
-        and protocol is not None
-        and protocol.generation == body["generation_id"]
-        and (protocol.protocol_type, protocol.name) != claimed_protocol
-    )
-    if call.version >= 5 and (None in claimed_protocol or is_inconsistent):
+    if call.version >= 5 and has_wrong_protocol(call, member):
         return {"error_code": Error.INCONSISTENT_GROUP_PROTOCOL}
     if not body["group_id"]:
         return {"error_code": ErrorCode.invalid_group_id}
@@ -250,9 +261,24 @@ async def sync_group(call: Call) -> Fields:
         return {"error_code": Error.REBALANCE_IN_PROGRESS}
     if response.error:
         return {"error_code": response.error}
-    _, protocol_type, name = registry.protocols[body["group_id"]]
+    protocol = registry.protocols[body["group_id"]]
     assignment = registry.assignments.values[response.assignment]
-    return {"protocol_type": protocol_type, "protocol_name": name, "assignment": assignment}
+    return {"protocol_type": protocol.protocol_type, "protocol_name": protocol.name, "assignment": assignment}
+
+
+def has_wrong_protocol(call: Call, member: int) -> bool:
+    """Whether a SyncGroup names no protocol, or another one than the generation of its member has elected."""
+    body = call.body
+    claimed = (body.get("protocol_type"), body.get("protocol_name"))
+    elected = call.registry.protocols.get(body["group_id"])
+    if None in claimed:
+        return True
+    return (
+        member in offers_in(call, body["group_id"])
+        and elected is not None
+        and elected.generation == body["generation_id"]
+        and (elected.protocol_type, elected.name) != claimed
+    )
 
 
 async def heartbeat(call: Call) -> Fields:
@@ -303,40 +329,62 @@ async def consumer_group_heartbeat(call: Call) -> Fields:
     old_assignment = assignment_of(hosted_group(call, group_id), member)
     is_new = old_assignment is None and body["member_epoch"] == JOINS
     try:
-        heard = complete_heartbeat(call, None if is_new else registry.heard.get((group_id, member)))
+        complete = complete_heartbeat(call, None if is_new else registry.last_heartbeats.get((group_id, member)))
     except ValueError as error:
         return failure(ErrorCode.invalid_regular_expression, str(error))
-    matches = (name for name in call.metadata.topics if heard.pattern and matcher(heard.pattern)(name))
-    topics = tuple(sorted({*heard.topics, *matches}))
-    timeout_ms = max(body["rebalance_timeout"], 0) or None
-    call.endpoints.members.add((group_id, member))
+
     request = ConsumerGroupHeartbeatRequest(
-        member, instance, body["member_epoch"], heard.owned, topics, timeout_ms, group_id=group_id
+        member_id=member,
+        instance_id=instance,
+        member_epoch=body["member_epoch"],
+        owned=complete.owned,
+        topics=subscribed_topics(call, complete),
+        rebalance_timeout_ms=body["rebalance_timeout"] if body["rebalance_timeout"] > 0 else None,
+        group_id=group_id,
     )
+    call.endpoints.members.add((group_id, member))
     if is_new:  # it is a member before it has its response
-        registry.heard[group_id, member] = heard
+        registry.last_heartbeats[group_id, member] = complete
     response = await call.send_request(request)
     if response.error:
-        is_classic = response.error == Error.INCONSISTENT_GROUP_PROTOCOL
-        is_unknown = response.error == Error.UNKNOWN_MEMBER_ID and not call.refusal
-        is_missing = is_unknown and not exists(hosted_group(call, group_id))
-        return failure(ErrorCode.group_id_not_found if is_classic or is_missing else response.error)
-    registry.heard[group_id, member] = heard
+        return heartbeat_failure(call, response.error)
+    registry.last_heartbeats[group_id, member] = complete
+    return heartbeat_response(call, member, response, old_assignment)
+
+
+def subscribed_topics(call: Call, heartbeat: LastHeartbeat) -> tuple[str, ...]:
+    """The topics that a member names, and those that match its pattern."""
+    matching = (name for name in call.metadata.topics if heartbeat.pattern and matcher(heartbeat.pattern)(name))
+    return tuple(sorted({*heartbeat.topics, *matching}))
+
+
+def heartbeat_failure(call: Call, error: Error) -> Fields:
+    """The response to a heartbeat of KIP-848 that is refused. A classic group counts as one that does not exist."""
+    is_classic = error == Error.INCONSISTENT_GROUP_PROTOCOL
+    is_unknown_member = error == Error.UNKNOWN_MEMBER_ID and not call.refusal
+    is_unknown_group = is_unknown_member and not exists(hosted_group(call, call.body["group_id"]))
+    return failure(ErrorCode.group_id_not_found if is_classic or is_unknown_group else error)
+
+
+def heartbeat_response(
+    call: Call, member: int, response: ConsumerGroupHeartbeatResponse, old_assignment: PartitionSet | None
+) -> Fields:
+    """The response to a heartbeat of KIP-848 that is accepted."""
     interval_ms = call.settings.number("group.consumer.heartbeat.interval.ms")
     assignment = {"topic_partitions": list(call.as_topics(partitions_of(response.assignment)))}
-    sends_assignment = response.member_epoch > JOINS and (is_full(body) or response.assignment != old_assignment)
+    sends_assignment = response.member_epoch > JOINS and (is_full(call.body) or response.assignment != old_assignment)
     return {
-        "member_id": registry.member_id(member),
+        "member_id": call.registry.member_id(member),
         "member_epoch": response.member_epoch,
         "heartbeat_interval": interval_ms if response.member_epoch >= JOINS else 0,
         "assignment": assignment if sends_assignment else None,
     }
 
 
-def assignment_of(hosted: HostedGroup | None, member: int) -> int | None:
+def assignment_of(hosted: HostedGroup | None, member: int) -> PartitionSet | None:
     """The partitions of a member of KIP-848, if it is one."""
-    known = hosted.group.members.get(member) if hosted and isinstance(hosted.group, ConsumerGroup) else None
-    return None if known is None else known.assigned
+    state = hosted.group.members.get(member) if hosted and isinstance(hosted.group, ConsumerGroup) else None
+    return None if state is None else state.assigned
 
 
 def is_full(heartbeat: Fields) -> bool:
@@ -376,6 +424,6 @@ def complete_heartbeat(call: Call, before: LastHeartbeat | None) -> LastHeartbea
         pattern = body["subscribed_topic_regex"]
         matcher(pattern)  # refuses an invalid pattern
     if body["topic_partitions"] is not None:
-        named = call.partitions(body["topic_partitions"])
-        owned = set_of(requested.partition for requested in named if requested.partition is not None)
+        partitions = call.partitions(body["topic_partitions"])
+        owned = set_of(requested.partition for requested in partitions if requested.partition is not None)
     return LastHeartbeat(call.client_id, topics, pattern, owned, body["rack_id"] or rack_id)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 from functools import lru_cache
+from typing import Any
 
 
 @lru_cache(maxsize=256)
@@ -16,11 +17,12 @@ def matcher(pattern: str) -> Callable[[str], object]:
     try:
         import re2  # noqa: PLC0415 - it may be missing
     except ImportError:
-        engine, options = re, 0
+        engine = re
+        options: Any = re.NOFLAG
     else:
-        quiet = re2.Options()
-        quiet.log_errors = False
-        engine, options = re2, quiet
+        engine = re2
+        options = re2.Options()
+        options.log_errors = False
     try:
         return engine.compile(pattern, options).fullmatch
     except engine.error as error:

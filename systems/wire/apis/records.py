@@ -59,11 +59,20 @@ from logproof.model.protocol import (
     ProduceRequest,
     TransactionalProduceRequest,
 )
-from logproof.systems.wire.apis.call import Call, Disconnect, RequestedPartition, by_topic, failure, paired
+from logproof.systems.wire.apis.call import (
+    Call,
+    Disconnect,
+    RequestedPartition,
+    by_topic,
+    failure,
+    paired,
+    without_repeats,
+)
 from logproof.systems.wire.apis.topics import is_internal
 from logproof.systems.wire.codec import ErrorCode, Fields
 from logproof.systems.wire.settings import value_in
 
+# The special times of ListOffsets, beside LATEST and EARLIEST.
 MAX_TIMESTAMP = -3
 EARLIEST_LOCAL = -4
 LATEST_TIERED = -5
@@ -80,6 +89,7 @@ SINCE_VERSION: Final = {
 }
 """The first version of ListOffsets that has each special time."""
 ZSTD_SINCE: Final = 7
+"""The first version of Produce that may have batches compressed with zstd."""
 NO_KEY: Final = "A compacted topic takes no record without a key."
 NO_LIMIT_MS: Final = 1 << 64
 FAR_FUTURE_MS: Final = 1 << 62
@@ -99,41 +109,44 @@ OLD_ERRORS: Final[Mapping[Error, tuple[int, Error]]] = {
 class Write(NamedTuple):
     """The partitions of a Produce, each with the error that keeps it from the broker, and the batches of the rest."""
 
-    named: list[tuple[RequestedPartition, int]]
+    partitions: list[tuple[RequestedPartition, int]]
     batches: list[tuple[PartitionId, bytes]]
 
     @staticmethod
     def of(call: Call) -> Write:
         write = Write([], [])
-        for requested in call.partitions(call.body["topic_data"], "partition_data", "index"):
+        for requested in call.partitions(call.body["topic_data"], key="partition_data", index="index"):
             error = refusal_of_batch(call, requested)
-            write.named.append((requested, error))
+            write.partitions.append((requested, error))
             if not error:
-                write.batches.append((requested.partition or 0, with_max_timestamp(requested.fields["records"])))
+                assert requested.partition is not None, "a batch for an unknown partition is refused"
+                write.batches.append((requested.partition, with_max_timestamp(requested.fields["records"])))
         return write
 
     def response(self, call: Call, results: Iterator[Produced]) -> Fields:
         """The response. It takes the next result for each of its batches."""
-        responses = [
-            (requested, produce_result(call, requested, Produced(cast("Error", error)) if error else next(results)))
-            for requested, error in self.named
-        ]
+        responses = []
+        for requested, error in self.partitions:
+            result = Produced(cast("Error", error)) if error else next(results)
+            responses.append((requested, produce_result(call, requested, result)))
         return {"responses": by_topic(responses, "partition_responses")}
 
 
 async def produce(call: Call) -> Fields | None:
     """Append batches. With acks=0, there is no response, and a refusal closes the connection."""
     write = Write.of(call)
-    named, batches = write
+    batches = write.batches
     acks = call.body["acks"]
     if acks and any(attributes_of(data) & TRANSACTIONAL_BIT for _, data in batches):
         produced = [await produce_in_transaction(call, partition, data) for partition, data in batches]
         return write.response(call, iter(produced))
     request = ProduceRequest(acks or 1, call.body["timeout"], tuple(batches))  # with acks=0, only to learn of refusals
     results = (await call.send_request(request)).partitions
-    if not acks and (call.refusal or any(error for _, error in named) or any(result.error for result in results)):
+    if acks:
+        return write.response(call, iter(results))
+    if call.refusal or any(error for _, error in write.partitions) or any(result.error for result in results):
         raise Disconnect
-    return write.response(call, iter(results)) if acks else None
+    return None
 
 
 def is_plain_write(call: Call) -> bool:
@@ -162,8 +175,11 @@ async def produce_in_transaction(call: Call, partition: PartitionId, batch: byte
         if result.error == Error.CONCURRENT_TRANSACTIONS:
             await asyncio.sleep(CONCURRENT_BACKOFF_SECONDS)
             result = (await call.send_request(request)).partitions[0]
-    since, old = OLD_ERRORS.get(result.error, (0, result.error))
-    return Produced(old) if call.version < since else result
+    if result.error in OLD_ERRORS:
+        first_version, old_error = OLD_ERRORS[result.error]
+        if call.version < first_version:
+            return Produced(old_error)
+    return result
 
 
 def with_max_timestamp(data: bytes) -> bytes:
@@ -195,11 +211,11 @@ def refusal_of_batch(call: Call, requested: RequestedPartition) -> int:
     is_whole = len(data) >= LENGTH_END + int.from_bytes(data[LENGTH_AT:LENGTH_END])
     attributes = attributes_of(data) if is_whole else 0
     lacks_id = attributes & TRANSACTIONAL_BIT and call.body["transactional_id"] is None
-    error = call.refused_partitions.get((requested.topic["name"], requested.number))
-    if error or lacks_id:
-        return error or ErrorCode.transactional_id_authorization_failed
+    injected_error = call.refused_partitions.get((requested.topic["name"], requested.number))
+    if injected_error or lacks_id:
+        return injected_error or ErrorCode.transactional_id_authorization_failed
     if requested.partition is None or is_internal(requested.topic["name"]):
-        return requested.unknown if requested.partition is None else Error.INVALID_TOPIC_EXCEPTION
+        return requested.unknown_error if requested.partition is None else Error.INVALID_TOPIC_EXCEPTION
     if attributes & COMPRESSION_MASK == Compression.ZSTD and call.version < ZSTD_SINCE:
         return ErrorCode.unsupported_compression_type
     if not is_whole:
@@ -231,7 +247,7 @@ def has_timely_records(call: Call, requested: RequestedPartition, data: bytes) -
 
 
 def invalid_records(call: Call, requested: RequestedPartition) -> Iterator[tuple[int, str]]:
-    """The places of the records that a topic does not take, with the reasons (KIP-467)."""
+    """The indexes within the batch of the records that a topic does not take, with the reasons (KIP-467)."""
     if requested.partition not in call.metadata.partitions:
         return
     topic = call.metadata.topic(requested.topic["name"])
@@ -241,11 +257,11 @@ def invalid_records(call: Call, requested: RequestedPartition) -> Iterator[tuple
     with suppress(CorruptBatch):
         if read_header(data).size_bytes != len(data):
             return
-        for place, record in enumerate(records(data)):
+        for index, record in enumerate(records(data)):
             if topic.is_compacted and record.key is None:
-                yield place, NO_KEY
+                yield index, NO_KEY
             elif record.timestamp != NO_TIMESTAMP and not now - before_ms <= record.timestamp <= now + after_ms:
-                yield place, f"Timestamp {record.timestamp} is not from {now - before_ms} to {now + after_ms}."
+                yield index, f"Timestamp {record.timestamp} is not from {now - before_ms} to {now + after_ms}."
 
 
 def leads(call: Call, requested: RequestedPartition) -> bool:
@@ -272,29 +288,24 @@ def produce_result(call: Call, requested: RequestedPartition, result: Produced) 
 
 async def delete_records(call: Call) -> Fields:
     """Let logs start later. Of several offsets for a partition, the last one counts."""
-    named = {
-        (requested.topic["name"], requested.number): requested for requested in call.partitions(call.body["topics"])
-    }.values()
+    partitions = without_repeats(call.partitions(call.body["topics"]))
     parts = tuple(
         DeletePartition(requested.partition, requested.fields["offset"])
-        for requested in named
+        for requested in partitions
         if requested.partition is not None
     )
     response = await call.send_request(DeleteRecordsRequest(parts, call.body["timeout"]))
-    results = (
-        (requested, result or FoundOffset(requested.unknown))
-        for requested, result in paired(named, response.partitions)
-    )
-    responses = (
-        (requested, {"error_code": result.error, "low_watermark": NO_OFFSET if result.error else result.offset})
-        for requested, result in results
-    )
+    responses = list[tuple[RequestedPartition, Fields]]()
+    for requested, found in paired(partitions, response.partitions):
+        result = found or FoundOffset(requested.unknown_error)
+        low_watermark = NO_OFFSET if result.error else result.offset
+        responses.append((requested, {"error_code": result.error, "low_watermark": low_watermark}))
     return {"topics": by_topic(responses)}
 
 
 async def fetch(call: Call) -> Fields:
     """Read batches, or wait for some."""
-    named = call.partitions(call.body["topics"], "partitions", "partition")
+    partitions = call.partitions(call.body["topics"], index="partition")
     parts = tuple(
         FetchPartition(
             requested.partition,
@@ -302,21 +313,23 @@ async def fetch(call: Call) -> Fields:
             requested.fields.get("current_leader_epoch", NO_EPOCH),
             min(requested.fields["partition_max_bytes"], call.body["max_bytes"], call.endpoints.fetch_bytes_max),
         )
-        for requested in named
+        for requested in partitions
         if requested.partition is not None
     )
-    is_urgent = len(parts) < len(named) or not parts or call.body["min_bytes"] <= 0
+    has_unknown_partition = len(parts) < len(partitions)
+    is_urgent = has_unknown_partition or not parts or call.body["min_bytes"] <= 0
     wait_ms = 0 if is_urgent else min(call.body["max_wait"], FETCH_WAIT_MAX_MS)
-    request = FetchRequest(parts, wait_ms, None, call.body["isolation_level"] == READ_COMMITTED)
+    request = FetchRequest(parts, wait_ms, is_read_committed=call.body["isolation_level"] == READ_COMMITTED)
     bytes_max = min(call.body["max_bytes"], call.settings.number("fetch.max.bytes"))
     gathered = await gather(call, request, min(call.body["min_bytes"], bytes_max, call.endpoints.fetch_bytes_max))
-    results = ((requested, result or Fetched(requested.unknown)) for requested, result in paired(named, gathered))
-    return {
-        "responses": by_topic(
-            (requested, fetch_result(call, requested, result))
-            for requested, result in limit_to_bytes(bytes_max, results)
-        )
-    }
+
+    results = (
+        (requested, result or Fetched(requested.unknown_error)) for requested, result in paired(partitions, gathered)
+    )
+    responses = (
+        (requested, fetch_result(call, requested, result)) for requested, result in limit_to_bytes(bytes_max, results)
+    )
+    return {"responses": by_topic(responses)}
 
 
 async def gather(call: Call, request: FetchRequest, bytes_min: int) -> list[Fetched]:
@@ -324,21 +337,22 @@ async def gather(call: Call, request: FetchRequest, bytes_min: int) -> list[Fetc
     cluster = call.endpoints.cluster
     end_ms = cluster.now + request.max_wait_ms
     parts = request.partitions
-    fetched = latest = list((await call.send_request(request)).partitions)
-    while sum(len(result.records) for result in fetched) < bytes_min and cluster.now < end_ms:
+    latest = (await call.send_request(request)).partitions
+    gathered = list(latest)
+    while sum(len(result.records) for result in gathered) < bytes_min and cluster.now < end_ms:
         if any(result.error for result in latest) or not any(result.records for result in latest):
             break
-        ends = (
-            max((header.next_offset for header, _ in split_batches(result.records)), default=0) for result in latest
-        )
-        parts = tuple(
-            structs.replace(part, fetch_offset=max(part.fetch_offset, end))
-            for part, end in zip(parts, ends, strict=True)
-        )
+        parts = tuple(next_part(part, result) for part, result in zip(parts, latest, strict=True))
         next_request = structs.replace(request, partitions=parts, max_wait_ms=end_ms - cluster.now)
         latest = (await call.send_request(next_request)).partitions
-        fetched = [new if new.error else join_fetches(old, new) for old, new in zip(fetched, latest, strict=True)]
-    return fetched
+        gathered = [new if new.error else join_fetches(old, new) for old, new in zip(gathered, latest, strict=True)]
+    return gathered
+
+
+def next_part(part: FetchPartition, result: Fetched) -> FetchPartition:
+    """The fetch of a partition that goes on behind the batches of a result."""
+    end_offset = max((header.next_offset for header, _ in split_batches(result.records)), default=0)
+    return structs.replace(part, fetch_offset=max(part.fetch_offset, end_offset))
 
 
 def join_fetches(old: Fetched, new: Fetched) -> Fetched:
@@ -351,17 +365,17 @@ def limit_to_bytes(
     bytes_max: int, results: Iterable[tuple[RequestedPartition, Fetched]]
 ) -> Iterator[tuple[RequestedPartition, Fetched]]:
     """The batches that fit a response. Only its very first one may exceed a limit (KIP-74)."""
-    used = 0
+    used_bytes = 0
     for requested, result in results:
-        room = min(bytes_max - used, requested.fields["partition_max_bytes"])
+        room = min(bytes_max - used_bytes, requested.fields["partition_max_bytes"])
         data = result.records
         end = 0
         while end < len(data):
             batch_end = end + read_header(data, end).size_bytes
-            if batch_end > room and used + end > 0:  # it is not the very first batch
+            if batch_end > room and used_bytes + end > 0:  # it is not the very first batch
                 break
             end = batch_end
-        used += end
+        used_bytes += end
         yield requested, structs.replace(result, records=data[:end])
 
 
@@ -396,49 +410,50 @@ def has_records(response: Fields | None) -> bool:
 
 async def list_offsets(call: Call) -> Fields:
     """Find offsets by time."""
-    named = call.partitions(call.body["topics"])
-    counts = Counter((requested.topic["name"], requested.number) for requested in named)
+    partitions = call.partitions(call.body["topics"])
+    counts = Counter(requested.topic_partition for requested in partitions)
     responses = list[tuple[RequestedPartition, Fields]]()
-    distinct = {(requested.topic["name"], requested.number): requested for requested in named}
-    for place, entry in distinct.items():
-        time = entry.fields["timestamp"]
-        if counts[place] > 1:
-            responses.append((entry, {"error_code": ErrorCode.invalid_request}))
+    for requested in without_repeats(partitions):
+        time = requested.fields["timestamp"]
+        if counts[requested.topic_partition] > 1:
+            responses.append((requested, {"error_code": ErrorCode.invalid_request}))
         elif time < 0 and call.version < SINCE_VERSION.get(time, NO_VERSION):
-            responses.append((entry, {"error_code": ErrorCode.unsupported_version}))
+            responses.append((requested, {"error_code": ErrorCode.unsupported_version}))
         else:
-            responses.append((entry, await offset_of(call, entry)))
+            responses.append((requested, await offset_of(call, requested)))
     return {"topics": by_topic(responses)}
 
 
 async def offset_of(call: Call, requested: RequestedPartition) -> Fields:
     """The offset for a time in one partition."""
-    if requested.partition is None:
-        return {"error_code": requested.unknown}
-    query = OffsetQuery(
-        requested.partition, time_of(call, requested), requested.fields.get("current_leader_epoch", NO_EPOCH)
-    )
+    partition = requested.partition
+    if partition is None:
+        return {"error_code": requested.unknown_error}
+    time = time_for_broker(call, partition, requested.fields["timestamp"])
+    query = OffsetQuery(partition, time, requested.fields.get("current_leader_epoch", NO_EPOCH))
     result: FoundOffset = (await call.send_request(ListOffsetsRequest((query,)))).partitions[0]
-    replica = call.replica(requested.partition)
+    replica = call.replica(partition)
     if result.offset == NO_OFFSET or replica is None:
         return {"error_code": result.error}
-    end = replica.last_stable_offset if call.body.get("isolation_level") == READ_COMMITTED else replica.high_watermark
-    if query.timestamp >= 0:
-        time = next(committed_records(call, requested.partition, result.offset)).timestamp
-        fields = {"offset": result.offset, "timestamp": time, "leader_epoch": result.leader_epoch}
-        return fields if result.offset < end else {}
-    first = replica.log.read(result.offset, 1) if query.timestamp == EARLIEST else ()
-    epoch = first[0].header.leader_epoch if first else replica.state.leader_epoch
-    return {"offset": min(result.offset, end), "leader_epoch": epoch}
+
+    is_read_committed = call.body.get("isolation_level") == READ_COMMITTED
+    visible_end = replica.last_stable_offset if is_read_committed else replica.high_watermark
+    if time >= 0:  # a real time, which finds a record
+        record = next(committed_records(call, partition, result.offset))
+        fields = {"offset": result.offset, "timestamp": record.timestamp, "leader_epoch": result.leader_epoch}
+        return fields if result.offset < visible_end else {}
+    first_batches = replica.log.read(result.offset, count=1) if time == EARLIEST else ()
+    epoch = first_batches[0].header.leader_epoch if first_batches else replica.state.leader_epoch
+    return {"offset": min(result.offset, visible_end), "leader_epoch": epoch}
 
 
-def time_of(call: Call, requested: RequestedPartition) -> int:
-    """The time that a client asks for. Offsets in tiered storage are asked for as a time that never comes."""
-    time: int = requested.fields["timestamp"]
+def time_for_broker(call: Call, partition: PartitionId, time: int) -> int:
+    """The time that a client asks for, for a broker whose only special times are EARLIEST and LATEST.
+
+    Offsets in tiered storage are asked for as a time that never comes.
+    """
     if time == MAX_TIMESTAMP:
-        return max(
-            (record.timestamp for record in committed_records(call, requested.partition or 0, offset=0)), default=0
-        )
+        return max((record.timestamp for record in committed_records(call, partition, offset=0)), default=0)
     if time == EARLIEST_LOCAL:
         return EARLIEST
     return time if time >= 0 or time in (EARLIEST, LATEST) else FAR_FUTURE_MS
@@ -449,25 +464,25 @@ def committed_records(call: Call, partition: PartitionId, offset: int) -> Iterat
     replica = call.replica(partition)
     if replica is not None:
         log = replica.log
-        for batch in log.read(max(offset, log.start_offset), len(log.batches), replica.high_watermark):
-            yield from (record for record in records(batch.data) if record.offset >= max(offset, log.start_offset))
+        first_offset = max(offset, log.start_offset)
+        for batch in log.read(first_offset, len(log.batches), replica.high_watermark):
+            yield from (record for record in records(batch.data) if record.offset >= first_offset)
 
 
 async def offset_for_leader_epoch(call: Call) -> Fields:
     """Report where leader epochs end."""
-    named = call.partitions(call.body["topics"], "partitions", "partition")
+    partitions = call.partitions(call.body["topics"], index="partition")
     queries = tuple(
         EpochQuery(requested.partition, requested.fields["leader_epoch"], requested.fields["current_leader_epoch"])
-        for requested in named
+        for requested in partitions
         if requested.partition is not None
     )
-    results = paired(named, (await call.send_request(OffsetForLeaderEpochRequest(queries))).partitions)
-    return {
-        "topics": by_topic(
-            (requested, end_of_epoch(call, requested, result or FoundOffset(requested.unknown)))
-            for requested, result in results
-        )
-    }
+    response = await call.send_request(OffsetForLeaderEpochRequest(queries))
+    ends = (
+        (requested, end_of_epoch(call, requested, result or FoundOffset(requested.unknown_error)))
+        for requested, result in paired(partitions, response.partitions)
+    )
+    return {"topics": by_topic(ends)}
 
 
 def end_of_epoch(call: Call, requested: RequestedPartition, result: FoundOffset) -> Fields:

@@ -22,6 +22,7 @@ from logproof.systems.wire.apis.call import Call
 from logproof.systems.wire.codec import ErrorCode, Fields
 
 API_VERSIONS: Final = 18
+"""The key of the API ApiVersions."""
 REFUSABLE: Final = (
     *("Produce", "Fetch", "OffsetCommit", "OffsetFetch"),
     *("JoinGroup", "SyncGroup", "Heartbeat", "LeaveGroup", "ConsumerGroupHeartbeat"),

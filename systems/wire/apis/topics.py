@@ -32,8 +32,12 @@ PARTITIONS_MAX: Final = 20_000
 """How many partitions the cluster may have."""
 PAGE_MAX: Final = 2_000
 """How many partitions a response to DescribeTopicPartitions has at most."""
-TOPIC_OPERATIONS, CLUSTER_OPERATIONS = 3576, 8096
-"""All that an ACL could allow, as bits."""
+TOPIC_OPERATIONS: Final = 3576
+"""All that an ACL could allow for a topic, as bits."""
+CLUSTER_OPERATIONS: Final = 8096
+"""All that an ACL could allow for the cluster, as bits."""
+BROKER_DEFAULT: Final = -1
+"""In place of a number of partitions or of replicas: what the brokers' settings say."""
 
 
 def is_internal(name: str) -> bool:
@@ -50,12 +54,15 @@ async def metadata(call: Call) -> Fields:
     if call.version < 12 and any(topic.get("topic_id") or topic["name"] is None for topic in requested):
         return {"topics": [topic | {"error_code": ErrorCode.invalid_request} for topic in requested]}
     brokers = (await call.send_request(MetadataRequest())).brokers
-    topics = {
+    # A topic that is requested twice is described once.
+    by_name_or_id = {
         call.topic_name(topic) or topic.get("topic_id"): describe_topic(call, topic) for topic in requested
-    }.values()
+    }
+    topics = list(by_name_or_id.values())
     if body.get("allow_auto_topic_creation", True) and call.settings.is_on("auto.create.topics.enable"):
-        for name in [topic["name"] for topic in topics if topic.get("error_code") == Error.UNKNOWN_TOPIC_OR_PARTITION]:
-            await outcome_of(create(call, name))
+        for topic in topics:
+            if topic.get("error_code") == Error.UNKNOWN_TOPIC_OR_PARTITION:
+                await outcome_of(create(call, topic["name"]))
     if body.get("include_topic_authorized_operations"):
         for topic in topics:
             if topic["name"] is not None:
@@ -63,18 +70,19 @@ async def metadata(call: Call) -> Fields:
     response = {"brokers": map(call.address, brokers), "cluster_id": CLUSTER_ID, "controller_id": call.broker}
     if body.get("include_cluster_authorized_operations"):
         response["cluster_authorized_operations"] = CLUSTER_OPERATIONS
-    return response | {"topics": list(topics)}
+    return response | {"topics": topics}
 
 
 def describe_topic(call: Call, topic: Fields, indexes: slice = slice(None)) -> Fields:
     """A topic with some of its partitions, as the broker knows them."""
     name = call.topic_name(topic)
-    known = call.metadata
-    if name not in known.topics:
+    broker_metadata = call.metadata
+    if name not in broker_metadata.topics:
         if topic.get("topic_id") is not None:
             return topic | {"error_code": Error.UNKNOWN_TOPIC_ID, "name": None}
         error = Error.UNKNOWN_TOPIC_OR_PARTITION if TOPIC_NAME.fullmatch(name) else Error.INVALID_TOPIC_EXCEPTION
         return {"error_code": error, "name": name}
+    states = [broker_metadata.partitions[partition] for partition in broker_metadata.topics[name][indexes]]
     partitions = [
         {
             "error_code": ErrorCode.leader_not_available if state.leader is None else ErrorCode.none,
@@ -83,13 +91,13 @@ def describe_topic(call: Call, topic: Fields, indexes: slice = slice(None)) -> F
             "leader_epoch": state.leader_epoch,
             "replica_nodes": state.replicas,
             "isr_nodes": [broker for broker in state.replicas if broker in state.isr],
-            "offline_replicas": [broker for broker in state.replicas if broker in known.fenced],
+            "offline_replicas": [broker for broker in state.replicas if broker in broker_metadata.fenced],
             "eligible_leader_replicas": sorted(state.elr),
             "last_known_elr": (),
         }
-        for state in map(known.partitions.__getitem__, known.topics[name][indexes])
+        for state in states
     ]
-    label = {"name": name, "topic_id": topic_id_of(known.topics[name])}
+    label = {"name": name, "topic_id": topic_id_of(broker_metadata.topics[name])}
     return label | {"is_internal": is_internal(name), "partitions": partitions}
 
 
@@ -100,7 +108,7 @@ async def describe_topic_partitions(call: Call) -> Fields:
     is_cursor_elsewhere = call.body["cursor"] and call.body["topics"] and cursor["topic_name"] not in names
     if cursor["partition_index"] < 0 or is_cursor_elsewhere:
         return {"topics": [{"name": name, "error_code": ErrorCode.invalid_request} for name in names]}
-    room = max(min(call.body["response_partition_limit"], PAGE_MAX), 1)
+    room = max(min(call.body["response_partition_limit"], PAGE_MAX), 1)  # for how many more partitions
     topics = list[Fields]()
     for name in names:
         if name < cursor["topic_name"]:
@@ -119,32 +127,32 @@ async def describe_topic_partitions(call: Call) -> Fields:
 async def create(
     call: Call,
     name: str,
-    size: tuple[int, int] = (-1, -1),
+    size: tuple[int, int] = (BROKER_DEFAULT, BROKER_DEFAULT),
     config: Mapping[str, str] = {},
-    placed: Sequence[Fields] = (),
+    assignments: Sequence[Fields] = (),
 ) -> Fields:
-    """Create a topic with this many partitions and replicas, where -1 is the default. Raises Refusal."""
-    require(TOPIC_NAME.fullmatch(name), Error.INVALID_TOPIC_EXCEPTION)
-    require(name not in call.metadata.topics, Error.TOPIC_ALREADY_EXISTS, f"Topic '{name}' already exists.")
-    if "." in name or "_" in name:
-        for other in call.metadata.topics:
-            is_distinct = other.replace(".", "_") != name.replace(".", "_")
-            require(is_distinct, Error.INVALID_TOPIC_EXCEPTION, f"Topic '{name}' collides with existing topic: {other}")
+    """Create a topic. Raises Refusal.
+
+    `size` has its numbers of partitions and of replicas. Or else, `assignments` has the brokers of each partition.
+    """
+    require_free_name(call, name)
     full_config = {**call.settings.of_topics, **config}
     if problem := config_error(full_config):
         raise Refusal(ErrorCode.invalid_config, problem)
+
     partitions, replicas = size
     brokers: tuple[Replicas, ...] = ()
-    if placed:
-        brokers = placement(size, placed)
-        partitions = len(placed)
+    if assignments:
+        brokers = placement(size, assignments)
+        partitions = len(assignments)
         replicas = len(brokers[0])
-    if partitions == -1:
+    if partitions == BROKER_DEFAULT:
         partitions = call.settings.number("num.partitions")
-    if replicas == -1:
+    if replicas == BROKER_DEFAULT:
         replicas = call.settings.number("default.replication.factor")
     require(replicas > 0, Error.INVALID_REPLICATION_FACTOR)
     require_room(call, partitions)
+
     topic = topic_of(name, partitions, replicas, full_config)
     is_dry = call.body.get("validate_only")
     dry_run = Controller(call.metadata).create_topic(topic, brokers) if is_dry else None
@@ -154,20 +162,34 @@ async def create(
         call.endpoints.cluster.warn_of(
             f"topic {name}: {text}" for text in warnings_about(full_config, call.settings.of_topics)
         )
-    ids = call.metadata.topics.get(name)
-    topic_id = topic_id_of(ids) if ids else None
-    configs = entries_of_topic(call, config)
-    return {"topic_id": topic_id, "num_partitions": partitions, "replication_factor": replicas, "configs": configs}
+
+    partition_ids = call.metadata.topics.get(name)
+    return {
+        "topic_id": topic_id_of(partition_ids) if partition_ids else None,
+        "num_partitions": partitions,
+        "replication_factor": replicas,
+        "configs": entries_of_topic(call, config),
+    }
 
 
-def placement(size: tuple[int, int], placed: Sequence[Fields]) -> tuple[Replicas, ...]:
+def require_free_name(call: Call, name: str) -> None:
+    """Raise Refusal unless a new topic may have a name. A dot and an underscore collide, as in the names of metrics."""
+    require(TOPIC_NAME.fullmatch(name), Error.INVALID_TOPIC_EXCEPTION)
+    require(name not in call.metadata.topics, Error.TOPIC_ALREADY_EXISTS, f"Topic '{name}' already exists.")
+    if "." in name or "_" in name:
+        for other in call.metadata.topics:
+            is_distinct = other.replace(".", "_") != name.replace(".", "_")
+            require(is_distinct, Error.INVALID_TOPIC_EXCEPTION, f"Topic '{name}' collides with existing topic: {other}")
+
+
+def placement(size: tuple[int, int], assignments: Sequence[Fields]) -> tuple[Replicas, ...]:
     """The replicas that a client gives to each partition. Raises Refusal."""
     text = "With an assignment, the numbers of partitions and of replicas must be -1."
-    require(size == (-1, -1), ErrorCode.invalid_request, text)
-    brokers = {assignment["partition_index"]: tuple(assignment["broker_ids"]) for assignment in placed}
-    is_whole = all(brokers.get(index) for index in range(len(placed)))
+    require(size == (BROKER_DEFAULT, BROKER_DEFAULT), ErrorCode.invalid_request, text)
+    brokers = {assignment["partition_index"]: tuple(assignment["broker_ids"]) for assignment in assignments}
+    is_whole = all(brokers.get(index) for index in range(len(assignments)))
     require(is_whole, Error.INVALID_REPLICA_ASSIGNMENT, "The partitions from 0 on must each have replicas.")
-    return tuple(brokers[index] for index in range(len(placed)))
+    return tuple(brokers[index] for index in range(len(assignments)))
 
 
 def require_room(call: Call, partitions: int) -> None:
@@ -189,11 +211,9 @@ async def create_topics(call: Call) -> Fields:
 
     async def create_one(requested: Fields) -> Fields:
         size = (requested["num_partitions"], requested["replication_factor"])
-        config = requested["configs"]
         require(counts[requested["name"]] == 1, ErrorCode.invalid_request, "Duplicate topic name.")
-        return await create(
-            call, requested["name"], size, {entry["name"]: entry["value"] for entry in config}, requested["assignments"]
-        )
+        config = {entry["name"]: entry["value"] for entry in requested["configs"]}
+        return await create(call, requested["name"], size, config, requested["assignments"])
 
     topics = {topic["name"]: topic for topic in call.body["topics"]}
     return {"topics": [{"name": name} | await outcome_of(create_one(topic)) for name, topic in topics.items()]}
@@ -203,14 +223,14 @@ async def create_partitions(call: Call) -> Fields:
     """Let topics grow."""
     counts = Counter(topic["name"] for topic in call.body["topics"])
 
-    async def grow(name: str, count: int, placed: list[Fields] | None) -> None:
+    async def grow(name: str, count: int, assignments: list[Fields] | None) -> None:
         require(counts[name] == 1, ErrorCode.invalid_request, "Duplicate topic name.")
         ids = call.metadata.topics.get(name, ())
         require(ids, Error.UNKNOWN_TOPIC_OR_PARTITION)
         require(count > len(ids), Error.INVALID_PARTITIONS, f"Topic '{name}' already has {len(ids)} partitions.")
         require_room(call, count - len(ids))
-        require(placed != [], Error.INVALID_REPLICA_ASSIGNMENT, "Each new partition must have replicas.")
-        brokers = tuple(tuple(assignment["broker_ids"]) for assignment in placed or ())
+        require(assignments != [], Error.INVALID_REPLICA_ASSIGNMENT, "Each new partition must have replicas.")
+        brokers = tuple(tuple(assignment["broker_ids"]) for assignment in assignments or ())
         is_dry = call.body["validate_only"]
         dry_run = Controller(call.metadata).create_partitions(name, count, brokers) if is_dry else None
         await carry_out(call, CreatePartitionsRequest(((name, count),), (brokers,)), dry_run)

@@ -20,7 +20,7 @@ from logproof.model.protocol import (
     InitTransactionsRequest,
     TxnOffsetCommitRequest,
 )
-from logproof.systems.wire.apis.call import Call, by_topic
+from logproof.systems.wire.apis.call import Call, by_topic, without_repeats
 from logproof.systems.wire.apis.membership import identity
 from logproof.systems.wire.apis.offsets import commit_response, metadata_in, offsets_in
 from logproof.systems.wire.codec import ErrorCode, Fields
@@ -30,6 +30,7 @@ COMMIT_ERRORS: Final[Mapping[int, Error]] = {
     Error.CONCURRENT_TRANSACTIONS: Error.COORDINATOR_LOAD_IN_PROGRESS,
     Error.STALE_MEMBER_EPOCH: Error.ILLEGAL_GENERATION,
 }
+"""What TxnOffsetCommit responds with in place of some errors of the coordinator."""
 
 
 def producer_in(fields: Fields) -> tuple[int, int]:
@@ -44,22 +45,25 @@ def known_error(call: Call, error: int, fenced_since: int = 2) -> int:
 
 async def init_producer_id(call: Call) -> Fields:
     """Give a producer its id and epoch."""
-    name = call.body["transactional_id"]
+    transactional_id = call.body["transactional_id"]
     refused = {"producer_id": NO_PRODUCER_ID, "producer_epoch": NO_EPOCH}
     producer = producer_in(call.body)
     producer_id, epoch = producer
     timeout_ms = call.body["transaction_timeout"]
     if (producer_id == NO_PRODUCER_ID) != (epoch == NO_EPOCH):
         return refused | {"error_code": ErrorCode.invalid_request}
-    if name is not None:
-        if not name:
+    if transactional_id is not None:
+        if not transactional_id:
             return refused | {"error_code": ErrorCode.invalid_request}
         if not 0 < timeout_ms <= call.settings.number("transaction.max.timeout.ms"):
             return refused | {"error_code": ErrorCode.invalid_transaction_timeout}
-        call.endpoints.transactional_ids.add(name)
-    response = await call.send_request(
-        InitProducerIdRequest() if name is None else InitTransactionsRequest(name, producer, timeout_ms)
+        call.endpoints.transactional_ids.add(transactional_id)
+    request = (
+        InitProducerIdRequest()
+        if transactional_id is None
+        else InitTransactionsRequest(transactional_id, producer, timeout_ms)
     )
+    response = await call.send_request(request)
     if response.error:
         return refused | {"error_code": known_error(call, response.error, fenced_since=4)}
     return {"producer_id": response.producer_id, "producer_epoch": response.producer_epoch}
@@ -68,20 +72,20 @@ async def init_producer_id(call: Call) -> Fields:
 async def add_partitions_to_txn(call: Call) -> Fields:
     """Add partitions to a transaction, one after the other. None is added if one is unknown."""
     body = {name.removeprefix("v3_and_below_"): value for name, value in call.body.items()}
-    named = call.partitions(body["topics"])
-    error = 0
-    if any(requested.partition is None for requested in named):
+    partitions = call.partitions(body["topics"])
+    error: int = Error.NONE
+    if any(requested.partition is None for requested in partitions):
         error = ErrorCode.operation_not_attempted
-        named = list({(requested.topic["name"], requested.number): requested for requested in named}.values())
-    known_partitions = (requested.partition for requested in named if requested.partition is not None)
+        partitions = without_repeats(partitions)
+    known_partitions = (requested.partition for requested in partitions if requested.partition is not None)
     for partition in known_partitions:
         if error:
             break
         request = AddPartitionsToTxnRequest(body["transactional_id"], producer_in(body), partition, version=1)
         error = known_error(call, (await call.send_request(request)).error)
     responses = (
-        (requested, {"partition_error_code": requested.unknown if requested.partition is None else error})
-        for requested in named
+        (requested, {"partition_error_code": requested.unknown_error if requested.partition is None else error})
+        for requested in partitions
     )
     return {"results_by_topic_v3_and_below": by_topic(responses, "results_by_partition")}
 
@@ -97,23 +101,25 @@ async def add_offsets_to_txn(call: Call) -> Fields:
 async def txn_offset_commit(call: Call) -> Fields:
     """Stage offsets."""
     body = call.body
-    named = call.partitions(call.body["topics"])
-    if all(requested.partition is None for requested in named):
-        return commit_response(call, named, Error.NONE)
+    partitions = call.partitions(call.body["topics"])
+    if all(requested.partition is None for requested in partitions):
+        return commit_response(call, partitions, Error.NONE)
+    member, instance = identity(call, body)
     request = TxnOffsetCommitRequest(
-        *identity(call, body),
-        body.get("generation_id", NO_GENERATION),
-        offsets_in(call, named),
-        body["transactional_id"],
-        producer_in(body),
-        call.transaction_version,
+        member_id=member,
+        instance_id=instance,
+        generation=body.get("generation_id", NO_GENERATION),
+        offsets=offsets_in(call, partitions),
+        transactional_id=body["transactional_id"],
+        producer=producer_in(body),
+        version=call.transaction_version,
         group_id=body["group_id"],
-        metadata=metadata_in(call, named),
+        metadata=metadata_in(call, partitions),
     )
     error = (await call.send_request(request)).error
     if error == Error.TRANSACTION_ABORTABLE and call.version < 4:
         error = Error.INVALID_TXN_STATE
-    return commit_response(call, named, call.refusal or COMMIT_ERRORS.get(error, error))
+    return commit_response(call, partitions, call.refusal or COMMIT_ERRORS.get(error, error))
 
 
 async def end_txn(call: Call) -> Fields:
