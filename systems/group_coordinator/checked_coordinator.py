@@ -53,6 +53,14 @@ CONSUMER_GROUP_KINDS: Final = {Kind.GROUP_EPOCH, Kind.MEMBER, Kind.TARGET_EPOCH,
 """The types of records that groups of KIP-848 have."""
 
 
+class SpecResponse(NamedTuple):
+    """The response to a heartbeat, in the order of the spec's columns."""
+
+    kind: int
+    member_epoch: int = 0
+    assignment: PartitionSet = 0
+
+
 class Heartbeat(NamedTuple):
     """A heartbeat and its response, as the spec has them."""
 
@@ -60,9 +68,9 @@ class Heartbeat(NamedTuple):
     instance_id: int
     epoch: int
     owned: PartitionSet
-    response: tuple[int, int, int]
-    """The kind of the response, the member epoch, and the assigned partitions."""
+    response: SpecResponse
     error: str
+    """The error message of the response, if it has one."""
 
 
 def is_classic(record: StoredRecord) -> bool:
@@ -85,8 +93,8 @@ class CheckedCoordinator(KafkaCoordinator):
         self.spec = self.checker.trace_check
         topics = {topic_id(TOPIC): TOPIC}
         partitions = [(TOPIC, number) for number in range(PARTITIONS)]
-        self.names = GroupNames(GROUP, topics, partitions, [FREE_SLOT] * MEMBERS, [])
-        self.committers = Committers(GroupNames(GROUP, topics, partitions, [], []))
+        self.names = GroupNames(GROUP, topics, partitions, members=[FREE_SLOT] * MEMBERS, instances=[])
+        self.committers = Committers(GroupNames(GROUP, topics, partitions, members=[], instances=[]))
         self.reader = GroupLogReader(self.names)
         self.group = ConsumerGroup(Settings(), Outbox(), GroupObserver())
         self.reported: dict[str, PartitionSet] = {}
@@ -131,16 +139,16 @@ class CheckedCoordinator(KafkaCoordinator):
         if reply.get("assignment"):
             self.reported[member] = numbers_of(reply["assignment"]["topicPartitions"])
         kind = RESPONSES.get(reply["errorCode"], state.NOTHING)
-        response = kind, 0, 0
+        response = SpecResponse(kind)
         if kind == state.ASSIGNED:
             kind = state.ASSIGNED if member in self.reported else state.NOTHING
-            response = kind, reply["memberEpoch"], self.reported.get(member, 0)
+            response = SpecResponse(kind, reply["memberEpoch"], self.reported.get(member, 0))
         instance_id = instance_id_of(self.reader.instance(data["instanceId"]))
         owned = numbers_of(data["topicPartitions"] or ())
         return Heartbeat(self.number(member), instance_id, data["memberEpoch"], owned, response, error)
 
     def number(self, member: str) -> int:
-        """The number of a member id."""
+        """The number of a member id. A new one gets the first free slot."""
         members = self.names.members
         if member not in members:
             members[members.index(FREE_SLOT)] = member
@@ -155,14 +163,14 @@ class CheckedCoordinator(KafkaCoordinator):
             return
         number = self.number(record.key["member_id"]) if "member_id" in record.key else 0
         member = self.group.members.get(number)
-        since = {} if member is None else member.since
+        old_since = {} if member is None else member.since
         translated = self.reader.translate(record)
         assert translated is not None
         self.group.replay(translated)
         if record.kind == Kind.CURRENT and record.value is not None:
             member = self.group.members[number]
             if member.pending_revocation:
-                member.since = since | member.since  # the spec forgets epochs once all is given up
+                member.since = old_since | member.since  # the spec forgets epochs once all is given up
 
     def row(self) -> Array:
         """The group as the spec has it."""
@@ -176,74 +184,92 @@ class CheckedCoordinator(KafkaCoordinator):
     def follow(
         self, records: Sequence[RawRecord], heartbeat: Heartbeat | None = None, *, is_checked: bool = True
     ) -> None:
-        """Let the spec take the steps that the coordinator has taken, and compare. Some are only noted."""
+        """Replay what the coordinator has written. If the spec can check it, it takes the same steps, and compares."""
         stored = [decode_record(*record) for record in records]
         before = self.row()
-        members = tuple(self.group.members)
-        target_epoch = self.group.target_epoch
+        old_members = tuple(self.group.members)
+        old_target_epoch = self.group.target_epoch
         is_new = self.group.is_unknown
         for record in stored:
             self.replay(record)
             self.committers.replay(record)
-        if is_checked and (members or heartbeat is not None) and not any(map(is_classic, stored)):
+
+        involves_members = bool(old_members) or heartbeat is not None
+        if is_checked and involves_members and not any(map(is_classic, stored)):
             expected = self.spec.expected.columns
             expected[:] = before
             if is_new and self.group.epoch:
                 expected[self.states.epoch_column] = self.group.epoch - 1  # a group may begin with any epoch
             if heartbeat is None:
-                for member in members:
+                for member in old_members:
                     if member not in self.group.members:
                         self.spec.take("coordinator_fence", member)
             elif heartbeat.epoch < JOINS:
                 is_away = heartbeat.epoch == LEAVES_FOR_A_WHILE
                 self.spec.take("coordinator_release_member" if is_away else "coordinator_fence", heartbeat.member)
             else:
-                self.handle(heartbeat, members, target_epoch)
+                self.handle(heartbeat, old_members, old_target_epoch)
             self.compare(heartbeat)
+
+        # The numbers of those that are no members are free again.
         names = self.names.members
         names[:] = [name if number in self.group.members else FREE_SLOT for number, name in enumerate(names)]
 
-    def handle(self, heartbeat: Heartbeat, members: Collection[int], target_epoch: int) -> None:
-        """Let the spec handle a heartbeat."""
-        spec = self.spec
-        group = self.group
-        member = heartbeat.member
-        expected = spec.expected.columns
-        places = spec.oracle.places
-        column = self.states.heartbeats[member]
-        instance_column = places["consumers", member, "instance_id"]
+    def handle(self, heartbeat: Heartbeat, old_members: Collection[int], old_target_epoch: int) -> None:
+        """Let the spec handle the heartbeat of a member that joins or stays."""
+        expected = self.spec.expected.columns
+        places = self.spec.oracle.places
+
+        # The spec's consumer has sent just this heartbeat.
+        column = self.states.heartbeats[heartbeat.member]
+        instance_column = places["consumers", heartbeat.member, "instance_id"]
         expected[column] = 1  # a heartbeat is under way
         expected[column + 1] = heartbeat.epoch
         expected[column + 2] = heartbeat.owned
         expected[instance_column] = heartbeat.instance_id
-        joins = heartbeat.epoch == JOINS and member not in members
-        if heartbeat.epoch == JOINS:  # a consumer that has unsubscribed keeps its member id; the spec gives it another
-            expected[places["away",]] &= ~(1 << member)
-        if joins and not any(spec.take("coordinator_replace_member", member, old) for old in members):
-            spec.take("coordinator_add_member", member)
-        if group.target_epoch != target_epoch:
-            for owner, partitions in group.target.items():
-                for partition in partitions_of(partitions):
-                    spec.take("coordinator_assign", partition, owner)
+
+        if heartbeat.epoch == JOINS:
+            self.admit(heartbeat.member, old_members)
+        if self.group.target_epoch != old_target_epoch:
+            self.copy_target_assignment()
+
+        # If the assignor is yet to run, the older target counts for this one step.
         assignment_columns = [places["epoch",], places["unassigned",]]
         latest = expected[assignment_columns]
-        if group.target_epoch < group.epoch:  # the assignor is yet to run, so the older target counts
-            expected[assignment_columns] = group.target_epoch, 0
-        spec.take("coordinator_handle_heartbeat", member)
+        if self.group.target_epoch < self.group.epoch:
+            expected[assignment_columns] = self.group.target_epoch, 0
+        self.spec.take("coordinator_handle_heartbeat", heartbeat.member)
         expected[assignment_columns] = latest
         expected[instance_column] = 0
 
+    def admit(self, member: int, old_members: Collection[int]) -> None:
+        """Let a member join in the spec. A new one takes the place of a static member if it can."""
+        spec = self.spec
+        # A consumer that has unsubscribed keeps its member id; the spec gives it another.
+        spec.expected.columns[spec.oracle.places["away",]] &= ~(1 << member)
+        if member in old_members:
+            return
+        has_replaced = any(spec.take("coordinator_replace_member", member, old) for old in old_members)
+        if not has_replaced:
+            spec.take("coordinator_add_member", member)
+
+    def copy_target_assignment(self) -> None:
+        """Let the spec's assignor choose as that of the coordinator has."""
+        for owner, partitions in self.group.target.items():
+            for partition in partitions_of(partitions):
+                self.spec.take("coordinator_assign", partition, owner)
+
     def compare(self, heartbeat: Heartbeat | None) -> None:
         """Report a violation if the spec comes to another group epoch, another response or another state."""
-        compared = self.spec.oracle.compared
+        compared_columns = self.spec.oracle.compared
         row = self.row()
         error = ""
         if heartbeat is not None and heartbeat.epoch >= JOINS:
             column = self.states.responses[heartbeat.member]
             row[column : column + len(heartbeat.response)] = heartbeat.response
             error = f" ({heartbeat.error})" if heartbeat.error else ""
-        row = row[:compared]
-        expected = self.spec.expected.columns[:compared]
+        row = row[:compared_columns]
+        expected = self.spec.expected.columns[:compared_columns]
         if (row != expected).any():
             differences = self.checker.differences(row, expected)
             # A difference in the group epoch is reported first, and then one in the kind of response.

@@ -26,7 +26,8 @@ class Committers:
     def __init__(self, names: GroupNames) -> None:
         self.names = names
         self.reader = GroupLogReader(names)
-        self.since: dict[int, dict[int, int]] = {}
+        self.owned_since: dict[int, dict[int, int]] = {}
+        """For each member and each of its partitions, the epoch or generation in which it got the partition."""
 
     def replay(self, record: StoredRecord) -> None:
         """Learn from a record who has which partitions."""
@@ -36,16 +37,16 @@ class Committers:
         assert translated is not None
         (kind, member_id), value = translated
         if kind is Kind.CURRENT:
-            self.since[member_id] = dict(value.since) if value else {}
+            self.owned_since[member_id] = dict(value.since) if value else {}
         else:
             members = value.members if value else ()
-            self.since = {
+            self.owned_since = {
                 member.member: dict.fromkeys(partitions_of(member.assignment), value.generation) for member in members
             }
 
     def may_commit(self, request: Mapping[str, Any]) -> bool:
         """Whether a member may commit the offsets of all partitions that it names."""
-        since = self.since.get(number_of(self.names.members, request["memberId"]), {})
+        owned_since = self.owned_since.get(number_of(self.names.members, request["memberId"]), {})
         epoch = request[EPOCH]
         partitions = [partition["partitionIndex"] for topic in request["topics"] for partition in topic["partitions"]]
-        return all(partition in since and since[partition] <= epoch for partition in partitions)
+        return all(partition in owned_since and owned_since[partition] <= epoch for partition in partitions)

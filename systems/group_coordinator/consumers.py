@@ -18,7 +18,7 @@ from typing import Any, Final
 from logproof.model.group.coordinator.encoding.messages import ASSIGNMENT, SUBSCRIPTION
 from logproof.model.group.coordinator.encoding.names import id_text
 from logproof.model.protocol import JOINS, LEAVES, LEAVES_FOR_A_WHILE, NO_EPOCH, NO_GENERATION
-from logproof.systems.group_coordinator.consumer import Consumer
+from logproof.systems.group_coordinator.consumer import Consumer, SentRequest
 from logproof.systems.group_coordinator.kafka_coordinator import (
     CoordinatorCrash,
     KafkaCoordinator,
@@ -62,7 +62,8 @@ class Consumers:
     def __init__(self, coordinator: KafkaCoordinator, *, static: Sequence[bool], modern: Sequence[bool]) -> None:
         self.coordinator = coordinator
         self.consumers = [
-            Consumer(number, f"i{number}" if static[number] else None, modern[number]) for number in range(MEMBERS)
+            Consumer(number, instance=f"i{number}" if static[number] else None, is_modern=modern[number])
+            for number in range(MEMBERS)
         ]
         for consumer in self.consumers:
             consumer.restart()
@@ -89,7 +90,7 @@ class Consumers:
         elif action == "fail over":
             self.coordinator.load([record for batch in self.log for record in batch], GROUP)
             for consumer in self.consumers:
-                consumer.give_up()
+                consumer.stop_waiting()
         elif action == "miss an answer":
             self.miss_response(argument)
         else:
@@ -120,20 +121,20 @@ class Consumers:
         self.act(self.consumers[number], "heartbeat")
         if self.consumers[number].incarnation == before.incarnation:
             self.consumers[number] = before
-            before.give_up()
+            before.stop_waiting()
 
     def settle(self) -> list[int]:
         """Let all consumers run without disturbances. Returns the partitions that don't have exactly one owner then."""
         for consumer in self.consumers:
-            consumer.give_up()  # the response to its last request may have gone to a connection that it has closed
+            consumer.stop_waiting()  # the response to its last request may have gone to a connection that it has closed
         down_until_round = dict.fromkeys(range(MEMBERS), 0)
-        for number in range(ROUNDS):
+        for round_number in range(ROUNDS):
             for consumer in self.consumers:
-                if down_until_round[consumer.number] <= number:
+                if down_until_round[consumer.number] <= round_number:
                     crashes_before = len(self.crashes)
                     self.perform(("give up" if consumer.is_modern else "heartbeat", consumer.number))
                     if len(self.crashes) > crashes_before:
-                        down_until_round[consumer.number] = number + ROUNDS_OF_REST
+                        down_until_round[consumer.number] = round_number + ROUNDS_OF_REST
             self.perform(("wait", HEARTBEAT_MS))
         owned = [partition for consumer in self.consumers for partition in consumer.assigned]
         return [partition for partition in range(PARTITIONS) if owned.count(partition) != 1]
@@ -146,7 +147,7 @@ class Consumers:
         sender = str(self.requests)
         client = "admin" if consumer is None else consumer.client
         if consumer is not None:
-            consumer.sent.append((api, version, data))
+            consumer.sent.append(SentRequest(api, version, data))
             if is_awaited:
                 consumer.awaited = sender
         try:
@@ -173,7 +174,7 @@ class Consumers:
                     consumer.receive(response)
 
     def commit(self, consumer: Consumer | None) -> None:
-        """Commit an offset that is larger than all before, for a partition that the consumer owns."""
+        """Commit a new, larger offset for a partition that the consumer owns. None is a client that is no member."""
         self.offset += 1
         owned = range(PARTITIONS) if consumer is None else consumer.owned
         partition = {
@@ -191,9 +192,9 @@ class Consumers:
 
     def send_modern(self, consumer: Consumer, action: str) -> None:
         """Send a heartbeat, which says what the consumer owns, or that it leaves."""
-        for_a_while = LEAVES_FOR_A_WHILE if consumer.instance else LEAVES
-        leaves: dict[str, int] = {"leave": LEAVES, "go away": for_a_while, "unsubscribe": for_a_while}
-        epoch = leaves.get(action, consumer.epoch)
+        stopping_epoch = LEAVES_FOR_A_WHILE if consumer.instance else LEAVES
+        leaving_epochs: dict[str, int] = {"leave": LEAVES, "go away": stopping_epoch, "unsubscribe": stopping_epoch}
+        epoch = leaving_epochs.get(action, consumer.epoch)
         is_leaving = epoch < JOINS
         if is_leaving and consumer.epoch <= JOINS:  # it is no member
             return
@@ -234,8 +235,8 @@ class Consumers:
             consumer.must_sync = False
             data = {"generationId": consumer.epoch, "protocolType": "consumer", "protocolName": "range"}
             assignments = [
-                {"memberId": member, "assignment": assignment_of(number, len(consumer.others))}
-                for number, member in enumerate(consumer.others)
+                {"memberId": member, "assignment": assignment_of(number, len(consumer.led_members))}
+                for number, member in enumerate(consumer.led_members)
             ]
             request = data | self.identity(consumer) | {"assignments": assignments}
             self.send(consumer, "SyncGroup", version=5, data=request)

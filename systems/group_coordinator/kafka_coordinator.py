@@ -60,8 +60,9 @@ class Loaded(NamedTuple):
     state: Mapping[str, Any]
     """All that the coordinator knows of the group."""
     failed_at: int | None = None
-    """The number of the record that it could not read, and why."""
+    """The number of the record that it could not read."""
     error: str = ""
+    """Why it could not read that record."""
 
 
 def topic_id(topic: str) -> UUID:
@@ -134,10 +135,9 @@ class KafkaCoordinator:
             "do": "replay",
             "records": [(key.hex(), None if value is None else value.hex()) for key, value in records],
         }
-        _, replayed, _, response = self.send_request(
-            {"do": "load"}, replay, {"do": "serve"}, self._state_command(group)
-        )
-        return Loaded(response["state"], replayed.get("failed_at"), replayed.get("error", ""))
+        commands = ({"do": "load"}, replay, {"do": "serve"}, self._state_command(group))
+        _loading, replayed, _serving, described = self.send_request(*commands)
+        return Loaded(described["state"], replayed.get("failed_at"), replayed.get("error", ""))
 
     def state(self, group: str) -> dict[str, Any]:
         """All that the coordinator knows of a group."""
@@ -161,7 +161,8 @@ class KafkaCoordinator:
 def reply(response: Mapping[str, Any]) -> Reply:
     """The records and responses that the process has printed."""
     return Reply(
-        [raw_batch(batch) for batch in response["written"]], [(sender, data) for sender, data in response["responses"]]
+        written=[raw_batch(batch) for batch in response["written"]],
+        responses=[(sender, data) for sender, data in response["responses"]],
     )
 
 

@@ -18,7 +18,7 @@ from typing import NamedTuple
 from logproof.checkers.counterexample.delta_debugging import minimise
 from logproof.checkers.environment.choices import Choices, choices_from_seed
 from logproof.systems.group_coordinator.checked_coordinator import LATE_COMMIT, CheckedCoordinator
-from logproof.systems.group_coordinator.compaction import Compaction, compactions, load, problem
+from logproof.systems.group_coordinator.compaction import Compaction, Log, compactions, load, problem
 from logproof.systems.group_coordinator.consumers import (
     GROUP,
     HEARTBEAT_MS,
@@ -44,7 +44,7 @@ KNOWN = {
     LATE_COMMIT: "rewound-offsets",
     "is REFUSED, where ASSIGNED would be right (Static member": "G13",
 }
-"""What the errors of known findings and of known bugs say."""
+"""The name of each known finding or known bug, by a text that its errors contain."""
 
 
 CONSUMER_STEP_TEXTS = {
@@ -135,9 +135,8 @@ def draw_plan(choices: Choices) -> Plan:
     """A random run."""
     static = tuple(choices.flag(f"consumer {number} is static") for number in range(MEMBERS))
     modern = tuple(choices.flag(f"consumer {number} uses KIP-848") for number in range(MEMBERS))
-    left_out = {
-        action for action in dict(STEPS) if action not in COMMON_STEPS and choices.flag(f"there is no {action!r}")
-    }
+    rare_actions = [action for action in dict(STEPS) if action not in COMMON_STEPS]
+    left_out = {action for action in rare_actions if choices.flag(f"there is no {action!r}")}
     steps = list[Step]()
     for action, argument in STEPS:
         if action not in left_out:
@@ -168,11 +167,21 @@ def problems_of(coordinator: CheckedCoordinator, seed: int) -> Iterator[Coordina
     log = list(consumers.log)
     if not log:
         return
+
+    # What goes wrong while the group settles, and what the spec has refused.
     if (unsettled := settle(coordinator, consumers, plan)) is not None:
         yield unsettled
     so_far = plan._replace(steps=tuple(consumers.steps))
     refused = [CoordinatorViolation(message, so_far) for message in coordinator.problems]
-    yield from {problem.kind: problem for problem in refused}.values()  # one of each kind
+    yield from {violation.kind: violation for violation in refused}.values()  # one of each kind
+
+    yield from compaction_problems(coordinator, log, plan, choices)
+
+
+def compaction_problems(
+    coordinator: CheckedCoordinator, log: Log, plan: Plan, choices: Choices
+) -> Iterator[CoordinatorViolation]:
+    """What goes wrong when new coordinators read the log of a run: whole, and with random stretches compacted."""
     whole = load(coordinator, log, GROUP)
     if whole.failed_at is not None:
         yield CoordinatorViolation(whole.error, plan, Compaction(start=0, end=0, removes_tombstones=False))

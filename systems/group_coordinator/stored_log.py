@@ -99,31 +99,31 @@ def read_log(folder: Path) -> StoredLog:
     """Read a log. Raises UserError with file and offset for damaged records and those without a group."""
     segments = segments_in(folder)
     stored_records = list[StoredRecord]()
-    end = 0
+    end_offset = 0
     for path in segments:
-        if int(path.stem) < end:
-            raise UserError(f"{path}: overlaps the segment before it, which ends at offset {end}; {COPY_AGAIN}")
+        if int(path.stem) < end_offset:
+            raise UserError(f"{path}: overlaps the segment before it, which ends at offset {end_offset}; {COPY_AGAIN}")
         data = read_segment(path)
         position = 0
-        end = int(path.stem)
+        end_offset = int(path.stem)
         while position < len(data):
             try:
                 header = check_batch(data, position)
-                if header.base_offset < end:
-                    raise CorruptBatch("the base offset", header.base_offset, f"at least {end}", position)
+                if header.base_offset < end_offset:
+                    raise CorruptBatch("the base offset", header.base_offset, f"at least {end_offset}", position)
                 batch = list(read_batch(data, position))
             except TruncatedBatch:
-                refuse_false_length(path, data, position, end)
+                refuse_false_length(path, data, position, end_offset)
                 if path != segments[-1]:
-                    raise UserError(f"{path}: ends within the batch at offset {end}") from None
-                return StoredLog(stored_records, IncompleteBatch(path.name, end, len(data) - position))
+                    raise UserError(f"{path}: ends within the batch at offset {end_offset}") from None
+                return StoredLog(stored_records, IncompleteBatch(path.name, end_offset, len(data) - position))
             except CorruptBatch as error:
-                raise UserError(f"{path}: the batch at offset {end} is damaged: {error}") from None
+                raise UserError(f"{path}: the batch at offset {end_offset} is damaged: {error}") from None
             for record in batch:
                 refuse_other_topic(path, record)
             stored_records += batch
             position += header.size_bytes
-            end = header.next_offset
+            end_offset = header.next_offset
     return StoredLog(stored_records, None)
 
 
@@ -149,15 +149,16 @@ def read_segment(path: Path) -> bytes:
 
 def refuse_false_length(path: Path, data: bytes, position: int, offset: int) -> None:
     """Raise UserError if the file does not really end within the batch at byte `position`. No CRC covers its length."""
-    rest = len(data) - position - LENGTH_END
-    if rest < BATCH_LENGTH_MIN:
+    rest_bytes = len(data) - position - LENGTH_END
+    if rest_bytes < BATCH_LENGTH_MIN:
         return
     length = int.from_bytes(data[position + LENGTH_AT : position + LENGTH_END], "big")
     damaged = f"{path}: the batch at offset {offset} is damaged: byte {position + LENGTH_AT}: its length is {length:,}"
-    if is_batch(
-        data[position : position + LENGTH_AT] + rest.to_bytes(4, "big") + data[position + LENGTH_END :], position=0
-    ):
-        raise UserError(f"{damaged}, but its CRC is that of the {rest:,} bytes up to the end of the file")
+    with_fitting_length = (
+        data[position : position + LENGTH_AT] + rest_bytes.to_bytes(4, "big") + data[position + LENGTH_END :]
+    )
+    if is_batch(with_fitting_length, position=0):
+        raise UserError(f"{damaged}, but its CRC is that of the {rest_bytes:,} bytes up to the end of the file")
     magic_position = position + MAGIC_AT
     while (magic_position := data.find(MAGIC, magic_position + 1)) >= 0:
         if is_batch(data, magic_position - MAGIC_AT):
@@ -207,7 +208,8 @@ def load_folder(coordinator: KafkaCoordinator, folder: Path) -> Contents:
     coordinator.send_request({"do": "serve"})
     groups = coordinator.send_request({"do": "groups"})[0]["groups"]
     groups.sort(key=lambda group: str(group["group"]))
-    return Contents(len(log), log[-1].offset + 1 if log else 0, tuple(unreadable), tuple(groups), incomplete)
+    end_offset = log[-1].offset + 1 if log else 0
+    return Contents(len(log), end_offset, tuple(unreadable), tuple(groups), incomplete)
 
 
 def load(coordinator: KafkaCoordinator, log: list[StoredRecord]) -> Unreadable | None:
