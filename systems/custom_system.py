@@ -126,11 +126,8 @@ def refuse_deferred_methods(owner: Any, names: Collection[str]) -> None:
     """Raise UserError for a method whose body does not run when it is called. `send` may yield its results."""
     for name in sorted(names):
         method = getattr(owner, name, None)
-        if (
-            iscoroutinefunction(method)
-            or isasyncgenfunction(method)
-            or (isgeneratorfunction(method) and name != "send")
-        ):
+        is_async = iscoroutinefunction(method) or isasyncgenfunction(method)
+        if is_async or (isgeneratorfunction(method) and name != "send"):
             raise UserError(
                 f"{type(owner).__name__}.{name} is async or a generator, so its body would never run: write a plain "
                 "method that waits for the result, for example with asyncio.run_coroutine_threadsafe"
@@ -158,7 +155,8 @@ def load_system(subject: str) -> tuple[Path, System]:
         defined = [key for key, value in vars(module).items() if getattr(value, "__module__", "") == module.__name__]
         raise UserError(f"{path}: {name} is not defined; the file defines {', '.join(defined) or 'nothing'}")
     system = getattr(module, name)
-    if isinstance(system, type) or (callable(system) and missing_methods(system)):
+    is_factory = isinstance(system, type) or (callable(system) and missing_methods(system))
+    if is_factory:
         with report_errors_in(path):
             try:
                 system = system()

@@ -44,6 +44,8 @@ BEGIN_SECONDS = 20.0
 COMMIT_TRIES = 3
 MORE_RECORDS_SECONDS = 0.005
 """How long a poll waits for more records after it has received one, within its total time."""
+INT64_DIGITS = 18
+"""Every number with this many digits fits 64 bits."""
 FATAL_TO_CONSUMER = ("_MAX_POLL_EXCEEDED", "_FENCED", "FENCED_INSTANCE_ID")
 
 
@@ -93,8 +95,8 @@ class KafkaClient:
                 results[number] = SendResult("fail", error="_QUEUE_FULL")
             except self._kafka.KafkaException as error:
                 results[number] = failed_send(error.args[0], may_be_retry=False)  # it was not queued
-        end = now() + 2 * self._settings.timeout_seconds
-        while None in results and now() < end:
+        deadline = now() + 2 * self._settings.timeout_seconds
+        while None in results and now() < deadline:
             try:
                 self._producer.poll(0.1)
             except self._kafka.KafkaException as error:  # a fatal one, which may concern earlier records
@@ -105,7 +107,8 @@ class KafkaClient:
         def report(error: Foreign, message: Foreign) -> None:
             if error is None:
                 offset = message.offset()  # None with acks=0
-                results[number] = SendResult("ok", None if offset is None or offset < 0 else offset)
+                is_known = offset is not None and offset >= 0
+                results[number] = SendResult("ok", offset if is_known else None)
             else:
                 results[number] = failed_send(error, may_be_retry=True)
 
@@ -152,17 +155,16 @@ class KafkaClient:
         """The received records, up to the configured maximum. Raises Refused if there is only an error."""
         records: list[Record] = []
         problem: str | None = None
-        end = now() + seconds
+        deadline = now() + seconds
         while len(records) < self._settings.poll_records_max:
-            seconds_left = max(end - now(), 0)
+            seconds_left = max(deadline - now(), 0)
             message = self._consumer.poll(min(seconds_left, MORE_RECORDS_SECONDS) if records else seconds_left)
             if message is None:
                 break
             error = message.error()
             if error is None:
-                record = Record(
-                    self._key(message.topic(), message.partition()), message.offset(), decode_value(message.value())
-                )
+                key = self._key(message.topic(), message.partition())
+                record = Record(key, message.offset(), decode_value(message.value()))
                 self._positions[record.key] = record.offset + 1
                 records.append(record)
             elif error.code() == self._kafka.KafkaError._PARTITION_EOF:
@@ -222,7 +224,8 @@ class KafkaClient:
                 self._member = member
             else:
                 self._was_revoked = True
-            self._settings.on_rebalance(Rebalance(kind, keys, self._settings.group, generation, self._member, lost))
+            change = Rebalance(kind, keys, self._settings.group, generation, member=self._member, lost=lost)
+            self._settings.on_rebalance(change)
 
         return report
 
@@ -263,7 +266,8 @@ class KafkaClient:
         with suppress(self._kafka.KafkaException, RuntimeError):
             self._producer.purge()
             self._producer.flush(0.1)
-        self._producer = self._consumer = None
+        self._producer = None
+        self._consumer = None
 
     def _key(self, topic: str, partition: int) -> str:
         return format_key(topic.removeprefix(self._prefix), partition)
@@ -296,7 +300,7 @@ def decode_value(content: bytes | None) -> int | str | None:
     """The value of a record: an integer, or text if it was not sent by this program."""
     if content is None:
         return None
-    is_int64 = content.isdigit() and len(content) <= 18
+    is_int64 = content.isdigit() and len(content) <= INT64_DIGITS
     return int(content) if is_int64 else content.decode(errors="backslashreplace")
 
 

@@ -63,14 +63,15 @@ def log_in(connection: socket.socket, settings: Mapping[str, str]) -> None:
             raise UserError(f"the login of {user} with {mechanism} is refused with error {response['error_code']}")
         return str(response.get("auth_bytes", b"").decode(errors="replace"))
 
+    def authenticate(message: str) -> str:
+        return send_request("SaslAuthenticate", {"auth_bytes": message.encode()})
+
     send_request("SaslHandshake", {"mechanism": mechanism})
     if mechanism == "PLAIN":
-        send_request("SaslAuthenticate", {"auth_bytes": f"\0{user}\0{password}".encode()})
+        authenticate(f"\0{user}\0{password}")
         return
     try:
-        log_in_by_scram(
-            mechanism, user, password, lambda text: send_request("SaslAuthenticate", {"auth_bytes": text.encode()})
-        )
+        log_in_by_scram(mechanism, user, password, authenticate)
     except ValueError as error:
         raise UserError(f"the login of {user} with {mechanism} fails: {error}") from error
 

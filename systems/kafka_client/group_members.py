@@ -28,7 +28,7 @@ class GroupMembers(Service):
 
     def __init__(self, version: str, at: Endpoint, topic: str, group: str, log: Path) -> None:
         command = [java(), *HEAP, "-cp", f"{installed_jars(version)}/*", str(PROGRAM), at.bootstrap, topic, group]
-        super().__init__("the group members", command, (), log, takes_input=True)
+        super().__init__("the group members", command, ports=(), log=log, takes_input=True)
 
     def add(self, name: str, protocol: GroupProtocol, *, is_static: bool = False) -> None:
         """Start a member with a group protocol. A classic one rebalances cooperatively."""

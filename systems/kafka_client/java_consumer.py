@@ -25,7 +25,7 @@ class JavaConsumer(Service):
         topic, partition = parse_key(key)
         assert partition == 0
         command = [java(), *HEAP, "-cp", f"{installed_jars(version)}/*", str(PROGRAM), at.bootstrap, topic]
-        super().__init__("the Java consumer", command, (), log)
+        super().__init__("the Java consumer", command, ports=(), log=log)
 
     def read_until(self, value: int) -> list[int]:
         """Wait until the consumer has read a value. Returns all values that it has read so far, in its order.

@@ -33,7 +33,7 @@ class JavaProducer(Service):
         assert partition == 0
         command = [java(), *HEAP, "-cp", f"{installed_jars(version)}/*", str(PROGRAM), at.bootstrap, topic]
         command += [f"{name}={value}" for name, value in (settings or {}).items()]
-        super().__init__("the Java producer", command, (), log, takes_input=True)
+        super().__init__("the Java producer", command, ports=(), log=log, takes_input=True)
 
     def send(self, records: Sequence[tuple[str, int]]) -> list[SendResult]:
         """Send values, and wait for the outcome of each.

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from cryptography.hazmat.primitives.asymmetric.types import PrivateKeyTypes
 
 JKS: Final = bytes.fromhex("feedfeed00000002")
+"""How a JKS file begins: its magic number and its version."""
 KEY_ENTRY: Final = 1
 SHA1_BYTES: Final = 20
 BYTES_MAX: Final = 16 << 20
@@ -67,7 +68,7 @@ def read_pkcs12(data: bytes, password: str) -> Store:
     key, own, others = pkcs12.load_key_and_certificates(data, password.encode() or None)
     certificates = [own, *others] if own else others
     chain = b"".join(certificate.public_bytes(Encoding.PEM) for certificate in certificates)
-    return Store(chain.decode(), "" if key is None else write_key(key, b""))
+    return Store(chain.decode(), "" if key is None else write_key(key, password=b""))
 
 
 def read_jks(stream: BytesIO, password: str | None) -> Store:
@@ -79,23 +80,28 @@ def read_jks(stream: BytesIO, password: str | None) -> Store:
             raise ValueError
         return data
 
+    def read_int() -> int:
+        return int.from_bytes(read_exactly(4))
+
     def field(length_bytes: int) -> bytes:
         return read_exactly(int.from_bytes(read_exactly(length_bytes)))
 
     def certificate() -> str:
-        field(2)  # its type
-        return ssl.DER_cert_to_PEM_cert(field(4))
+        _type = field(length_bytes=2)
+        return ssl.DER_cert_to_PEM_cert(field(length_bytes=4))
 
     trusted = ""
-    for _ in range(int.from_bytes(read_exactly(4))):
-        tag = int.from_bytes(read_exactly(4))
-        _alias = field(2)
+    entry_count = read_int()
+    for _ in range(entry_count):
+        tag = read_int()
+        _alias = field(length_bytes=2)
         _created = read_exactly(8)
         if tag != KEY_ENTRY:
             trusted += certificate()
             continue
-        protected = field(4)
-        chain = "".join(certificate() for _ in range(int.from_bytes(read_exactly(4))))
+        protected = field(length_bytes=4)
+        chain_length = read_int()
+        chain = "".join(certificate() for _ in range(chain_length))
         if password is not None:
             key = ssl.DER_cert_to_PEM_cert(unprotect(protected, password.encode("utf-16-be")))
             return Store(chain, key.replace("CERTIFICATE-----", "PRIVATE KEY-----"))
@@ -107,7 +113,7 @@ def unprotect(info: bytes, password: bytes) -> bytes:
     content, _ = split_der(info)
     _algorithm, rest = split_der(content)
     data, _ = split_der(rest)
-    block = data[:SHA1_BYTES]
+    block = data[:SHA1_BYTES]  # the salt
     locked = data[SHA1_BYTES:-SHA1_BYTES]
     check = data[-SHA1_BYTES:]
     stream = b""
@@ -137,9 +143,8 @@ def lock_key(pem: str, password: str, new_password: bytes) -> str:
     require_cryptography()
     from cryptography.hazmat.primitives.serialization import load_pem_private_key  # noqa: PLC0415
 
-    return write_key(
-        load_pem_private_key(pem.encode(), password.encode() if "ENCRYPTED" in pem else None), new_password
-    )
+    key = load_pem_private_key(pem.encode(), password.encode() if "ENCRYPTED" in pem else None)
+    return write_key(key, new_password)
 
 
 def write_key(key: PrivateKeyTypes, password: bytes) -> str:

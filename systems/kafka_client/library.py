@@ -84,13 +84,13 @@ def connect_admin(endpoint: Endpoint, seconds: float) -> tuple[Foreign, Foreign]
     errors = list[Foreign]()
     codes = library().KafkaError
     admin = admin_client(endpoint, error_cb=errors.append, **{"allow.auto.create.topics": False})
-    end = now() + seconds
+    deadline = now() + seconds
     timeout = 1.0
-    while now() < end and not any(error.code() == codes._ALL_BROKERS_DOWN for error in errors):
+    while now() < deadline and not any(error.code() == codes._ALL_BROKERS_DOWN for error in errors):
         with suppress(library().KafkaException):
             return admin, admin.list_topics(timeout=timeout)
         admin.poll(0)
-        timeout = min(2 * timeout, max(end - now(), PAUSE_SECONDS))
+        timeout = min(2 * timeout, max(deadline - now(), PAUSE_SECONDS))
     reasons = [error.str() for error in errors if error.code() != codes._ALL_BROKERS_DOWN]
     guess = "is it a broker, and does it need SASL or TLS? --command-config FILE sets security.protocol"
     raise endpoint.error(f"no broker has responded: {reasons[-1] if reasons else guess}")
@@ -115,10 +115,10 @@ def make_topics(at: Endpoint, topics: Topics, seconds: float = 30.0) -> None:
         for name, creation in creations.items():
             place = name
             creation.result(seconds)
-        end = now() + seconds
+        deadline = now() + seconds
         while (place := _find_unready_topic(at, admin, topics)) is not None:
             sleep(PAUSE_SECONDS)
-            if now() > end:
+            if now() > deadline:
                 raise UserError(f"{at.bootstrap}: topic {place} has partitions without a leader after {seconds:.0f} s")
     except library().KafkaException as error:
         raise UserError(f"{at.bootstrap}: topic {place} can't be created: {error.args[0].str()}") from error
@@ -129,9 +129,8 @@ def _find_unready_topic(endpoint: Endpoint, admin: Foreign, topics: Topics) -> s
     metadata = admin.list_topics(timeout=10).topics
     for name in topics.names:
         partitions = metadata[endpoint.prefix + name].partitions.values() if endpoint.prefix + name in metadata else ()
-        if len(partitions) != topics.partitions or any(
-            partition.leader < 0 or partition.error for partition in partitions
-        ):
+        is_complete = len(partitions) == topics.partitions
+        if not is_complete or any(partition.leader < 0 or partition.error for partition in partitions):
             return name
     return None
 
@@ -142,9 +141,9 @@ def wait_for_brokers(at: Endpoint, count: int, seconds: float, alive: Callable[[
     Raises UserError after `seconds`, or as soon as `alive` returns False.
     """
     admin = admin_client(at)
-    end = now() + seconds
+    deadline = now() + seconds
     seen = 0
-    while now() < end and alive():
+    while now() < deadline and alive():
         with suppress(library().KafkaException):
             seen = len(admin.list_topics(timeout=1).brokers)
             if seen >= count:
@@ -158,8 +157,8 @@ def leader_of(endpoint: Endpoint, key: str, seconds: float = 30.0) -> int:
     """Wait until a key has a leader, and return the id of this broker. Raises UserError after `seconds`."""
     topic, partition = parse_key(key)
     admin = admin_client(endpoint)
-    end = now() + seconds
-    while now() < end:
+    deadline = now() + seconds
+    while now() < deadline:
         with suppress(library().KafkaException, KeyError):
             metadata = admin.list_topics(endpoint.prefix + topic, timeout=5)
             leader = int(metadata.topics[endpoint.prefix + topic].partitions[partition].leader)
@@ -173,9 +172,9 @@ def wait_for_isr(endpoint: Endpoint, key: str, isr: Collection[int], seconds: fl
     """Wait until exactly these brokers are in sync for a key. Raises UserError after `seconds`."""
     topic, partition = parse_key(key)
     admin = admin_client(endpoint)
-    end = now() + seconds
+    deadline = now() + seconds
     current_isr = set[int]()
-    while now() < end:
+    while now() < deadline:
         with suppress(library().KafkaException, KeyError):
             metadata = admin.list_topics(endpoint.prefix + topic, timeout=5)
             current_isr = set(metadata.topics[endpoint.prefix + topic].partitions[partition].isrs)
@@ -193,16 +192,16 @@ def defaults_of(endpoint: Endpoint) -> tuple[int, dict[str, str]]:
     admin = admin_client(endpoint)
     try:
         make_topics(endpoint, Topics((name,), partitions=1, replication=DEFAULT))
-        end = now() + 30
+        deadline = now() + 30
         while True:
             try:
-                (config,) = admin.describe_configs(
-                    [admin_library().ConfigResource("topic", endpoint.prefix + name)]
-                ).values()
+                resource = admin_library().ConfigResource("topic", endpoint.prefix + name)
+                (config,) = admin.describe_configs([resource]).values()
                 values = {key: entry.value for key, entry in config.result(30).items()}
-                return len(admin.list_topics(timeout=10).topics[endpoint.prefix + name].partitions[0].replicas), values
+                topic = admin.list_topics(timeout=10).topics[endpoint.prefix + name]
+                return len(topic.partitions[0].replicas), values
             except (library().KafkaException, KeyError) as error:  # the broker may not have heard of the topic yet
-                if now() > end or "AUTHORIZATION" in str(error):
+                if now() > deadline or "AUTHORIZATION" in str(error):
                     advice = "give them with --set replication=3 --set min_insync_replicas=2"
                     raise UserError(
                         f"{endpoint.bootstrap}: its defaults for topics can't be read: {error}; {advice}"

@@ -52,7 +52,7 @@ def send(connection: socket.socket, api: str, version: int, fields: Mapping[str,
     from logproof.systems.wire import codec  # noqa: PLC0415 - only requests to a broker need kio
 
     header = codec.Header(codec.API_KEYS[api], version, CORRELATION_ID)
-    connection.sendall(codec.encode_request(header, "", dict(fields)))
+    connection.sendall(codec.encode_request(header, client_id="", fields=dict(fields)))
     return header
 
 
@@ -101,7 +101,7 @@ def errors_in(response: Any) -> Iterator[int]:
 
 
 def require_success(response: dict[str, Any], description: str, harmless: int = 0) -> dict[str, Any]:
-    """Raise Refused if a response has an error anywhere."""
+    """Raise Refused if a response has an error anywhere, other than the `harmless` one."""
     for error in errors_in(response):
         if error != harmless:
             raise Refused(f"{description}: error {error}")
@@ -133,7 +133,7 @@ def elect_preferred_leader(port: int, topic: str, partition: int) -> None:
     response = send_request(
         port, "ElectLeaders", version=1, topic_partitions=[{"topic": topic, "partitions": [partition]}]
     )
-    require_success(response, f"election for {topic}-{partition}", ELECTION_NOT_NEEDED)
+    require_success(response, f"election for {topic}-{partition}", harmless=ELECTION_NOT_NEEDED)
 
 
 def reassign(port: int, topic: str, partition: int, replicas: Sequence[int]) -> None:
@@ -175,9 +175,8 @@ def commit_offsets(port: int, group: str, topic: str, offsets: Sequence[int], pa
 
 def delete_offset(port: int, group: str, topic: str) -> None:
     """Delete the committed offset of partition 0, as `kafka-consumer-groups.sh --delete-offsets` does."""
-    response = send_request(
-        port, "OffsetDelete", version=0, group_id=group, topics=[{"name": topic, "partitions": [{}]}]
-    )
+    topics = [{"name": topic, "partitions": [{"partition_index": 0}]}]
+    response = send_request(port, "OffsetDelete", version=0, group_id=group, topics=topics)
     require_success(response, f"deletion of the offset of {group} for {topic}")
 
 

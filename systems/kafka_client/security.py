@@ -47,9 +47,10 @@ LOGIN_MODULES: Final[Mapping[str, Mapping[str, str]]] = {
 JAAS_OPTION: Final = re.compile(r"""(\w+)\s*=\s*(?:"((?:\\.|[^"\\])*)"|'((?:\\.|[^'\\])*)'|([^\s;"']+))""")
 """NAME=VALUE. The value is in one of three groups: in double quotes, in single quotes, or bare."""
 JAAS_ENTRY: Final = re.compile(
-    rf"\s*([\w.$]+)\s+(?i:required|requisite|sufficient|optional)((?:\s*+{JAAS_OPTION.pattern})*+)\s*;?\s*"
+    r"\s*(?P<login_class>[\w.$]+)\s+(?i:required|requisite|sufficient|optional)"
+    rf"(?P<options>(?:\s*+{JAAS_OPTION.pattern})*+)\s*;?\s*"
 )
-"""The class of a login module (group 1), its flag, and its options (group 2)."""
+"""The class of a login module, its flag, and its options."""
 WITHOUT_EFFECT: Final = re.compile(
     r"\w+ debug=.*|PlainLoginModule user_.*|OAuthBearerLoginModule extension_.*|ScramLoginModule tokenauth=false"
     r"|Krb5LoginModule (useKeyTab|storeKey|useTicketCache|renewTicket|renewTGT|doNotPrompt|refreshKrb5Config)=.*"
@@ -87,13 +88,13 @@ def security_settings(properties: Properties) -> dict[str, str]:
 def login_of(jaas: Property) -> dict[str, str]:
     """The credentials in sasl.jaas.config."""
     entry = JAAS_ENTRY.fullmatch(jaas.value)
-    module = entry[1].rpartition(".")[2] if entry else ""
+    module = entry["login_class"].split(".")[-1] if entry else ""
     if entry is None or module not in LOGIN_MODULES or PLACEHOLDER.search(jaas.value):
         requirement = (
             f"must have one of {', '.join(LOGIN_MODULES)}, a flag like required, and options without placeholders"
         )
         raise UserError(f"{jaas.place}: sasl.jaas.config {requirement}")
-    options = {name: re.sub(r"\\(.)", r"\1", "".join(forms)) for name, *forms in JAAS_OPTION.findall(entry[2])}
+    options = jaas_options(entry["options"])
     for name, value in options.items():
         if name not in LOGIN_MODULES[module] and not WITHOUT_EFFECT.fullmatch(f"{module} {name}={value}"):
             known = ", ".join(LOGIN_MODULES[module])
@@ -105,6 +106,14 @@ def login_of(jaas: Property) -> dict[str, str]:
     if extensions:
         settings["sasl.oauthbearer.extensions"] = ",".join(extensions)
     return settings
+
+
+def jaas_options(text: str) -> dict[str, str]:
+    """The options of a login module, without their quotes and escapes."""
+    options = {}
+    for name, double_quoted, single_quoted, bare in JAAS_OPTION.findall(text):
+        options[name] = re.sub(r"\\(.)", r"\1", double_quoted or single_quoted or bare)
+    return options
 
 
 def tls_settings(given: Properties) -> dict[str, str]:

@@ -20,6 +20,7 @@ from logproof.systems.kafka_client.library import Endpoint, admin_client, librar
 from logproof.systems.kafka_client.requests import require_success, send_request
 
 KNOWN_SECONDS = 30.0
+"""How long it may take until a broker knows a new topic."""
 SHARE_KEY = 2
 """The type of key with which FindCoordinator searches for a share coordinator."""
 Deliveries = Sequence[tuple[int, int]]
@@ -29,8 +30,8 @@ Deliveries = Sequence[tuple[int, int]]
 def topic_id(endpoint: Endpoint, topic: str) -> str:
     """The id of a topic, in Kafka's text form. Raises TimeoutError if no broker knows the topic in time."""
     admin = admin_client(endpoint)
-    end = now() + KNOWN_SECONDS
-    while now() < end:
+    deadline = now() + KNOWN_SECONDS
+    while now() < deadline:
         described = admin.describe_topics(library().TopicCollection([topic]))
         with suppress(library().KafkaException):
             # librdkafka writes it with + and /, where Kafka has - and _.

@@ -33,13 +33,13 @@ def fastavro() -> Any:
 def parse_schema(registry: SchemaRegistry, schema: Schema) -> Any:
     """A schema with all that it refers to, as fastavro needs it. Raises UserError."""
     library = fastavro()
-    named: dict[str, Any] = {}
+    named_schemas: dict[str, Any] = {}
 
     def parse(part: Schema) -> Any:
         for reference in part.references:
-            if reference.name not in named:
+            if reference.name not in named_schemas:
                 parse(registry.schema(registry.id_of_version(reference.subject, reference.version)))
-        return library.parse_schema(json.loads(part.text), named)
+        return library.parse_schema(json.loads(part.text), named_schemas)
 
     try:
         return parse(schema)
@@ -73,7 +73,10 @@ def read_schemas(options: Iterable[str], topics: Sequence[str]) -> dict[str, str
 
 
 def encode(registry: SchemaRegistry, schema_id: int, text: bytes) -> bytes:
-    """Takes plain JSON, Avro's JSON with the types of unions, or text if the schema is a string. Raises UserError."""
+    """A text as framed Avro. Raises UserError.
+
+    The text is plain JSON, or Avro's JSON with the types of unions. If the schema is a string, it may be any text.
+    """
     library = fastavro()
     schema = parse_schema(registry, registry.schema(schema_id))
     is_string = schema in ("string", {"type": "string"})

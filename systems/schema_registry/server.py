@@ -125,7 +125,10 @@ class RequestHandler(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(content)
 
-    do_GET = do_POST = do_PUT = do_DELETE = _serve  # noqa: N815 - the names of http.server
+    do_GET = _serve  # noqa: N815 - the names of http.server
+    do_POST = _serve  # noqa: N815
+    do_PUT = _serve  # noqa: N815
+    do_DELETE = _serve  # noqa: N815
 
     def _response(self) -> tuple[HTTPStatus, object]:
         try:
@@ -146,7 +149,7 @@ class RequestHandler(BaseHTTPRequestHandler):
 def serve_registry(
     registry: SchemaRegistry, port: int = 0, host: str = LOOPBACK, advertised: str | None = None
 ) -> Iterator[str]:
-    """Listen on a port, or (0) on any. Yields the URL. Raises UserError."""
+    """Listen on a port, or on any if it is 0. Yields the URL. Raises UserError."""
     try:
         server = RegistryServer(registry, host, port)
     except (OSError, OverflowError) as error:

@@ -79,9 +79,11 @@ def _run_read(client: Client, operation: Operation, poll_seconds: float) -> Outc
             case _:
                 return Outcome("ok", dict(client.end_offsets(operation.keys)))
     except Refused as problem:
-        return Outcome("fail", invoke_value(operation, {}), str(problem))
+        return Outcome("fail", invoke_value(operation, positions={}), str(problem))
     except OutcomeUnknown as problem:
-        return Outcome("fail", invoke_value(operation, {}), str(problem), needs_new_client=operation.function == "poll")
+        return Outcome(
+            "fail", invoke_value(operation, positions={}), str(problem), needs_new_client=operation.function == "poll"
+        )
 
 
 def _run_change(client: Client, operation: Operation, start: Mapping[str, int]) -> Outcome:
@@ -111,7 +113,7 @@ def _poll_value(records: Sequence[Record]) -> Json:
 
 def _keys_and_values(micro_operations: Iterable[Micro]) -> list[tuple[str, int]]:
     """The key and the value of each ("send", key, value) among some micro-operations."""
-    return [(micro[1], micro[2]) for micro in micro_operations if micro[0] == "send"]
+    return [micro[1:] for micro in micro_operations if micro[0] == "send"]
 
 
 def _send_all(client: Sender, pairs: list[tuple[str, int]], values: list[Any], first: int) -> list[SendResult]:
@@ -125,7 +127,7 @@ def _send_all(client: Sender, pairs: list[tuple[str, int]], values: list[Any], f
 def run_send(client: Sender, operation: Operation) -> Outcome:
     """Send all records of an operation together."""
     pairs = _keys_and_values(operation.micro_operations)
-    values: list[Any] = list(invoke_value(operation, {}))  # type: ignore[arg-type]
+    values: list[Any] = list(invoke_value(operation, positions={}))  # type: ignore[arg-type]
     try:
         results = _send_all(client, pairs, values, first=0)
     except Refused as problem:
@@ -144,7 +146,7 @@ def run_send(client: Sender, operation: Operation) -> Outcome:
 def _run_transaction(
     client: Client, operation: Operation, poll_seconds: float, before_end: Callable[[], None]
 ) -> Outcome:
-    values: list[Any] = list(invoke_value(operation, {}))  # type: ignore[arg-type]
+    values: list[Any] = list(invoke_value(operation, positions={}))  # type: ignore[arg-type]
     first_polled: dict[str, int] = {}
     error: str | None = ABORTED if operation.abort else None
     try:
@@ -171,27 +173,30 @@ def _run_micro_operations(
 
     `first_polled` gets the offset of the first record that was polled from each key.
     """
-    micro_operations = operation.micro_operations
-    kinds = [micro[0] for micro in micro_operations]
-    for kind, group in groupby(range(len(kinds)), lambda number: kinds[number]):
-        numbers = list(group)
-        first = numbers[0]
+    kinds = [micro[0] for micro in operation.micro_operations]
+    for kind, group in groupby(range(len(kinds)), lambda index: kinds[index]):
+        indexes = list(group)
         if kind == "send":
-            pairs = _keys_and_values(micro_operations[number] for number in numbers)
-            failed = [result for result in _send_all(client, pairs, values, first) if result.outcome != "ok"]
-            if failed:
-                raise OutcomeUnknown(failed[0].error)
-            continue
-        for number in numbers:
-            if kind == "commit":
+            sends = [operation.micro_operations[index] for index in indexes]
+            _send_in_transaction(client, sends, values, first=indexes[0])
+        elif kind == "commit":
+            for index in indexes:
                 positions = client.positions()
-                values[number] = ["commit", dict(positions)]
+                values[index] = ["commit", dict(positions)]
                 client.send_offsets(positions)
-            else:
+        else:
+            for index in indexes:
                 records = client.poll(poll_seconds)
-                values[number] = _poll_value(records)
+                values[index] = _poll_value(records)
                 for record in records:
                     first_polled.setdefault(record.key, record.offset)
+
+
+def _send_in_transaction(client: Client, sends: Iterable[Micro], values: list[Any], first: int) -> None:
+    """Send records as `_send_all` does. Raises OutcomeUnknown unless all of them were appended."""
+    for result in _send_all(client, _keys_and_values(sends), values, first):
+        if result.outcome != "ok":
+            raise OutcomeUnknown(result.error)
 
 
 def _undo(client: Client, first_polled: Mapping[str, int]) -> bool:

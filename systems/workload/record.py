@@ -29,6 +29,8 @@ TICK_SECONDS = 0.05
 NOTICE_SECONDS = 0.25
 HEALED = "all faults ended"
 END_TRIES = 30
+"""How often the end offsets are asked for, a second apart."""
+UNREACHABLE_OFFSET = 1 << 62
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,13 +83,7 @@ def record(
     session = Session(system, workload, recorder, enough=duration.enough)
     workers = [Worker(number, client, session) for number, client in enumerate(plan.clients)]
     try:
-        system.start()
-        system.prepare(
-            Topics(workload.topic_names, workload.partitions, workload.replication, topic_settings(workload))
-        )
-        recorder.record(
-            Event("info", "workload", "workload", cast("Json", {"system": system.name} | workload.as_json()))
-        )
+        _start(system, workload, recorder)
         if hasattr(system, "notice"):
             report("recording; cause your faults now")
         faults, missing = _main_phase(session, workers, plan.faults, report, now() + duration.seconds)
@@ -98,7 +94,24 @@ def record(
     finally:
         system.stop()
     gave_up = [client.name for client, worker in zip(plan.clients, workers, strict=True) if worker.gave_up]
-    return Recording(len(recorder), now() - started, session.outcomes, session.errors, faults, behind, gave_up, missing)
+    return Recording(
+        events=len(recorder),
+        seconds=now() - started,
+        outcomes=session.outcomes,
+        errors=session.errors,
+        faults=faults,
+        behind=behind,
+        gave_up=gave_up,
+        missing_faults=missing,
+    )
+
+
+def _start(system: System, workload: Workload, recorder: Recorder) -> None:
+    """Start the system, create its topics, and begin the history with a description of the workload."""
+    system.start()
+    system.prepare(Topics(workload.topic_names, workload.partitions, workload.replication, topic_settings(workload)))
+    description = cast("Json", {"system": system.name} | workload.as_json())
+    recorder.record(Event("info", "workload", "workload", description))
 
 
 def topic_settings(workload: Workload) -> dict[str, str]:
@@ -147,8 +160,19 @@ def _run_in_threads(session: Session, tasks: Sequence[Callable[[], None]]) -> It
         raise errors[0]
 
 
+def _run_to_end(session: Session, tasks: Sequence[Callable[[], None]]) -> None:
+    """Run tasks in threads, and wait for all of them."""
+    with _run_in_threads(session, tasks) as still_running:
+        while still_running():
+            pass
+
+
 def _main_phase(
-    session: Session, workers: Sequence[Worker], faults: Sequence[FaultPlan], report: Callable[[str], None], end: float
+    session: Session,
+    workers: Sequence[Worker],
+    faults: Sequence[FaultPlan],
+    report: Callable[[str], None],
+    deadline: float,
 ) -> tuple[list[str], str]:
     """Perform the planned operations, with the faults when they are due.
 
@@ -162,16 +186,12 @@ def _main_phase(
         _run_in_threads(session, [worker.run for worker in workers]) as still_running,
     ):
         while still_running():
-            if now() >= end:
+            if now() >= deadline:
                 session.enough.set()
             if heal_at is not None and now() >= heal_at:
                 _heal(session, descriptions, report)
                 heal_at = None
-            elif (
-                heal_at is None
-                and pending_faults
-                and sum(worker.operations_begun for worker in workers) >= pending_faults[0].after_operations
-            ):
+            elif heal_at is None and pending_faults and _is_due(pending_faults[0], workers):
                 fault = pending_faults.pop(0)
                 session.recorder.record(Event("info", FAULTS, FAULT_BEGINS, fault.kind))
                 text = session.system.inject(fault.kind, fault.key)
@@ -183,6 +203,11 @@ def _main_phase(
             missing.append(f"the last fault ended {heal_at - now():.0f} s early")
         _heal(session, descriptions, report)
     return descriptions, "; ".join(missing)
+
+
+def _is_due(fault: FaultPlan, workers: Sequence[Worker]) -> bool:
+    """Whether the clients have begun enough operations for a fault to begin."""
+    return sum(worker.operations_begun for worker in workers) >= fault.after_operations
 
 
 @contextmanager
@@ -230,9 +255,7 @@ def _final_phase(session: Session, workers: Sequence[Worker]) -> dict[str, Mappi
     """
     if session.stop.is_set() or all(worker.gave_up for worker in workers):
         return {}
-    with _run_in_threads(session, [worker.settle for worker in workers]) as still_running:
-        while still_running():
-            pass
+    _run_to_end(session, [worker.settle for worker in workers])
     ends = _end_offsets(session, workers[0])
     behind: dict[str, Mapping[str, int]] = {}
 
@@ -241,9 +264,7 @@ def _final_phase(session: Session, workers: Sequence[Worker]) -> dict[str, Mappi
         if missing:
             behind[f"process {worker.process}"] = missing
 
-    with _run_in_threads(session, [partial(read_all, worker) for worker in workers]) as still_running:
-        while still_running():
-            pass
+    _run_to_end(session, [partial(read_all, worker) for worker in workers])
     return behind
 
 
@@ -268,4 +289,4 @@ def _end_offsets(session: Session, worker: Worker) -> Mapping[str, int]:
         recorder.record(Event("ok", "ends", "end_offset", cast("Json", ends), fields=fields))
         return ends
     # No reader can reach these ends, so the recording counts as incomplete, and an unseen write is not called lost.
-    return dict.fromkeys(keys, 1 << 62)
+    return dict.fromkeys(keys, UNREACHABLE_OFFSET)

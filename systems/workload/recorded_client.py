@@ -54,7 +54,7 @@ class RecordedClient:
 
     def assign(self, key: str, offset: int = COMMITTED) -> Outcome:
         """Consume a key from an offset, by default from the committed one."""
-        return self.run(Operation("assign", keys=(key,)), {key: offset})
+        return self.run(Operation("assign", keys=(key,)), start={key: offset})
 
     def subscribe(self, key: str) -> Outcome:
         """Become a member of the group, which assigns the partitions of the topic. It begins at committed offsets."""
@@ -71,8 +71,8 @@ class RecordedClient:
 
     def poll_until(self, key: str, end: int, seconds: float) -> bool:
         """Poll until the client has reached an end offset. Returns whether it has within `seconds`."""
-        limit = now() + seconds
-        while self._client.positions().get(key, 0) < end and now() < limit:
+        deadline = now() + seconds
+        while self._client.positions().get(key, 0) < end and now() < deadline:
             self.run(Operation("poll", (("poll",),)))
         return self._client.positions().get(key, 0) >= end
 
@@ -81,7 +81,7 @@ class RecordedClient:
         ends = self.run(Operation("end_offset", keys=(key,)))
         if ends.type != "ok" or not isinstance(ends.value, dict):
             return False
-        self.assign(key, 0)
+        self.assign(key, offset=0)
         return self.poll_until(key, int(str(ends.value[key])), seconds)
 
     def run(

@@ -73,12 +73,12 @@ def draw_plan(workload: Workload) -> Plan:
     rng.shuffle(subscribes)
     clients = []
     for number in range(count):
-        share = workload.operations // count
+        operation_count = workload.operations // count
         if number < workload.operations % count:
-            share += 1
+            operation_count += 1
         is_transactional = bool(transactional[number])
         is_subscriber = bool(subscribes[number])
-        operations = generator.operations(share, transactional=is_transactional, subscribes=is_subscriber)
+        operations = generator.operations(operation_count, transactional=is_transactional, subscribes=is_subscriber)
         clients.append(ClientPlan(f"client-{number}", is_transactional, is_subscriber, tuple(operations)))
     return Plan(workload, tuple(clients), tuple(_draw_faults(workload, rng)))
 
@@ -94,7 +94,8 @@ def _draw_faults(workload: Workload, rng: np.random.Generator) -> Iterator[Fault
     for number in range(workload.faults):
         after = (number + 1) * workload.operations // (workload.faults + 2)
         kind = kinds[int(rng.integers(len(kinds)))]
-        yield FaultPlan(kind, workload.keys[int(rng.integers(len(workload.keys)))], after, workload.fault_seconds)
+        key = workload.keys[int(rng.integers(len(workload.keys)))]
+        yield FaultPlan(kind, key, after, workload.fault_seconds)
 
 
 class _OperationGenerator:
@@ -111,7 +112,8 @@ class _OperationGenerator:
     def _draw_subset(self, items: tuple[str, ...]) -> tuple[str, ...]:
         """Draw a non-empty subset of the items, in their order."""
         count = int(self._rng.integers(1, len(items) + 1))
-        return tuple(items[number] for number in sorted(self._rng.permutation(len(items))[:count].tolist()))
+        indexes = self._rng.permutation(len(items))[:count].tolist()
+        return tuple(items[index] for index in sorted(indexes))
 
     def _draw_send(self) -> Micro:
         key = self._workload.keys[int(self._rng.integers(len(self._workload.keys)))]

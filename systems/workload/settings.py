@@ -148,10 +148,9 @@ def draw_workload(seed: int, operations: int, given: Mapping[str, object], kinds
     The exception is acks=0 or 1, which implies WITHOUT_ACKS_ALL. `given` has the values of settings, or their texts.
     `kinds` are the faults that the system supports. Raises UserError for an unknown setting or an invalid value.
     """
-    normalized = {
-        KAFKA_NAMES.get(name, name): "all" if (name, value) == ("acks", "-1") else value
-        for name, value in given.items()
-    }
+    normalized = {KAFKA_NAMES.get(name, name): value for name, value in given.items()}
+    if normalized.get("acks") == "-1":
+        normalized["acks"] = "all"
     names = [entry.name for entry in fields(Workload)]
     for name in normalized:
         if name not in DRAWS:

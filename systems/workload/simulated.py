@@ -94,7 +94,7 @@ def record_workload(workload: Workload, seed: int, bug: str | None = None) -> Re
     scenario = replace(scenario, faults=(NETWORK, *faults))
     if workload.transactional_share:
         scenario = add_processors(scenario, workload, bug)
-    return record(scenario, seed, lambda simulation: simulation.state.sends >= sends, HANGING_MS if bug else 0)
+    return record(scenario, seed, lambda simulation: simulation.state.sends >= sends, rest_ms=HANGING_MS if bug else 0)
 
 
 def add_processors(scenario: Scenario, workload: Workload, bug: str | None) -> Scenario:
@@ -103,7 +103,11 @@ def add_processors(scenario: Scenario, workload: Workload, bug: str | None) -> S
     cluster = scenario.system.cluster
     (topic,) = scenario.system.cluster.topics
     group = GroupSettings(
-        Protocol.CONSUMER, "server-uniform", "processors", session_timeout_ms=6000, heartbeat_interval_ms=500
+        Protocol.CONSUMER,
+        assignor="server-uniform",
+        group_id="processors",
+        session_timeout_ms=6000,
+        heartbeat_interval_ms=500,
     )
     transactions = TransactionSettings(
         version=2 if bug is None else 1,
@@ -124,11 +128,12 @@ def add_processors(scenario: Scenario, workload: Workload, bug: str | None) -> S
         (workload.takeover_share, TakeOver()),
         (workload.crash_share, Kill(AnyOf(Role.MEMBERS), duration_ms=1)),
     )
+    # On average, a client has an operation every `pause_ms / 2`. A share of its operations is each fault.
     faults = [replace(fault, when=Every(round(pause_ms / 2 / share))) for share, fault in shares if share]
     if bug is not None:
         faults.append(OutliveTransaction(when=OnRequest("Produce", times=1)))
     system = System(cluster, scenario.system.producers, processors=("a", "b", "a", "b"))
-    return Scenario(system, scenario.workload, (*scenario.faults, *faults), () if bug else (Transactions,))
+    return Scenario(system, scenario.workload, (*scenario.faults, *faults), checks=() if bug else (Transactions,))
 
 
 def record_group(
@@ -143,12 +148,13 @@ def record_group(
     interval_ms = max(settings.processing_ms // settings.partitions, 1)
     count = attrgetter("polls")
     planned = plan_faults(faults, Coordinator(settings.group_id), count, polls)
+    # The deaths are spread evenly over the polls.
     moments = (
         When(partial(is_between, count, polls * number // (crashes + 1), polls)) for number in range(1, crashes + 1)
     )
-    deaths = [Kill(AnyOf(Role.MEMBERS), range(100, 2001), when=moment) for moment in moments]
-    workload = (Write(Leader("t", None), acks=1, limit=None, when=Every(interval_ms)),)
-    scenario = Scenario(system_of(settings, brokers), workload, (NETWORK, *planned, *deaths), (RecordedGroup,))
+    deaths = [Kill(AnyOf(Role.MEMBERS), duration_ms=range(100, 2001), when=moment) for moment in moments]
+    workload = (Write(Leader("t", index=None), acks=1, limit=None, when=Every(interval_ms)),)
+    scenario = Scenario(system_of(settings, brokers), workload, (NETWORK, *planned, *deaths), checks=(RecordedGroup,))
     return record(scenario, seed, lambda simulation: simulation.state.polls >= polls)
 
 
@@ -184,7 +190,10 @@ def scenario_of(workload: Workload) -> Scenario:
         producer = replace(producer, request_timeout_ms=try_ms)
     names = names_of(workload.topics)
     topic = Topic(
-        "", workload.partitions, workload.replication, workload.min_insync_replicas, workload.unclean_elections
+        partitions=workload.partitions,
+        replication_factor=workload.replication,
+        min_insync_replicas=workload.min_insync_replicas,
+        unclean_leader_election_enable=workload.unclean_elections,
     )
     cluster = ClusterSettings(
         workload.replication,
@@ -196,7 +205,8 @@ def scenario_of(workload: Workload) -> Scenario:
         broker_heartbeat_interval_ms=500,
         broker_session_timeout_ms=6000,
     )
-    system = System(cluster, (producer,) * producers, (ConsumerSettings("earliest", topics=tuple(names)),) * consumers)
+    consumer = ConsumerSettings(auto_offset_reset="earliest", topics=tuple(names))
+    system = System(cluster, (producer,) * producers, (consumer,) * consumers)
     every = Every(len(names) * max(workload.pause_milliseconds_max // 2 // producers, 1))
     records = range(1, workload.micro_operations_max + 1)
     key = KEYS if workload.partitions > 1 else None

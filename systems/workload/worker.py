@@ -62,11 +62,15 @@ class Worker:
         self._session = session
         self._client: Client | None = None
         self._is_new = False
+        """Whether the open client has not performed an operation yet."""
         self._is_final = False
+        """Whether the final reads have begun."""
         self._consuming: Operation | None = None
+        """The last assign or subscribe, which a new client repeats."""
         self._positions: dict[str, int] = {}
         self._rebalances: list[Rebalance] = []
         self._closed_since: float | None = None
+        """Since when all attempts to open a client have failed."""
         self._clients_opened = 0
         self._zombie: Zombie | None = None
 
@@ -137,7 +141,8 @@ class Worker:
             self._perform(self._consuming)
         self._is_new = False
         if self._client is None:
-            self._record(operation, Outcome("fail", None, problem or "the client was lost"), self._invoke(operation))
+            fields = self._invoke(operation)
+            self._record(operation, Outcome("fail", value=None, error=problem or "the client was lost"), fields)
         else:
             self._perform(operation)
 
@@ -205,7 +210,7 @@ class Worker:
 
         The client library doesn't tell the epoch, so the clients are counted. A later one fences all earlier ones.
         """
-        number = int(self._plan.name.rpartition("-")[2])  # the name is client-NUMBER
+        number = int(self._plan.name.split("-")[-1])  # the name is client-NUMBER
         return {"transactional_id": self._plan.name, "producer_id": number, "producer_epoch": self._clients_opened}
 
     def _invoke(self, operation: Operation) -> dict[str, Json]:
@@ -226,7 +231,7 @@ class Worker:
         if log:
             fields = fields | {"rebalance_log": log}
         self._session.recorder.record(
-            Event(outcome.type, self.process, operation.function, outcome.value, outcome.error, fields)
+            Event(outcome.type, self.process, operation.function, outcome.value, outcome.error, fields=fields)
         )
         self._count(operation.function, outcome)
 

@@ -27,9 +27,9 @@ class Zombie:
 
     def wake(self, recorder: Recorder) -> Outcome:
         """Let it run a transaction, as if nothing had happened, and close it."""
-        invoked = invoke_value(self.transaction, {})
+        invoked = invoke_value(self.transaction, positions={})
         recorder.record(Event("invoke", self.process, "txn", invoked, fields=self.fields))
         outcome = perform(self.client, self.transaction, start={}, poll_seconds=0.0)
-        recorder.record(Event(outcome.type, self.process, "txn", outcome.value, outcome.error, self.fields))
+        recorder.record(Event(outcome.type, self.process, "txn", outcome.value, outcome.error, fields=self.fields))
         self.client.close()
         return outcome
