@@ -23,7 +23,7 @@ from asyncio import isfuture
 from collections import defaultdict
 from collections.abc import Callable, Collection, Sequence
 from inspect import isasyncgenfunction, isawaitable, isgeneratorfunction
-from typing import Any
+from typing import Any, NamedTuple
 
 from logproof.checkers.host.awaiting import Awaiter
 from logproof.checkers.results.verdict import UserError
@@ -34,9 +34,15 @@ from logproof.specs.language.schema import Scalar, Shape, Vector, struct_of
 
 Adapter = Callable[[], Any]
 """Makes a new object in its initial state: usually the class."""
-Difference = tuple[str, object, object]
-"""A field in which an object differs from the spec, with the value in the spec and that in the object."""
 Successors = Sequence[tuple[Step, Record]]
+
+
+class Difference(NamedTuple):
+    """A field in which an object differs from the spec, with the value in the spec and that in the object."""
+
+    field: str
+    expected: object
+    actual: object
 
 
 class Schedule:
@@ -44,14 +50,14 @@ class Schedule:
 
     def __init__(self, instance: Instance, actions: Collection[str] | None = None) -> None:
         self.instance = instance
-        known = [action.name for action in instance.actions]
+        all_actions = [action.name for action in instance.actions]
         for name in actions or ():
-            if name not in known:
-                raise UserError(f"{instance.spec.name} has no action {name!r}; it has {', '.join(known)}")
-        self.actions = tuple(name for name in known if actions is None or name in actions)
+            if name not in all_actions:
+                raise UserError(f"{instance.spec.name} has no action {name!r}; it has {', '.join(all_actions)}")
+        self.actions = tuple(name for name in all_actions if actions is None or name in actions)
         if not self.actions:
             raise UserError(
-                f"{instance.spec.name}: there is no action to take; the spec has {', '.join(known) or 'none'}"
+                f"{instance.spec.name}: there is no action to take; the spec has {', '.join(all_actions) or 'none'}"
             )
         self._successors: dict[Words, Successors] = {}
 
@@ -127,7 +133,7 @@ class ProgramInStep:
             self._call(step.action, getattr(self.object, step.action), **self._arguments(step))
             difference = self._difference(after)
         except Exception as error:
-            error.add_note(self._program(""))
+            error.add_note(self._program(last_line=""))
             raise
         if difference is not None:
             raise AssertionError(self._message(difference))
@@ -157,7 +163,7 @@ class ProgramInStep:
                 raise UserError(f"{name_of(self._adapter)}.state() has {name!r}; the state of the spec has {known}")
             expected = project(as_python(shape, state.values[name]), value)
             if expected != value:
-                return name, expected, value
+                return Difference(name, expected, value)
         return None
 
     def _message(self, difference: Difference) -> str:
@@ -170,16 +176,16 @@ class ProgramInStep:
             + self._program(f"    assert {state}[{name!r}] == {expected!r}")
         )
 
-    def _program(self, last: str) -> str:
-        """The program as a test that can be pasted."""
+    def _program(self, last_line: str) -> str:
+        """The program as a test that can be pasted. `last_line` may be empty."""
         await_prefix = defaultdict(str, dict.fromkeys(self._awaited, "await "))
         head = f"{'async ' if self._awaited else ''}def test_found_by_logproof():"
         lines = ["", head, f"    system = {await_prefix['']}{name_of(self._adapter)}()"]
         for step in self.steps:
             arguments = ", ".join(f"{name}={value!r}" for name, value in self._arguments(step).items())
             lines.append(f"    {await_prefix[step.action]}system.{step.action}({arguments})")
-        if last:
-            lines.append(last)
+        if last_line:
+            lines.append(last_line)
         return "\n".join([*lines, ""])
 
 
@@ -213,9 +219,9 @@ def project(expected: object, actual: object) -> object:
             raise UserError(f"state() has {sorted(unknown, key=str)} in a record that has {', '.join(expected)}")
         return {name: project(expected[name], value) for name, value in actual.items()}
     if isinstance(expected, list) and isinstance(actual, list | tuple):
-        kept = expected
-        while len(kept) > len(actual) and kept[-1] is None:
-            kept = kept[:-1]
-        inner = [project(one, other) for one, other in zip(kept, actual, strict=False)] + kept[len(actual) :]
-        return type(actual)(inner)
+        trimmed = expected
+        while len(trimmed) > len(actual) and trimmed[-1] is None:
+            trimmed = trimmed[:-1]
+        projected = [project(one, other) for one, other in zip(trimmed, actual, strict=False)]
+        return type(actual)(projected + trimmed[len(actual) :])
     return expected

@@ -69,4 +69,7 @@ def event_of(cluster: Cluster, action: str, arguments: tuple[int, ...]) -> Event
 
 def offers_of(action: str, arguments: tuple[int, ...]) -> tuple[Event, ...]:
     """The events that may lead to a step. If the spec allows no step of an event, the cluster must refuse the event."""
-    return OFFERS[action](*arguments) if action in OFFERS else (EVENTS[action](None, *arguments),)
+    if action in OFFERS:
+        return OFFERS[action](*arguments)
+    no_cluster = None  # only actions that are in OFFERS look at it
+    return (EVENTS[action](no_cluster, *arguments),)

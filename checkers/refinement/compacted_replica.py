@@ -91,7 +91,7 @@ class Replica:
 
     def fetch_from(self, leader: Replica, now: int) -> None:
         """Append the next batch of the leader."""
-        batches = leader.log.read(self.log.log_end_offset, 1)
+        batches = leader.log.read(self.log.log_end_offset, bytes_max=1)  # that gives one batch
         if batches:
             self.log.append_as_follower(batches[0], now)
 
@@ -113,13 +113,13 @@ class Replica:
 
 def offsets_without_aborted(batches: Iterable[bytes], aborted: Iterable[AbortedTransaction]) -> Iterable[int]:
     """The offsets of the records that remain after a consumer has dropped the aborted ones."""
-    waiting = sorted(aborted, key=lambda entry: entry.first_offset)
-    dropped = set[int]()
+    not_yet_begun = sorted(aborted, key=lambda entry: entry.first_offset)
+    aborting_producers = set[int]()
     for data in batches:
         header = peek_header(data)
-        while waiting and waiting[0].first_offset <= header.last_offset:
-            dropped.add(waiting.pop(0).producer_id)
+        while not_yet_begun and not_yet_begun[0].first_offset <= header.last_offset:
+            aborting_producers.add(not_yet_begun.pop(0).producer_id)
         if header.is_control:
-            dropped.discard(header.producer_id)
-        elif not (header.is_transactional and header.producer_id in dropped):
+            aborting_producers.discard(header.producer_id)
+        elif not (header.is_transactional and header.producer_id in aborting_producers):
             yield from (record.offset for record in records(data))

@@ -27,6 +27,7 @@ from logproof.specs.language import Record, add, insert
 from logproof.specs.language.instance import Step, at
 
 STEPS = 60
+PARTITION = 0
 SETTINGS = ProducerSettings(linger_ms=0, batch_size=1, request_timeout_ms=1 << 40, delivery_timeout_ms=1 << 41)
 """Every record is a batch, and the producer never gives up."""
 PAUSE_MS = 2_000
@@ -47,14 +48,14 @@ class IdempotentWrites:
         """The number of the record that has an epoch and a sequence number."""
         self.requests: dict[tuple[int, int], Sending] = {}
         """The last request with each record and epoch."""
-        self.firsts = [0]
+        self.first_records = [0]
         """For each epoch of the producer, the first record that it numbered."""
-        self.sent = [0]
+        self.sent_ends = [0]
         """For each epoch, the end of the records that the producer has sent."""
         self.leader = 0
         self.leader_epoch = 0
         self.now = 0
-        self.producer.update_leader(0, Leader(broker=0, epoch=0))
+        self.producer.update_leader(PARTITION, Leader(broker=0, epoch=0))
 
     # -- steps
 
@@ -76,25 +77,27 @@ class IdempotentWrites:
         return [*arrivals, InternalAction("acknowledge", self._acknowledge, "acknowledge")]
 
     def _send(self) -> None:
-        self.producer.send(0, self.sent[-1], LogRecord(0, self.now, None, b""))
+        next_record = self.sent_ends[-1]
+        self.producer.send(PARTITION, next_record, LogRecord(offset=0, timestamp=self.now, key=None, value=b""))
         self._poll()
 
     def _poll(self) -> None:
         """Let the producer send what is due, and note how it numbers its records."""
         self.now += PAUSE_MS
         requests = self.producer.poll(self.now, draw=0)
-        sequences = self.producer.sequences[0]
-        if len(self.firsts) <= self.producer.epoch:  # it has begun a new epoch
-            self.firsts.append(sequences.unfinished[0].tickets[0])
-            self.sent.append(self.sent[-1])
+        sequences = self.producer.sequences[PARTITION]
+        if len(self.first_records) <= self.producer.epoch:  # it has begun a new epoch
+            self.first_records.append(sequences.unfinished[0].tickets[0])
+            self.sent_ends.append(self.sent_ends[-1])
             self.producer.disconnect(self.leader, self.now, draw=0)
             requests = self.producer.poll(self.now + PAUSE_MS, draw=0)
         for batch in sequences.unfinished:
             self.records[batch.producer_epoch, batch.base_sequence] = batch.tickets[0]
-            self.sent[-1] = max(self.sent[-1], batch.tickets[0] + 1)
+            self.sent_ends[-1] = max(self.sent_ends[-1], batch.tickets[0] + 1)
         for request in requests:
             header = request.batch.header
-            self.requests[self.records[header.producer_epoch, header.base_sequence], header.producer_epoch] = request
+            record = self.records[header.producer_epoch, header.base_sequence]
+            self.requests[record, header.producer_epoch] = request
 
     def _handle_produce(self, request: Sending, record: int) -> None:
         """The leader appends a batch, recognises it, or refuses it. The producer reacts if it is the oldest one."""
@@ -114,7 +117,7 @@ class IdempotentWrites:
 
     def _acknowledge(self) -> None:
         """The leader responds to the oldest request, if it knows that the batch is on all replicas."""
-        unfinished = self.producer.sequences[0].unfinished
+        unfinished = self.producer.sequences[PARTITION].unfinished
         if not unfinished or unfinished[0].request is None or unfinished[0].encoded is None:
             return
         duplicate = self.replicas[self.leader].find_duplicate(unfinished[0].encoded.header)
@@ -137,7 +140,7 @@ class IdempotentWrites:
 
     def _elect_leader(self, replica: int) -> None:
         self.leader = replica
-        self.leader_epoch = self.leader_epoch + 1
+        self.leader_epoch += 1
         end = len(self.logs[replica])
         for follower, log in enumerate(self.logs):
             if len(log) > end:
@@ -157,7 +160,7 @@ class IdempotentWrites:
         state.leader = self.leader
         state.producer.epoch = self.producer.epoch
         state.producer.acknowledged = self._acknowledged()
-        for epoch, (first, sent) in enumerate(zip(self.firsts, self.sent, strict=True)):
+        for epoch, (first, sent) in enumerate(zip(self.first_records, self.sent_ends, strict=True)):
             state.producer.first[epoch] = first
             state.producer.sent[epoch] = sent
         for header in self.logs[self.leader]:

@@ -89,7 +89,7 @@ def walk(subject: Implementation, choices: Choices, steps: int) -> Walk:
             operation_names.append(chosen.name)
             chosen.perform()
             expected = tuple(allowed.values()) or (before,)
-        elif allowed := enabled_steps(subject.instance, before, chosen, ()):
+        elif allowed := enabled_steps(subject.instance, before, chosen, given=()):
             step = choices.pick(tuple(allowed), chosen)
             operation_names.append(str(step))
             subject.take(step)
@@ -97,9 +97,8 @@ def walk(subject: Implementation, choices: Choices, steps: int) -> Walk:
         else:
             continue
         after = subject.state()
-        problem = (
-            subject.problem(after) if after in expected else describe_difference(subject.instance, after, expected)
-        )
+        is_allowed = after in expected
+        problem = subject.problem(after) if is_allowed else describe_difference(subject.instance, after, expected)
         if problem is not None:
             return Walk(tuple(operation_names), Difference(tuple(operation_names), before, after, problem))
         before = after
@@ -124,7 +123,9 @@ def enabled_steps(
         if action.name == name:
             for binding in action.bindings():
                 step = instance.step(action, binding)
-                after = instance.fire(state, action, binding) if set(given) <= set(step.parameters) else None
+                if not set(given) <= set(step.parameters):
+                    continue
+                after = instance.fire(state, action, binding)
                 if after is not None:
                     steps[step] = after
     return steps

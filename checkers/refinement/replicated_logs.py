@@ -49,7 +49,7 @@ class ReplicatedLogs:
         """The leader epoch of each offset of a log, including offsets in gaps."""
         self.written: dict[tuple[int, int], LogRecord] = {}
         """All records by leader epoch and offset. No two records are equal."""
-        self.roles = next(s for s in self.instance.initial_states() if isinstance(s, State) and s.leader == 0)
+        self.spec_state = next(s for s in self.instance.initial_states() if isinstance(s, State) and s.leader == 0)
         """The state of the spec. The logs in it are not used."""
         self.replicas[0].log.start_epoch(0)
 
@@ -64,11 +64,13 @@ class ReplicatedLogs:
     def internal_actions(self) -> list[InternalAction]:
         """Cleanings, whose end depends on the log, and rolls of the last segment."""
         current = [number for number in range(len(self.replicas)) if self._is_current(number)]
-        return [self._cleaning(number) for number in current] + [
+        cleanings = [self._cleaning(number) for number in current]
+        rolls = [
             InternalAction(f"roll(replica={number})", partial(self.replicas[number].log.roll, self.now))
             for number in current
             if self.replicas[number].log.segments[-1].size_bytes
         ]
+        return cleanings + rolls
 
     def _cleaning(self, replica: int) -> InternalAction:
         """A cleaning, which is a step of the spec only if the log has something to clean."""
@@ -78,35 +80,39 @@ class ReplicatedLogs:
         )
 
     def _is_current(self, replica: int) -> bool:
-        return self.roles.replicas[replica].online and self.roles.replicas[replica].epoch == self.roles.leader_epoch
+        """Whether a replica is online, and leads or follows in the latest epoch."""
+        return (
+            self.spec_state.replicas[replica].online
+            and self.spec_state.replicas[replica].epoch == self.spec_state.leader_epoch
+        )
 
     def _append(self, key: int, tombstone: int) -> None:
-        leader = self.replicas[self.roles.leader]
-        epoch = self.roles.leader_epoch
+        leader = self.replicas[self.spec_state.leader]
+        epoch = self.spec_state.leader_epoch
         offset = leader.log.log_end_offset
         timestamp = self.now + len(self.written)
         record = make_record(offset, f"k{key}".encode(), timestamp, is_tombstone=bool(tombstone))
         self.written[epoch, offset] = record
         leader.log.append_as_leader(encode(Batch(offset, (record,))), epoch, self.now)
-        self.epochs[self.roles.leader].append(epoch)
+        self.epochs[self.spec_state.leader].append(epoch)
 
     def _fetch(self, follower: int) -> None:
-        leader = self.roles.leader
+        leader = self.spec_state.leader
         self.replicas[follower].fetch_from(self.replicas[leader], self.now)
         end = self.replicas[follower].log.log_end_offset
         self.epochs[follower] += self.epochs[leader][len(self.epochs[follower]) : end]
 
     def _go_offline(self, replica: int) -> None:
-        self.roles.failures += 1
-        self.roles.replicas[replica].online = False
-        self.roles.isr = remove(self.roles.isr, replica)
-        if self.roles.leader == replica:
-            self.roles.leader = NONE
-        if self.roles.reader.replica == replica:
+        self.spec_state.failures += 1
+        self.spec_state.replicas[replica].online = False
+        self.spec_state.isr = remove(self.spec_state.isr, replica)
+        if self.spec_state.leader == replica:
+            self.spec_state.leader = NONE
+        if self.spec_state.reader.replica == replica:
             self._end_scan()
 
     def _come_back(self, replica: int, disk_lost: int) -> None:
-        self.roles.replicas[replica].online = True
+        self.spec_state.replicas[replica].online = True
         if disk_lost:
             self.replicas[replica].lose_disk(self.now)
             self.epochs[replica] = []
@@ -115,26 +121,26 @@ class ReplicatedLogs:
 
     def _reload(self, replica: int) -> None:
         self.replicas[replica].restart(self.choices, self.now)
-        if self.roles.leader == replica:
-            self.replicas[replica].log.start_epoch(self.roles.leader_epoch)
+        if self.spec_state.leader == replica:
+            self.replicas[replica].log.start_epoch(self.spec_state.leader_epoch)
 
     def _elect(self, leader: int) -> None:
-        self.roles.leader_epoch += 1
-        self.roles.leader = leader
-        self.roles.replicas[leader].epoch = self.roles.leader_epoch
-        self.replicas[leader].log.start_epoch(self.roles.leader_epoch)
+        self.spec_state.leader_epoch += 1
+        self.spec_state.leader = leader
+        self.spec_state.replicas[leader].epoch = self.spec_state.leader_epoch
+        self.replicas[leader].log.start_epoch(self.spec_state.leader_epoch)
 
     def _follow(self, replica: int) -> None:
-        truncate(self.replicas[replica], self.replicas[self.roles.leader], self.now)
-        self.roles.replicas[replica].epoch = self.roles.leader_epoch
+        truncate(self.replicas[replica], self.replicas[self.spec_state.leader], self.now)
+        self.spec_state.replicas[replica].epoch = self.spec_state.leader_epoch
         del self.epochs[replica][self.replicas[replica].log.log_end_offset :]
 
     def _join_isr(self, replica: int) -> None:
-        self.roles.isr = insert(self.roles.isr, replica)
+        self.spec_state.isr = insert(self.spec_state.isr, replica)
 
     def _tick(self) -> None:
         self.now += TICK_MS
-        reader = self.roles.reader
+        reader = self.spec_state.reader
         if reader.replica != NONE and reader.age == FIXED_BOUNDS["retention"] - 1:
             self._end_scan()
         elif reader.replica != NONE:
@@ -145,31 +151,31 @@ class ReplicatedLogs:
 
         The newly committed records are added to the spec's state.
         """
-        leader = self.roles.leader
+        leader = self.spec_state.leader
         if leader != NONE:
-            members = [number for number in range(len(self.replicas)) if (self.roles.isr >> number) & 1]
+            members = [number for number in range(len(self.replicas)) if (self.spec_state.isr >> number) & 1]
             ends = [self.replicas[number].log.log_end_offset if self._is_current(number) else 0 for number in members]
-            held = self.replicas[leader].batches_by_offset()
-            for offset in range(self.roles.high_watermark, min(ends)):
-                record = held[offset].record
+            batches = self.replicas[leader].batches_by_offset()
+            for offset in range(self.spec_state.high_watermark, min(ends)):
+                record = batches[offset].record
                 assert record is not None, "nothing above the high watermark is cleaned"
-                self.roles.committed[offset].key = key_of(record)
-                self.roles.committed[offset].tombstone = record.value is None
-            self.roles.high_watermark = max(self.roles.high_watermark, min(ends))
+                self.spec_state.committed[offset].key = key_of(record)
+                self.spec_state.committed[offset].tombstone = record.value is None
+            self.spec_state.high_watermark = max(self.spec_state.high_watermark, min(ends))
         for index, replica in enumerate(self.replicas):
             if self._is_current(index):
-                replica.log.advance_high_watermark(self.roles.high_watermark)
+                replica.log.advance_high_watermark(self.spec_state.high_watermark)
 
     def _clean(self, replica: int) -> None:
-        elsewhere = min(
+        cleaned_to_elsewhere = min(
             other.cleaner.first_dirty_offset for number, other in enumerate(self.replicas) if number != replica
         )
-        self.replicas[replica].clean(self.now, elsewhere)
+        self.replicas[replica].clean(self.now, cleaned_to_elsewhere)
 
     # ------------------------------------------------------------------------------------------------------- the reader
 
     def _end_scan(self) -> None:
-        reader = self.roles.reader
+        reader = self.spec_state.reader
         reader.replica = NONE
         reader.position = 0
         reader.age = 0
@@ -177,16 +183,16 @@ class ReplicatedLogs:
             reader.seen[key] = NONE
 
     def _start_scan(self, replica: int) -> None:
-        self.roles.reader.replica = replica
+        self.spec_state.reader.replica = replica
 
     def _stop_or_move_scan(self, replica: int) -> None:
         self._end_scan()
-        self.roles.reader.replica = replica
+        self.spec_state.reader.replica = replica
 
     def _scan(self) -> None:
-        reader = self.roles.reader
+        reader = self.spec_state.reader
         log = self.replicas[reader.replica].log
-        batches = log.read(reader.position, 1, Isolation.HIGH_WATERMARK)
+        batches = log.read(reader.position, bytes_max=1, isolation=Isolation.HIGH_WATERMARK)
         if not batches:
             reader.position = log.high_watermark
             return
@@ -198,23 +204,23 @@ class ReplicatedLogs:
 
     def state(self) -> Record:
         """The state of the spec with the contents of the real logs."""
-        state = self.instance.struct.stored_copy(self.roles, "state")
+        state = self.instance.struct.stored_copy(self.spec_state, "state")
         assert isinstance(state, State)
         for number, replica in enumerate(self.replicas):
             log = state.replicas[number]
             cleaned_to = replica.cleaner.first_dirty_offset
-            held = replica.batches_by_offset()
+            batches = replica.batches_by_offset()
             log.log_end_offset = replica.log.log_end_offset
             log.cleaned_to = cleaned_to
             for offset in range(replica.log.log_end_offset):
                 entry = log.entries[offset]
                 entry.epoch = self.epochs[number][offset]
-                entry.batch = offset in held
-                record = held[offset].record if offset in held else None
+                entry.batch = offset in batches
+                record = batches[offset].record if offset in batches else None
                 if record is not None:
                     entry.key = key_of(record)
                     entry.tombstone = record.value is None
-                    horizon = held[offset].header.delete_horizon_ms
+                    horizon = batches[offset].header.delete_horizon_ms
                     if horizon is not None and offset < cleaned_to:
                         entry.horizon = max(0, horizon - self.now) // TICK_MS
         return state
@@ -245,9 +251,10 @@ def truncate(follower: Replica, leader: Replica, now: int) -> None:
         response = leader.log.end_offset_for_epoch(log.epochs.latest)
         assert response is not None, "a leader's epoch is later than all others"
         follower_end = log.end_offset_for_epoch(response.epoch)
-        if follower_end is None or follower_end.epoch == response.epoch:
-            log.truncate_to(
-                response.end_offset if follower_end is None else min(follower_end.end_offset, response.end_offset), now
-            )
+        if follower_end is None:
+            log.truncate_to(response.end_offset, now)
+            return
+        if follower_end.epoch == response.epoch:
+            log.truncate_to(min(follower_end.end_offset, response.end_offset), now)
             return
         log.truncate_to(follower_end.end_offset, now)

@@ -45,7 +45,7 @@ def instance_for(max_epoch: int, variant: str) -> Instance:
     return Instance(spec, {bound.name: bound.default for bound in spec.bounds} | bounds, variants(spec)[variant])
 
 
-def apply_rule(instance: Instance, c: rules.Coordinator, change: Change) -> Error:
+def apply_rule(instance: Instance, spec_coordinator: rules.Coordinator, change: Change) -> Error:
     """What the spec returns. A coordinator that only verifies writes nothing."""
     request = change.request
     if request is None:
@@ -55,15 +55,15 @@ def apply_rule(instance: Instance, c: rules.Coordinator, change: Change) -> Erro
             rule = rules.time_out
         else:
             rule = rules.expire
-        return Error.NONE if instance.rebind(rule)(c) else Error.INVALID_TXN_STATE
+        return Error.NONE if instance.rebind(rule)(spec_coordinator) else Error.INVALID_TXN_STATE
     if isinstance(request, EndTxnRequest):
         state = rules.PREPARE_COMMIT if request.committed else rules.PREPARE_ABORT
-        return ERRORS[instance.rebind(rules.end_transaction)(c, *request.producer, state)]
+        return ERRORS[instance.rebind(rules.end_transaction)(spec_coordinator, *request.producer, state)]
     if not isinstance(request, AddPartitionsToTxnRequest):
-        return ERRORS[instance.rebind(rules.init_producer_id)(c, *request.producer)]
-    response = instance.rebind(rules.add_partition)(c, *request.producer, request.partition)
+        return ERRORS[instance.rebind(rules.init_producer_id)(spec_coordinator, *request.producer)]
+    response = instance.rebind(rules.add_partition)(spec_coordinator, *request.producer, request.partition)
     if request.verify_only and response == rules.WRITTEN:
-        instance.rebind(rules.discard)(c)
+        instance.rebind(rules.discard)(spec_coordinator)
         return Error.TRANSACTION_ABORTABLE
     return ERRORS[response]
 
@@ -97,26 +97,39 @@ def objection_to(change: Change, version: int, max_epoch: int) -> str:
     assert isinstance(state, coordinator.State)
     spec_coordinator = state.coordinator
     cause = "by itself" if change.request is None else f"for {type(change.request).__name__}"
-    if isinstance(change.request, EndTxnRequest):
-        producer_version = change.request.version
-    else:
-        producer_version = change.old.version or version
     try:
-        spec_coordinator.version = min(version, producer_version)
-        if record is not None:
-            newest_id = record.producer_id if record.next_id == NO_PRODUCER_ID else record.next_id
-            spec_coordinator.unused_id = max(0, newest_id)
-        for name in FIELDS:
-            setattr(spec_coordinator.current, name, int(getattr(change.old, name)))
-        spec_coordinator.pending = spec_coordinator.current
+        prepare(spec_coordinator, change, version)
         expected = apply_rule(instance, spec_coordinator, change)
     except OutOfRange:
         return f"the transaction coordinator has used up the epochs of a producer id {cause}"
+
     if expected is Error.INVALID_PRODUCER_ID_MAPPING and not change.checks_id_mapping:
         expected = Error.PRODUCER_FENCED
     if error is not expected:
         return f"the transaction coordinator returns {error.name} {cause} where the spec returns {expected.name}"
-    written = [getattr(spec_coordinator.pending, name) for name in FIELDS] if spec_coordinator.is_pending else None
-    if written != (record and [getattr(record, name) for name in FIELDS]):
+    written = None if record is None else compared_fields(record)
+    expected_written = compared_fields(spec_coordinator.pending) if spec_coordinator.is_pending else None
+    if written != expected_written:
         return f"the transaction coordinator writes another record than the spec {cause}"
     return ""
+
+
+def prepare(spec_coordinator: rules.Coordinator, change: Change, cluster_version: int) -> None:
+    """Give the spec's coordinator what the real one had before a decision. Raises OutOfRange."""
+    if isinstance(change.request, EndTxnRequest):
+        producer_version = change.request.version
+    else:
+        producer_version = change.old.version or cluster_version
+    spec_coordinator.version = min(cluster_version, producer_version)
+    _, record = change.decision
+    if record is not None:  # if the spec needs a new producer id, it takes the same
+        newest_id = record.producer_id if record.next_id == NO_PRODUCER_ID else record.next_id
+        spec_coordinator.unused_id = max(0, newest_id)
+    for name in FIELDS:
+        setattr(spec_coordinator.current, name, int(getattr(change.old, name)))
+    spec_coordinator.pending = spec_coordinator.current
+
+
+def compared_fields(metadata: object) -> list[int]:
+    """The values of `FIELDS` in the metadata of the model or of the spec."""
+    return [getattr(metadata, name) for name in FIELDS]

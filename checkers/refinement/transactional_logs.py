@@ -57,7 +57,7 @@ class TransactionalLogs:
         """All records by offset."""
         state = next(iter(self.instance.initial_states()))
         assert isinstance(state, State)
-        self.roles = state
+        self.spec_state = state
         """The state of the spec. The logs in it are not used."""
 
     # --------------------------------------------------------------------------------------------------- the operations
@@ -70,8 +70,8 @@ class TransactionalLogs:
         elif step.action == "end_transaction":
             self._end_transaction(given["producer"], committed=bool(given["committed"]))
         elif step.action == "fall_behind":
-            self.roles.failures += 1
-            self.roles.replicas[given["replica"]].in_sync = False
+            self.spec_state.failures += 1
+            self.spec_state.replicas[given["replica"]].in_sync = False
         else:
             assert step.action == "fetch", step
             self._fetch(given["follower"], given["leader"])
@@ -90,7 +90,7 @@ class TransactionalLogs:
         return actions
 
     def _in_sync(self) -> list[Replica]:
-        return [replica for number, replica in enumerate(self.replicas) if self.roles.replicas[number].in_sync]
+        return [replica for number, replica in enumerate(self.replicas) if self.spec_state.replicas[number].in_sync]
 
     def _append(self, batch: Batch) -> None:
         """Append to the first in-sync replica. The others fetch immediately."""
@@ -103,15 +103,16 @@ class TransactionalLogs:
             replica.log.advance_high_watermark(replica.log.log_end_offset)
 
     def _note(self, kind: int, producer: int, key: int) -> None:
-        written = self.roles.written[self.roles.log_end_offset]
+        """Note in the spec's state what was written at the next offset."""
+        written = self.spec_state.written[self.spec_state.log_end_offset]
         written.kind = kind
         written.producer = producer
         written.key = key
-        self.roles.log_end_offset += 1
+        self.spec_state.log_end_offset += 1
 
     def _write(self, producer: int, key: int) -> None:
-        offset = self.roles.log_end_offset
-        records = (make_record(offset, key_bytes(key), offset),)
+        offset = self.spec_state.log_end_offset
+        records = (make_record(offset, key_bytes(key), timestamp=offset),)
         if producer == NONE:
             self._append(Batch(offset, records))
         else:
@@ -123,24 +124,24 @@ class TransactionalLogs:
     def _end_transaction(self, producer: int, *, committed: bool) -> None:
         type_ = ControlType.COMMIT if committed else ControlType.ABORT
         key, value = encode_control(EndTransaction(type_, EPOCH))
-        offset = self.roles.log_end_offset
+        offset = self.spec_state.log_end_offset
         sender = Producer(producer, EPOCH, NO_SEQUENCE)
-        records = (LogRecord(offset, offset, key, value),)
+        records = (LogRecord(offset, timestamp=offset, key=key, value=value),)
         self._append(Batch(offset, records, producer=sender, is_transactional=True, is_control=True))
         self._note(COMMIT if committed else ABORT, producer, NONE)
 
     def _fetch(self, follower: int, leader: int) -> None:
         log = self.replicas[follower].log
-        if log.log_end_offset == self.roles.log_end_offset:
-            self.roles.replicas[follower].in_sync = True
+        if log.log_end_offset == self.spec_state.log_end_offset:
+            self.spec_state.replicas[follower].in_sync = True
         self.replicas[follower].fetch_from(self.replicas[leader], NOW_MS)
         log.advance_high_watermark(log.log_end_offset)
 
     def _clean(self, replica: int) -> None:
-        elsewhere = min(
+        cleaned_to_elsewhere = min(
             other.cleaner.first_dirty_offset for number, other in enumerate(self.replicas) if number != replica
         )
-        self.replicas[replica].clean(NOW_MS, elsewhere)
+        self.replicas[replica].clean(NOW_MS, cleaned_to_elsewhere)
 
     def _restart(self, replica: int) -> None:
         self.replicas[replica].restart(self.choices, NOW_MS)
@@ -151,17 +152,17 @@ class TransactionalLogs:
 
     def state(self) -> Record:
         """The state of the spec with the contents of the real logs."""
-        state = self.instance.struct.stored_copy(self.roles, "state")
+        state = self.instance.struct.stored_copy(self.spec_state, "state")
         assert isinstance(state, State)
         for number, replica in enumerate(self.replicas):
             log = state.replicas[number]
             log.log_end_offset = replica.log.log_end_offset
             log.cleaned_to = replica.cleaner.first_dirty_offset
-            for offset, held in replica.batches_by_offset().items():
+            for offset, batch in replica.batches_by_offset().items():
                 log.batches = insert(log.batches, offset)
-                if held.record is not None:
+                if batch.record is not None:
                     log.records = insert(log.records, offset)
-                    if held.header.is_control and held.header.has_delete_horizon and offset < log.cleaned_to:
+                    if batch.header.is_control and batch.header.has_delete_horizon and offset < log.cleaned_to:
                         log.with_horizon = insert(log.with_horizon, offset)
         return state
 
@@ -169,9 +170,9 @@ class TransactionalLogs:
         """Describe a replica with a wrong record or last stable offset, or one that shows readers wrong records."""
         assert isinstance(state, State)
         for number, replica in enumerate(self.replicas):
-            for offset, held in replica.batches_by_offset().items():
-                if held.record not in {None, self.written[offset]}:
-                    return f"replica {number} has {held.record}, not {self.written[offset]}"
+            for offset, batch in replica.batches_by_offset().items():
+                if batch.record not in {None, self.written[offset]}:
+                    return f"replica {number} has {batch.record}, not {self.written[offset]}"
             end = self.instance.rebind(last_stable_offset_at)(state, number)
             if replica.log.last_stable_offset != end:
                 return f"replica {number} has the last stable offset {replica.log.last_stable_offset}, not {end}"

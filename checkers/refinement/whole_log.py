@@ -20,6 +20,7 @@ class WholeLog:
         self.known_offset = 0
         """What the replica holds below this offset may be left from a log that diverged. No leader has it any more."""
         self.widest_gap_end = 0
+        """The largest `gap_end` so far."""
         self.has_missed_batches = False
         """Whether the replica may never have seen some of these batches, or may have forgotten what they said."""
         self.unpassed_offset = 0
@@ -45,7 +46,8 @@ class WholeLog:
         """End at an offset."""
         count = bisect_left(self.ends, end_offset) + 1 if end_offset else 0
         if count <= len(self.ends):
-            del self.ends[count:], self.entries[2 * count :]
+            del self.ends[count:]
+            del self.entries[2 * count :]
             if count and self.is_in_former_gap(end_offset):
                 self.ends[-1] = end_offset
                 self.has_missed_batches = True
@@ -62,7 +64,8 @@ class WholeLog:
 
     def become(self, other: WholeLog, known_offset: int, fetched: int) -> None:
         """Copy the batches of a leader, of which the follower has just fetched the last `fetched`."""
-        self.has_missed_batches |= self.entries != other.entries[: len(other.entries) - 2 * fetched]
+        entries_before_fetch = other.entries[: len(other.entries) - 2 * fetched]
+        self.has_missed_batches |= self.entries != entries_before_fetch
         self.ends[:] = other.ends
         self.entries[:] = other.entries
         self.known_offset = min(max(self.known_offset, known_offset), self.log.end_offset)

@@ -51,8 +51,8 @@ PROFILES_OF_PARTS: Final[Mapping[str, Profile]] = {
     "share": "share_groups",
 }
 PROFILES: Final[Mapping[str, Profile]] = {
-    name: PROFILES_OF_PARTS.get(part, "cluster") for name, part in PARTS.items()
-} | {
+    **{name: PROFILES_OF_PARTS.get(part, "cluster") for name, part in PARTS.items()},
+    # These show sooner in another profile than that of their part.
     "aborted_list_missing": "transactions",
     "stable_before_replication": "transactions",
     "unload_needs_later_epoch": "groups",

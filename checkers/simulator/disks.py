@@ -52,7 +52,7 @@ class SimulatedStorage(DiskStorage):
         self.disk.error_at = None
         keeps_unflushed = loss is None or loss <= KILLED
         has_failed = any(log.failure for log in logs.values())
-        durable = {
+        durable_offsets = {
             partition: log.end_offset if keeps_unflushed and not has_failed else log.flushed_offset
             for partition, log in logs.items()
         }
@@ -62,11 +62,12 @@ class SimulatedStorage(DiskStorage):
         if loss == WIPED:
             return
         for partition, log in logs.items():
-            is_kept = log.end_offset >= durable[partition] or self.states[partition].topic.removes_records or has_failed
-            assert is_kept, f"the log ends at {log.end_offset}; {durable[partition]} was durable"
+            has_all_durable = log.end_offset >= durable_offsets[partition]
+            is_kept = has_all_durable or self.states[partition].topic.removes_records or has_failed
+            assert is_kept, f"the log ends at {log.end_offset}; {durable_offsets[partition]} was durable"
 
     def fail(self, fault: int) -> bool:
-        """Let the disk be full (0), or let one of its next operations fail."""
+        """Let the disk be full (`FULL`), or let one of its next operations fail."""
         if fault == FULL:
             self.disk.capacity = self.disk.used_bytes
         else:

@@ -67,6 +67,6 @@ def describe(hint: Any) -> str:
         return " or ".join(map(describe, parts))
     if origin is Literal:
         return f"one of {', '.join(map(str, parts))}"
-    return (
-        f"a tuple of ({describe(parts[0])})" if origin is tuple else TYPE_DESCRIPTIONS.get(hint.__name__, hint.__name__)
-    )
+    if origin is tuple:
+        return f"a tuple of ({describe(parts[0])})"
+    return TYPE_DESCRIPTIONS.get(hint.__name__, hint.__name__)

@@ -76,26 +76,26 @@ class Replay:
     def take(self, step: Step) -> bool:
         """Take a step, if it is possible."""
         event = step.event
-        first = len(self.effects)
+        first_effect = len(self.effects)
         if isinstance(event, HandleRequest | ReceiveResponse | GiveUp):
             step = self.find_request(step, event)
         self.run.scheduler.now = step.at
         if not self.perform(step.event, step.at):
             return False
-        self.effect_starts.append(first)
+        self.effect_starts.append(first_effect)
         if step.settles:
-            self.settle(step, first)
+            self.settle(step, first_effect)
         self.steps.append(step)
         self.ends.append(len(self.run.events))
         return True
 
-    def settle(self, step: Step, first: int) -> None:
-        """Deliver the effects from `first` on, and theirs, in the order in which they arise."""
+    def settle(self, step: Step, first_effect: int) -> None:
+        """Deliver the effects from `first_effect` on, and theirs, in the order in which they arise."""
         effects = self.effects
         queue = deque[Effect]()
         for _ in range(SETTLING_EVENTS_MAX):
-            new_effects = effects[first:]
-            del effects[first:]
+            new_effects = effects[first_effect:]
+            del effects[first_effect:]
             for effect in new_effects:
                 is_prompt = isinstance(effect, Message) or not effect.delay_ms
                 is_included = step.settles is Settles.EVERYTHING or not isinstance(event_of(effect), ClientEvent)
@@ -103,7 +103,7 @@ class Replay:
                     queue.append(effect)
                 else:
                     effects.append(effect)
-            first = len(effects)
+            first_effect = len(effects)
             if not queue:
                 return
             self.perform(event_of(queue.popleft()), step.at)

@@ -66,8 +66,11 @@ class Search:
             found = self.violations_at(simulation, replay, stage)
             wanted = (violation for violation in found if self.name in ("", violation.property))
             if violation := next(wanted, None):
-                end = bisect_left(replay.ends, violation.event) + 1 if stage is Stage.AT_AN_EVENT else None
-                return Failure(replace(plan, steps=tuple(replay.steps[:end])), violation, stage, simulation)
+                steps = replay.steps
+                if stage is Stage.AT_AN_EVENT:
+                    failing_step = bisect_left(replay.ends, violation.event)
+                    steps = steps[: failing_step + 1]
+                return Failure(replace(plan, steps=tuple(steps)), violation, stage, simulation)
         return None
 
     def violations_at(self, simulation: Simulation, replay: Replay, stage: Stage) -> list[Violation]:

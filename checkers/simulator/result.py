@@ -73,16 +73,7 @@ class Result:
             Examined(self.steps, "step", "against the specs"),
             Examined(self.batches, "committed batch", plural="committed batches"),
         )
-        followed = f"the specs have followed {self.followed_share:.0%} of the events, and the other checks all"
         # A rule says why something unexamined is acceptable. Without one, the verdict is unknown.
-        rule = followed if self.followed_share >= 1 - UNCHECKED_SHARE_MAX else ""
-        stops = [
-            NotExamined(f"later steps in {quantity(count, 'run')}", reason, rule)
-            for reason, count in self.stops.items()
-        ]
-        rule = "the spec has checked each step of their coordinators, and the other checks what they did"
-        for reason, runs in self.narrowings.items():
-            stops.append(NotExamined(f"later steps of a group's consumers in {quantity(runs, 'run')}", reason, rule))
         is_enough = self.idle_runs + self.stalled_runs <= UNCHECKED_SHARE_MAX * self.runs
         rule = "the injected faults explain it" if is_enough else ""
         idle = [NotExamined(quantity(self.idle_runs, "run"), IDLE, rule)] if self.idle_runs else []
@@ -90,7 +81,22 @@ class Result:
             NotExamined(f"the end of {quantity(count, 'run')}, in part", reason, rule)
             for reason, count in self.stalls.items()
         ]
-        return Scope(examined, (*self.gaps, *idle, *stops, *stalls))
+        return Scope(examined, (*self.gaps, *idle, *self._steps_not_followed(), *stalls))
+
+    def _steps_not_followed(self) -> list[NotExamined]:
+        """The steps after a spec has stopped, or has gone on with only the coordinators of its group."""
+        followed = f"the specs have followed {self.followed_share:.0%} of the events, and the other checks all"
+        stop_rule = followed if self.followed_share >= 1 - UNCHECKED_SHARE_MAX else ""
+        stops = [
+            NotExamined(f"later steps in {quantity(runs, 'run')}", reason, stop_rule)
+            for reason, runs in self.stops.items()
+        ]
+        narrowing_rule = "the spec has checked each step of their coordinators, and the other checks what they did"
+        narrowings = [
+            NotExamined(f"later steps of a group's consumers in {quantity(runs, 'run')}", reason, narrowing_rule)
+            for reason, runs in self.narrowings.items()
+        ]
+        return stops + narrowings
 
     @property
     def verdict(self) -> VerdictName:

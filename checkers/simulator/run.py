@@ -117,36 +117,43 @@ class Run:
         """The nodes of each kind."""
         if not self.has_cluster:
             return dict.fromkeys(Role, ()) | {Role.CONTROLLERS: tuple(self.quorum.nodes)}
-        clients = self.deployment
+        deployment = self.deployment
         quorum = self.system.cluster.quorum
-        members = [*(consumer for consumer in clients.consumers if consumer.member is not None), *clients.processors]
+        members = [
+            *(consumer for consumer in deployment.consumers if consumer.member is not None),
+            *deployment.processors,
+        ]
         return {
             Role.BROKERS: tuple(range(len(self.cluster.brokers))),
             Role.CONTROLLERS: tuple(range(CONTROLLER, CONTROLLER + (quorum.nodes if quorum else 1))),
             Role.CLIENTS: tuple(
-                number for number in clients.clients if number >= CLIENT and number != clients.operator
+                number for number in deployment.clients if number >= CLIENT and number != deployment.operator
             ),
-            Role.MEMBERS: tuple(member.number for member in (*members, *clients.share_members)),
+            Role.MEMBERS: tuple(member.number for member in (*members, *deployment.share_members)),
         }
 
     def nodes(self, which: Iterable[Role | int] = (Role.BROKERS, Role.CONTROLLERS, Role.CLIENTS)) -> list[int]:
         """The numbers of some nodes. By default, all."""
-        return [
-            node for selector in which for node in ((selector,) if isinstance(selector, int) else self.roles[selector])
-        ]
+        nodes: list[int] = []
+        for selector in which:
+            if isinstance(selector, int):
+                nodes.append(selector)
+            else:
+                nodes += self.roles[selector]
+        return nodes
 
     def name_of(self, node: int) -> str:
         """A node for people, with the number that it has everywhere."""
         if node < CLIENT:
             return f"{'broker' if node < CONTROLLER else 'controller'} {node}"
-        clients = self.deployment
+        deployment = self.deployment
         kinds: dict[str, Sequence[object]] = {
-            "producer": clients.senders,
-            "processor": clients.processors,
-            "share member": clients.share_members,
+            "producer": deployment.senders,
+            "processor": deployment.processors,
+            "share member": deployment.share_members,
         }
-        kind = next((name for name, members in kinds.items() if clients.clients.get(node) in members), "consumer")
-        return f"{'operator' if node == clients.operator else kind} {node}"
+        kind = next((name for name, members in kinds.items() if deployment.clients.get(node) in members), "consumer")
+        return f"{'operator' if node == deployment.operator else kind} {node}"
 
     # -- faults that last
 

@@ -26,6 +26,7 @@ SPEC: Final = SmallSpec(
 OPAQUE_BITS: Final = 8
 Claims = tuple[int, int]
 """What a member of a cooperative group owns, and its generation."""
+NO_CLAIMS: Final[Claims] = (0, 0)
 
 
 class Member(NamedTuple):
@@ -57,14 +58,15 @@ class Step(NamedTuple):
     responded_to: tuple[int, ...] = ()
     instance: int | None = None
     generation: int = 0
-    claims: Claims = (0, 0)
+    claims: Claims = NO_CLAIMS
     assignments: tuple[tuple[int, int], ...] = ()
+    """In the SyncGroup of the leader: each member with its assignment."""
     changes_protocol: bool = False
 
 
 def claims_of(group: Generations, owned: int, generation: int) -> Claims:
     """What makes a group rebalance if a member joins again with another value."""
-    return (owned, generation) if group.settings.protocol is Protocol.COOPERATIVE else (0, 0)
+    return (owned, generation) if group.settings.protocol is Protocol.COOPERATIVE else NO_CLAIMS
 
 
 def snapshot_of(group: Generations) -> Snapshot:
@@ -156,11 +158,10 @@ def check_step(before: Snapshot, step: Step, after: Snapshot) -> None:
     SPEC.take(states.instance, expected, step.action, *(states.ids[argument] for argument in step.arguments))
     if step.action != "coordinator_handle_sync":
         states.respond(reached, state.JOINED, step.responded_to)
-    else:  # while the assignments are on their way to the log, the others count as complete already
-        is_first = before.state != state.STABLE
-        states.respond(
-            reached, state.ASSIGNED, (member for member in step.responded_to if is_first or member in step.arguments)
-        )
+    elif before.state != state.STABLE:
+        states.respond(reached, state.ASSIGNED, step.responded_to)
+    else:  # the assignments count as written, so for the spec, all but the sender have their responses already
+        states.respond(reached, state.ASSIGNED, (member for member in step.responded_to if member in step.arguments))
     if step.action == "coordinator_replace_member":  # the observer is not notified that the old member is fenced
         old_member = step.arguments[1]
         states.instance.rebind(state.drop_response)(expected, states.ids[old_member])
@@ -169,7 +170,7 @@ def check_step(before: Snapshot, step: Step, after: Snapshot) -> None:
 
 def check_commit(group: Snapshot, member: int, generation: int) -> None:
     """Check that the spec allows a commit that the coordinator has accepted. Raises Refused or TooLarge."""
-    states = Translation(group, Step("", (member,)), group)
+    states = Translation(group, Step(action="", arguments=(member,)), group)
     s = states.state_of(group)
     s.consumers[states.ids[member]].generation = max(generation, 0)
     if not states.instance.rebind(state.is_in_generation)(s, states.ids[member]):

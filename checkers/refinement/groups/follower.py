@@ -78,16 +78,17 @@ class GroupFollower(GroupObserver):
             self.observers.set_observers(self, self.coordinator_checker)
 
     def show(self, cluster: Cluster, broker: int, request: GroupRequest | None) -> None:
-        """A request is about to reach a broker, or (None) has done so."""
+        """Show the checker the group before a broker handles a request, or afterwards if `request` is None."""
         coordinator = cluster.brokers[broker].groups.coordinator_of(self.settings.group_id)
         hosted = coordinator.groups.get(self.settings.group_id) if coordinator and coordinator.is_active else None
         self.coordinator_checker.see(None if hosted is None else hosted.group, request)
 
     def check_room(self, consumer: GroupMember) -> None:
         """End the journal unless its spec has room for the next member id of a consumer."""
-        is_old = len(self.journal.step_ends) > 2 * GENERATIONS
+        is_too_long = len(self.journal.step_ends) > 2 * GENERATIONS
         next_id = consumer.spare_ids[1]  # the first one may be about to be used
-        if next_id >= MEMBERS or (consumer.instance or 0) >= INSTANCES or is_old:
+        is_instance_too_large = consumer.instance is not None and consumer.instance >= INSTANCES
+        if next_id >= MEMBERS or is_instance_too_large or is_too_long:
             self.end_journal("a group has had more members or generations than a journal can")
 
     def start(self, consumer: GroupMember) -> None:

@@ -29,8 +29,10 @@ class GroupStates(GroupObserver, Journal):
         self.group_now: Callable[[], Group | None] = lambda: None
         """The group of the coordinator that can commit something."""
         self.undecided = deque[tuple[int, int, list[int]]]()
-        """The steps that are yet to be written down. Each has the epoch of the coordinator, and the end offset that
-        must be committed before; the steps of consumers have 0 for both."""
+        """The steps that are yet to be written down, each as (epoch, end offset, step).
+
+        The epoch is that of the coordinator, and the end offset must be committed first. A consumer has 0 for both.
+        """
         self.new_steps: list[list[int]] = []
         """The steps of a coordinator since it last appended to the log."""
         self.end_offset = 0

@@ -22,9 +22,9 @@ class ObserverList(GroupObserver):
     def set_observers(self, *observers: GroupObserver) -> None:
         """Notify these observers from now on, and no others. The first may call this during a notification."""
         for name, listeners in self.listeners.items():
-            usual = getattr(GroupObserver, name)
+            default = getattr(GroupObserver, name)
             listeners[:] = [
-                getattr(observer, name) for observer in observers if getattr(type(observer), name) is not usual
+                getattr(observer, name) for observer in observers if getattr(type(observer), name) is not default
             ]
 
 

@@ -27,9 +27,8 @@ class Ids:
     """Numbers from 0 on for the few values that occur in a step. Raises TooLarge."""
 
     def __init__(self, values: Iterable[Any]) -> None:
-        self.numbers = {
-            value: number for number, value in enumerate(sorted({value for value in values if value is not None}))
-        }
+        distinct = sorted({value for value in values if value is not None})
+        self.numbers = {value: number for number, value in enumerate(distinct)}
         if len(self.numbers) > SIZES[-1]:
             raise TooLarge
         self.bound = next(size for size in SIZES if size >= len(self.numbers))
@@ -53,15 +52,15 @@ class SmallSpec:
         @cache
         def instance_at(members: int, partitions: int) -> Instance:
             sizes = {"members": members, "instances": members, "partitions": partitions, "max_disturbances": NO_LIMIT}
-            return Instance(
-                spec, {bound.name: bound.default for bound in spec.bounds} | bounds | sizes, variants(spec)[variant]
-            )
+            defaults = {bound.name: bound.default for bound in spec.bounds}
+            return Instance(spec, defaults | bounds | sizes, variants(spec)[variant])
 
         @cache
         def fields_of(instance: Instance) -> list[tuple[Path, Scalar]]:
             return [(path, shape) for path, shape in instance.struct.leaves() if show_path(path).startswith(compared)]
 
         self.at = instance_at
+        """Returns the spec with room for so many members and partitions."""
         self._fields_of = fields_of
 
     @staticmethod

@@ -52,7 +52,9 @@ class GroupProgress:
         """Members of KIP-848 are written with each change."""
         for group_id, values in written.values.items():
             hosted = coordinator.groups.get(group_id)
-            known = set() if hosted is None else set(hosted.group.members)
+            in_memory = set() if hosted is None else set(hosted.group.members)
             stored = set(of_kind(values, Kind.MEMBER))
-            if stored and LOADED.fails_if(known != stored):
-                self.report(LOADED, f"group {group_id} has the members {sorted(known)}, and its log {sorted(stored)}")
+            if stored and LOADED.fails_if(in_memory != stored):
+                self.report(
+                    LOADED, f"group {group_id} has the members {sorted(in_memory)}, and its log {sorted(stored)}"
+                )

@@ -42,7 +42,7 @@ class CoordinatorSpecs(GroupSpecs):
     def begin(self) -> None:
         super().begin()
         settings = replace(self.run.cluster.settings.group_defaults, group_id=OWN_GROUP)
-        self.groups[OWN_GROUP] = GroupFollower(settings, ())
+        self.groups[OWN_GROUP] = GroupFollower(settings, events=())
         for group in self.groups.values():
             group.end_journal("an outside client speaks for its members")
 

@@ -57,9 +57,11 @@ def combine(kind: type[T], observers: Sequence[T]) -> T:
     combined: Any = kind()
     for name, default in hooks_of(cast("type", kind)):
         methods = [getattr(observer, name) for observer in observers]
+        # An observer handles a notification if it overrides the method.
         listeners = [method for method in methods if getattr(method, "__func__", None) is not default]
         if name.startswith("observe_"):
-            setattr(combined, name, partial(combine_parts, {}, partial(default, combined), listeners))
+            cached: dict[object, Any] = {}
+            setattr(combined, name, partial(combine_parts, cached, partial(default, combined), listeners))
         elif listeners:
             setattr(combined, name, listeners[0] if len(listeners) == 1 else partial(notify, listeners))
     return cast("T", combined)
@@ -72,12 +74,12 @@ def hooks_of(kind: type) -> list[tuple[str, Callable[..., Any]]]:
 
 
 def combine_parts(
-    known: dict[object, T], default: Callable[..., T], providers: Sequence[Callable[..., T]], *names: object
+    cached: dict[object, T], default: Callable[..., T], providers: Sequence[Callable[..., T]], *names: object
 ) -> T:
     """The observers that several checks have for one part. They are created once."""
-    if names not in known:
-        known[names] = combine(type(default(*names)), [provide(*names) for provide in providers])
-    return known[names]
+    if names not in cached:
+        cached[names] = combine(type(default(*names)), [provide(*names) for provide in providers])
+    return cached[names]
 
 
 def notify(listeners: Sequence[Callable[..., None]], *news: object) -> None:

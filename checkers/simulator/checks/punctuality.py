@@ -24,6 +24,7 @@ class Punctuality(Check):
         self.revocation_ends = set[int]()
         """The deadlines that have been seen. A member may have had a longer timeout when it got one of these."""
         self.active_since_ms: dict[Coordinator | TransactionCoordinator, int] = {}
+        """When each coordinator was first seen to be active."""
 
     def receive_request(self, broker: int, _request_id: RequestId, request: Request, now: int) -> None:
         node = self.run.cluster.brokers[broker]
@@ -72,11 +73,11 @@ class Punctuality(Check):
 
     def check_offsets(self, hosted: HostedGroup, since_ms: int, now: int) -> None:
         settings = hosted.settings
-        checked_ms = now - settings.offsets_retention_check_interval_ms
-        if not (since_ms < checked_ms and hosted.group.is_empty and hosted.group.empty_ms):
+        one_interval_ago_ms = now - settings.offsets_retention_check_interval_ms
+        if not (since_ms < one_interval_ago_ms and hosted.group.is_empty and hosted.group.empty_ms):
             return
         for partition, offset in hosted.offsets.latest.items():
-            due_ms = max(offset.committed_ms, hosted.group.empty_ms) + settings.offsets_retention_ms
-            if OFFSETS.fails_if(due_ms < checked_ms):
-                problem = f"the offset of partition {partition} is there {now - due_ms} ms after its retention"
+            expiry_ms = max(offset.committed_ms, hosted.group.empty_ms) + settings.offsets_retention_ms
+            if OFFSETS.fails_if(expiry_ms < one_interval_ago_ms):
+                problem = f"the offset of partition {partition} is there {now - expiry_ms} ms after its retention"
                 self.run.report(OFFSETS.violated(problem, Place(group=settings.group_id)))

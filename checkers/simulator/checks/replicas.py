@@ -52,8 +52,8 @@ class Replicas(Check):
         self.check_leaders(partition)
         self.check_members(partition)
         if partition.id not in self.run.ledger.unclean and not partition.state.topic.removes_records:
-            whole = [replica for replica in partition.replicas.values() if replica.log.intact_offset == 0]
-            for one, other in combinations(whole, 2):
+            without_gaps = [replica for replica in partition.replicas.values() if replica.log.intact_offset == 0]
+            for one, other in combinations(without_gaps, 2):
                 self.compare_logs(one, other)
 
     def check_leaders(self, partition: Partition) -> None:

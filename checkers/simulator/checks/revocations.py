@@ -30,9 +30,10 @@ class Revocations(GroupObserver):
 
     def __init__(self, run: Run) -> None:
         self.run = run
-        self.kept: dict[GroupMember, PartitionSet] = {}
+        self.still_assigned: dict[GroupMember, PartitionSet] = {}
         """What each member owns, and has had in every assignment since it has taken it."""
         self.revoked = defaultdict[GroupMember, PartitionSet](int)
+        """What each member has given up since it was last checked."""
 
     def send(self, consumer: GroupMember, _number: int, request: Request) -> None:
         is_eager_join = consumer.settings.protocol is Protocol.EAGER and isinstance(request, JoinGroupRequest)
@@ -40,12 +41,12 @@ class Revocations(GroupObserver):
             self.report(EAGER, consumer, "it joins, and keeps", consumer.owned)
 
     def take(self, consumer: GroupMember, partitions: PartitionSet) -> None:
-        self.kept[consumer] = self.kept.get(consumer, 0) | partitions
+        self.still_assigned[consumer] = self.still_assigned.get(consumer, 0) | partitions
 
     def receive(self, consumer: GroupMember, _number: int, _request: Request, response: Response | None) -> None:
         """Note an assignment. A revocation may have followed from it already."""
         if isinstance(response, SyncGroupResponse | ConsumerGroupHeartbeatResponse) and not response.error:
-            self.kept[consumer] = self.kept.get(consumer, 0) & response.assignment
+            self.still_assigned[consumer] = self.still_assigned.get(consumer, 0) & response.assignment
         self.check_revoked(consumer)
 
     def revoke(self, consumer: GroupMember, partitions: PartitionSet) -> None:
@@ -58,7 +59,7 @@ class Revocations(GroupObserver):
     def check_revoked(self, consumer: GroupMember) -> None:
         """A member also gives up the partitions of deleted topics by itself."""
         revoked = self.revoked.pop(consumer, 0)
-        staying = revoked & self.kept.get(consumer, 0)
+        staying = revoked & self.still_assigned.get(consumer, 0)
         if revoked and not self.run.ledger.deleted and MOVING.fails_if(staying):
             self.report(MOVING, consumer, "it gives up what is still assigned to it:", staying)
 

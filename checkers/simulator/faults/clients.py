@@ -53,7 +53,8 @@ class Stall(Action):
     def apply(self, run: Run) -> bool:
         nodes = nodes_among(run, self.target, Role.MEMBERS)
         if self.phase is not None:
-            nodes = [processor.number for processor in processors_in(run, self.phase) if processor.number in nodes][:1]
+            in_phase = [processor.number for processor in processors_in(run, self.phase) if processor.number in nodes]
+            nodes = in_phase[:1]
         stalls = [events.KeepBusy(node, run.draw(self.duration_ms, "time of a poll in ms")) for node in nodes]
         return run.scheduler.perform_all(stalls)
 
@@ -73,7 +74,10 @@ class AbortTransaction(Action):
 
     def apply(self, run: Run) -> bool:
         busy = processors_in(run, Phase.WRITING, Phase.STAGING)
-        return bool(busy) and run.scheduler.perform(events.AbortTransaction(run.choices.pick(busy, "processor").number))
+        if not busy:
+            return False
+        processor = run.choices.pick(busy, "processor")
+        return run.scheduler.perform(events.AbortTransaction(processor.number))
 
 
 @dataclass(frozen=True)
@@ -109,7 +113,8 @@ class DeliverLate(Action):
                     if self.at_any_time or harms_a_transaction(run, client, request):
                         yield events.HandleRequest(client.number, number, exchange.broker)
                 elif isinstance(client, Consumer) and is_of_a_former_generation(client, request):
-                    yield events.HandleRequest(client.number, number, max(client.coordinator, 0))
+                    broker = max(client.coordinator, 0)  # broker 0 if the client knows no coordinator
+                    yield events.HandleRequest(client.number, number, broker)
 
 
 def is_of_a_former_generation(consumer: Consumer, request: Request) -> bool:
@@ -124,7 +129,7 @@ def harms_a_transaction(run: Run, sender: NetworkClient, request: Request) -> bo
     if isinstance(request, WriteTxnMarkerRequest):
         producers = (processor.producer for processor in processors_in(run, Phase.STAGING, Phase.ENDING))
         return any(
-            client.producer == request.producer and client.transaction.commits != request.committed
+            client.id_and_epoch == request.producer and client.transaction.commits != request.committed
             for client in producers
         )
     phase = Phase.WRITING if isinstance(request, EndTxnRequest) else Phase.STAGING

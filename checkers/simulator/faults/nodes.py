@@ -62,6 +62,7 @@ def take_down(run: Run, target: Target, duration_ms: Amount | None, verb: str, r
             )
         run.scheduler.crash(node)
         comes_back = partial(run.scheduler.restart, node, restart(node))
+        # A history shows the crash of a client in an event of its own, so that needs no text.
         text = f"{verb} {name_nodes(run, target, [node])}" if node < CLIENT else None
         run.begin_fault(text, duration_ms, comes_back)
     return bool(nodes)
@@ -79,7 +80,7 @@ def restart_after(run: Run, loses: Loss | None, node: int) -> Event:
     if lost and run.system.cluster.disk is not None:
         lost = run.choices.between(1, CRASHES - 1, "what the disk loses")
     if loses is None:
-        return events.Restart(node, None)
+        return events.Restart(node, loss=None)
     return events.Restart(node, WIPED if loses == "disk" else lost)
 
 

@@ -39,16 +39,18 @@ class ElectLeader(Action):
         partition = self.target.partition(run)
         if partition is None or partition.state.leader is None:
             return False
-        former = partition.state.leader
-        others = [candidate for candidate in sorted(partition.state.isr - {former}) if self.broker in (None, candidate)]
+        old_leader = partition.state.leader
+        others = [
+            candidate for candidate in sorted(partition.state.isr - {old_leader}) if self.broker in (None, candidate)
+        ]
         if not others:
             return False
         if self.unnoticed_ms is not None:
-            Isolate(former, self.unnoticed_ms, (Role.CONTROLLERS, *self.unheard), "received").apply(run)
+            Isolate(old_leader, self.unnoticed_ms, from_=(Role.CONTROLLERS, *self.unheard), only="received").apply(run)
         if self.back_ms is not None:
-            again = events.Elect(partition.id, former)
+            reelection = events.Elect(partition.id, old_leader)
             delay_ms = run.draw(self.back_ms, "time until the next election in ms")
-            run.scheduler.after(delay_ms, lambda: run.is_healed or run.scheduler.perform(again))
+            run.scheduler.after(delay_ms, lambda: run.is_healed or run.scheduler.perform(reelection))
         return run.scheduler.perform(events.Elect(partition.id, run.choices.pick(others, "leader")))
 
 
@@ -110,7 +112,9 @@ class CleanLog(Action):
                 for index, context in broker.groups.contexts.items()
                 if not context.coordinator.is_loaded
             ]
-        return bool(replicas) and run.scheduler.perform(events.CleanLog(*run.choices.pick(replicas, "replica")))
+        if not replicas:
+            return False
+        return run.scheduler.perform(events.CleanLog(*run.choices.pick(replicas, "replica")))
 
 
 # ---------------------------------------------------------------------------------------------------------- controllers

@@ -12,6 +12,7 @@ Version 3 had no `checks`, and no requests of an outside client.
 from __future__ import annotations
 
 import json
+from collections.abc import Mapping
 from dataclasses import asdict
 from pathlib import Path
 from typing import Final, NamedTuple, get_args
@@ -45,6 +46,7 @@ FIELDS: Final = {
     3: (*COMMON_FIELDS, "cluster_version", "origin", "trace", "history", "violation"),
     4: (*COMMON_FIELDS, "cluster_version", "origin", "trace", "history", "violation", "checks"),
 }
+"""The fields that a file of each version must have."""
 
 
 class Origin(NamedTuple):
@@ -98,10 +100,10 @@ class SavedRun(NamedTuple):
         """Perform the events again, and if need be a time without faults. None if the property holds in them now."""
         healing_events = HEALING_EVENTS if self.fields["version"].integer() < 3 else None
         if "checks" in self.fields and self.fields["checks"].value == "brokers":
-            return Search(self.broken, stages=(Stage.AT_AN_EVENT,), checks=BROKER_CHECKS).reproduce(self.read_plan())
-        return Search(
-            self.broken, self.missing, checks=checks_for(self.checker), healing_events=healing_events
-        ).reproduce(self.read_plan())
+            search = Search(self.broken, stages=(Stage.AT_AN_EVENT,), checks=BROKER_CHECKS)
+        else:
+            search = Search(self.broken, self.missing, checks=checks_for(self.checker), healing_events=healing_events)
+        return search.reproduce(self.read_plan())
 
 
 def known_run(bug: str) -> SavedRun | None:
@@ -130,7 +132,7 @@ def to_json(failure: Failure, origin: Origin | None = None) -> str:
         "property": violation.property,
         "violation": violation.as_json(),
         "checks": "brokers" if failure.simulation.scenario.checks == BROKER_CHECKS else "all",
-        "origin": origin and dict(zip(ORIGIN_KEYS, origin, strict=True)),
+        "origin": None if origin is None else dict(zip(ORIGIN_KEYS, origin, strict=True)),
         "cluster_version": CLUSTER_VERSION,
         "settings": asdict(failure.plan.system),
         "missing": violation.missing,
@@ -157,14 +159,10 @@ def lay_out(value: object, indent: str = "") -> str:
 
 def read_run(node: Node) -> SavedRun:
     """A file of any version. Raises UserError, which shows the place, the value, and what is right."""
-    fields = node.mapping()
-    is_version_1 = "format" in fields and fields["format"].value == file_format.FORMAT
-    if "version" in fields and fields["version"].integer() > VERSION:
-        fields["version"].refuse(f"a newer logproof has written this file; this one reads versions up to {VERSION}")
-    version = 1 if is_version_1 else VERSION
-    if not is_version_1 and "version" in fields and fields["version"].value in (2, 3):
-        version = fields["version"].integer()
-    fields = node.fields(FIELDS[version], ("missing",) if is_version_1 else ("missing", "clients"))
+    version = version_of(node.mapping())
+    is_version_1 = version == 1
+    optional_fields = ("missing",) if is_version_1 else ("missing", "clients")
+    fields = node.fields(FIELDS[version], optional_fields)
     fields["format"].require(file_format.FORMAT if is_version_1 else FORMAT)
     fields["version"].require(version)
     fields["kind"].require(KIND)
@@ -183,6 +181,17 @@ def read_run(node: Node) -> SavedRun:
     missing = tuple(number.integer() for number in fields["missing"].items()) if "missing" in fields else ()
     origin = None if is_version_1 else read_origin(fields["origin"])
     return SavedRun(fields["judge"].text(), broken, missing, origin, cluster_version, fields)
+
+
+def version_of(fields: Mapping[str, Node]) -> int:
+    """The version whose fields a file must have. Raises UserError if a newer logproof has written it."""
+    if "version" in fields and fields["version"].integer() > VERSION:
+        fields["version"].refuse(f"a newer logproof has written this file; this one reads versions up to {VERSION}")
+    if "format" in fields and fields["format"].value == file_format.FORMAT:
+        return 1
+    if "version" in fields and fields["version"].value in (2, 3):
+        return fields["version"].integer()
+    return VERSION
 
 
 def read_origin(node: Node) -> Origin | None:

@@ -40,11 +40,7 @@ def translate(fields: Mapping[str, Node], *, is_quorum: bool) -> Plan:
     run = Simulation(Scenario(settings, checks=())).state
     now = 0
     for place in fields["events"].items():
-        first, *rest = place.items() or [place]
-        name = f"quorum_{first.text()}" if is_quorum else first.text()
-        if name == "quorum" and rest:
-            name = f"quorum_{rest.pop(0).text()}"
-        numbers = [number.integer() for number in rest]
+        name, numbers = read_event(place, is_quorum=is_quorum)
         is_possible = False
         with suppress(LookupError, TypeError, AssertionError):
             if run.has_cluster and (numbers[0] >= CLIENT or name == "end_wait"):
@@ -61,6 +57,15 @@ def translate(fields: Mapping[str, Node], *, is_quorum: bool) -> Plan:
     return Plan.of(settings, run.events)
 
 
+def read_event(place: Node, *, is_quorum: bool) -> tuple[str, list[int]]:
+    """The name and the arguments of an event. In a cluster, those of controllers begin with the word "quorum"."""
+    first, *rest = place.items() or [place]
+    name = f"quorum_{first.text()}" if is_quorum else first.text()
+    if name == "quorum" and rest:
+        name = f"quorum_{rest.pop(0).text()}"
+    return name, [number.integer() for number in rest]
+
+
 def system_of(settings: Node, clients: Node | None) -> System:
     """The description of the cluster and its clients."""
     given = settings.mapping()
@@ -72,9 +77,9 @@ def system_of(settings: Node, clients: Node | None) -> System:
     topic = {"replication_factor": replicas, "min_insync_replicas": min_isr, "replicas": list(range(replicas))}
     cluster = {name: node.value for name, node in given.items() if name not in TOPIC_SETTINGS}
     cluster |= {"brokers": replicas, "topics": [topic | {"unclean_leader_election_enable": is_unclean}]}
-    parts = (
-        {} if clients is None or clients.value is None else clients.fields((), ("producers", "consumers", "switches"))
-    )
+    parts: Mapping[str, Node] = {}
+    if clients is not None and clients.value is not None:
+        parts = clients.fields((), ("producers", "consumers", "switches"))
     system = {name: node.value for name, node in parts.items()}
     cluster["producer_switches"] = system.pop("switches", {})
     return read_system(Node(system | {"cluster": cluster}, settings.file, settings.place))
@@ -84,7 +89,7 @@ def event_of(run: Run, name: str, numbers: list[int], now: int) -> tuple[Event, 
     """An event of brokers or controllers, and its time. Only some events had one, as their last number."""
     kind = kinds()[RENAMED_EVENTS.get(name, name)]
     names = kind.__struct_fields__
-    fields = [0, *numbers] if names[0] == "partition" else list(numbers)
+    fields = [0, *numbers] if names[0] == "partition" else list(numbers)  # there was only partition 0
     if name == "restart_uncleanly" and len(fields) == 1:
         fields.append(0)  # it loses nothing
     if len(fields) == len(names) + 1:
@@ -94,8 +99,8 @@ def event_of(run: Run, name: str, numbers: list[int], now: int) -> tuple[Event, 
         partition_changes = fields[1]
         known_epoch = run.cluster.partitions[0].replicas[broker].state.partition_epoch
         fields[1] = batches_until(run.cluster, broker, known_epoch + partition_changes)
-    if kind is events.Register and fields[2] < 0:  # a loss of -1 means a clean shutdown
-        return events.Register(fields[0], fields[1], None), now
+    if kind is events.Register and fields[names.index("loss")] < 0:  # a loss of -1 means a clean shutdown
+        return events.Register(broker=fields[0], broker_epoch=fields[1], loss=None), now
     return kind(*fields), now
 
 
@@ -107,6 +112,7 @@ CLOCKED_CLIENT_EVENTS: Final = {
     "take_leader",
     "disconnect",
 }
+"""The old events of clients whose last argument is the time."""
 CLIENT_EVENTS: Final = {
     *CLOCKED_CLIENT_EVENTS,
     "handle_produce",
@@ -115,6 +121,8 @@ CLIENT_EVENTS: Final = {
     "ask_leader",
     "tell_leader",
 }
+LEADER_EPOCH_AT: Final = 2
+"""Which argument of "take_leader" is the leader epoch."""
 
 
 def client_event_of(run: Run, name: str, numbers: list[int]) -> Iterator[Event]:
@@ -136,10 +144,10 @@ def client_event_of(run: Run, name: str, numbers: list[int]) -> Iterator[Event]:
         informed_brokers = (
             number
             for number, replica in run.cluster.partitions[0].replicas.items()
-            if replica.state.leader_epoch >= numbers[2]
+            if replica.state.leader_epoch >= numbers[LEADER_EPOCH_AT]
         )
         yield client_events.Wake(client.number)
-        yield from respond_at_once(client, MetadataRequest, next(informed_brokers, 0))
+        yield from respond_at_once(client, MetadataRequest, broker=next(informed_brokers, 0))
     elif name not in {"ask_leader", "tell_leader"}:
         connection = numbers[1:3] if "produce" in name else []
         yield from next_of_connection(client, connection, is_response="take" in name)

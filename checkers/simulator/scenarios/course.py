@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
-from itertools import pairwise
+from itertools import groupby, pairwise
 from typing import Final, NamedTuple
 
 from logproof.checkers.simulator.scenarios.questions import PROTOCOLS, SECOND, Disturbance, Settings
@@ -49,7 +49,7 @@ class RebalanceResult:
     def uncommitted_ms(self) -> int:
         """The longest time for which no consumer could commit anything."""
         times = [self.start_ms, *(commit for commit in self.readers.commits if commit > self.start_ms), self.end_ms]
-        return max(b - a for a, b in pairwise(times))
+        return max(later - earlier for earlier, later in pairwise(times))
 
     def last_change(self) -> int:
         """When the last partition has got its last owner, or is read again."""
@@ -104,17 +104,20 @@ def cost_of(course: RebalanceResult, partitions: Iterable[int] | None = None) ->
     ownerless_ms = 0
     repeated = 0
     standstills_ms = [0]
-    for number in range(course.settings.partitions) if partitions is None else partitions:
-        reading = course.readers.partitions[number]
+    if partitions is None:
+        partitions = range(course.settings.partitions)
+    for partition in partitions:
+        reading = course.readers.partitions[partition]
         repeated += sum(repetition.records for repetition in reading.repetitions if repetition.at >= start)
         owners = [span.client for span in reading.owners if span.end is None or span.end >= start]
         moved += sum(a != b for a, b in pairwise(owners))
-        standstills_ms.append(0)
-        for stretch in course.stretches(number, start, course.end_ms):
-            if stretch.is_read:
-                standstills_ms.append(0)
-            else:
-                standstills_ms[-1] += stretch.duration_ms
-                if not stretch.client:
-                    ownerless_ms += stretch.duration_ms
-    return Cost(moved, ownerless_ms, sum(standstills_ms), max(standstills_ms), repeated)
+        stretches = course.stretches(partition, start, course.end_ms)
+        ownerless_ms += sum(stretch.duration_ms for stretch in stretches if not stretch.is_read and not stretch.client)
+        standstills_ms += standstills_in(stretches)
+    return Cost(moved, ownerless_ms, still_ms=sum(standstills_ms), longest_ms=max(standstills_ms), repeated=repeated)
+
+
+def standstills_in(stretches: Iterable[Stretch]) -> list[int]:
+    """How many ms each row of stretches lasts in which nobody reads the partition."""
+    rows = groupby(stretches, key=lambda stretch: stretch.is_read)
+    return [sum(stretch.duration_ms for stretch in row) for is_read, row in rows if not is_read]

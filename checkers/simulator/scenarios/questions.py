@@ -63,18 +63,19 @@ class GroupRecipe:
 
 def let_one_join(members: int) -> Sequence[Disturbance]:
     """One more consumer joins."""
-    return (Disturbance(START_MS, f"consumer {name_of(CLIENT + members)} joins", "join", CLIENT + members),)
+    newcomer = CLIENT + members
+    return (Disturbance(START_MS, f"consumer {name_of(newcomer)} joins", "join", newcomer),)
 
 
 def pause_one(_members: int) -> Sequence[Disturbance]:
     """One consumer stands still for a minute."""
-    return (Disturbance(START_MS, "consumer B pauses for a minute", "pause", CLIENT + 1, 60 * SECOND),)
+    return (Disturbance(START_MS, "consumer B pauses for a minute", "pause", node=CLIENT + 1, duration_ms=60 * SECOND),)
 
 
 def keep_one_busy(members: int) -> Sequence[Disturbance]:
     """An application takes a minute for its records, while another consumer joins."""
     text = "the application of consumer B needs a minute for its records"
-    busy = Disturbance(START_MS, text, "stall", CLIENT + 1, 60 * SECOND)
+    busy = Disturbance(START_MS, text, "stall", node=CLIENT + 1, duration_ms=60 * SECOND)
     return busy, *(replace(joins, at_ms=START_MS + 5 * SECOND) for joins in let_one_join(members))
 
 
@@ -82,11 +83,11 @@ def restart_all(members: int) -> Sequence[Disturbance]:
     """Each consumer restarts in turn, which takes 5 s."""
     return tuple(
         Disturbance(
-            START_MS + 15 * SECOND * turn,
-            f"consumer {name_of(CLIENT + turn)} restarts",
-            "close",
-            CLIENT + turn,
-            5 * SECOND,
+            at_ms=START_MS + 15 * SECOND * turn,
+            text=f"consumer {name_of(CLIENT + turn)} restarts",
+            kind="close",
+            node=CLIENT + turn,
+            duration_ms=5 * SECOND,
         )
         for turn in range(members)
     )

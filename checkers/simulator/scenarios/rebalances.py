@@ -41,6 +41,8 @@ WRITING_MS: Final = 12 * SECOND
 """Records come from this long before the first event on, which is longer than the time between two commits."""
 RECORD_INTERVAL_MS: Final = 200
 """Every partition gets a record this often. Applications poll as often."""
+SETTLING_MS: Final = 40 * SECOND
+"""How long a run goes on after its last disturbance."""
 FAULTS: Final[Mapping[str, Callable[..., Action]]] = {
     "pause": Pause,
     "stall": Stall,
@@ -56,7 +58,7 @@ def system_of(settings: Settings, brokers: ClusterSettings = KAFKA) -> System:
     consumer = ConsumerSettings("earliest", fetch_max_wait_ms=500, group_id=settings.group_id)
     instances = (number if settings.static_members else None for number in range(settings.members))
     cluster = replace(brokers, brokers=TOPIC_BROKER + 1, topics=(topic,), groups=(settings,), offsets_topic=log)
-    return System(cluster, (), tuple(replace(consumer, group_instance_id=instance) for instance in instances))
+    return System(cluster, consumers=tuple(replace(consumer, group_instance_id=instance) for instance in instances))
 
 
 class WatchedReaders(Check):
@@ -95,7 +97,7 @@ def play(recipe: GroupRecipe, settings: Settings) -> RebalanceResult:
     )
     every = Every(RECORD_INTERVAL_MS, is_exact=True, from_ms=START_MS - WRITING_MS)
     workload = [Write(Leader("t", index), acks=1, limit=None, when=every) for index in range(settings.partitions)]
-    simulation = Simulation(Scenario(system_of(settings), workload, faults, (WatchedReaders,)))
-    end_ms = max(disturbance.at_ms + disturbance.duration_ms for disturbance in disturbances) + 40 * SECOND
+    simulation = Simulation(Scenario(system_of(settings), workload, faults, checks=(WatchedReaders,)))
+    end_ms = max(disturbance.at_ms + disturbance.duration_ms for disturbance in disturbances) + SETTLING_MS
     simulation.run_for(end_ms)
     return RebalanceResult(settings, disturbances, simulation.check(WatchedReaders).readers, end_ms)

@@ -20,6 +20,7 @@ HEADING: Final = "the functions of the model that have handled the last events:"
 
 
 def repeat_with(failure: Failure, simulation: Simulation, perform: Callable[[Event, int], bool] | None) -> Replay:
+    """Take the steps of a failure in a new simulation. `perform` carries out each event, if it is given."""
     replay = Replay(simulation.state, perform)
     for step in failure.plan.steps:
         replay.take(step)
@@ -28,8 +29,9 @@ def repeat_with(failure: Failure, simulation: Simulation, perform: Callable[[Eve
 
 def last_events(failure: Failure) -> list[int]:
     """The numbers of the events that a story ends with: those of its last steps, and that of the violation."""
-    ends = repeat_with(failure, Simulation(Scenario(failure.plan.system, checks=())), None).ends
-    numbers = {end + 1 for end in [0, *ends][:-1]}  # the first event of each step
+    ends = repeat_with(failure, Simulation(Scenario(failure.plan.system, checks=())), perform=None).ends
+    events_before_steps = [0, *ends][:-1]
+    numbers = {count + 1 for count in events_before_steps}  # the first event of each step
     if failure.stage is Stage.AT_AN_EVENT and failure.violation.event:
         numbers.add(failure.violation.event)
     return sorted(numbers)[-EVENTS_SHOWN:]

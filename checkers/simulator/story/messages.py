@@ -41,7 +41,7 @@ def name_partitions(run: Run, bits: int) -> str:
 
 
 def listed(items: Sequence[object]) -> str:
-    """The first few of some things."""
+    """The first few of some items."""
     more = ", ..." if len(items) > LISTED_MAX else ""
     return f"[{', '.join(map(str, items[:LISTED_MAX]))}{more}]"
 
@@ -80,7 +80,8 @@ def partitions_in(request: Request) -> Iterable[int]:
 
 def fields_of(run: Run, message: Struct | Any) -> Iterator[str]:
     """The fields of a message, or of a part of one, that have a value."""
-    for name, value in (asdict(message) if isinstance(message, Struct) else message._asdict()).items():
+    fields = asdict(message) if isinstance(message, Struct) else message._asdict()
+    for name, value in fields.items():
         absent_number = Error.NONE if name == "error" else -1
         is_absent = value in (None, (), b"", "", absent_number) or value is False
         if name == "acks":
@@ -100,16 +101,18 @@ def describe_field(run: Run, name: str, value: Any) -> str:
     if isinstance(value, bytes):
         return describe_batches(value)
     if name == "batches":
-        parts = (
-            describe_batches(item)
-            if isinstance(item, bytes)
-            else f"{name_partition(run, item[0])}: {describe_batches(item[1])}"
-            for item in value
-        )
-        return ", ".join(parts)
+        return ", ".join(describe_write(run, item) for item in value)
     if name == "producer":
         return "producer id {}, epoch {}".format(*value)
     return f"{name}={describe_value(run, name, value)}"
+
+
+def describe_write(run: Run, write: bytes | tuple[int, bytes]) -> str:
+    """An item of the field `batches`: some batches, with or without their partition."""
+    if isinstance(write, bytes):
+        return describe_batches(write)
+    partition, data = write
+    return f"{name_partition(run, partition)}: {describe_batches(data)}"
 
 
 def describe_value(run: Run, name: str, value: Any) -> str:

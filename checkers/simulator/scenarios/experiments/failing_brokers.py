@@ -24,6 +24,7 @@ from logproof.model.cluster.settings import Settings, one_partition
 from logproof.model.cluster.storage import WIPED
 from logproof.model.cluster.switches import NO_BUGS, Switches
 from logproof.model.events import Message
+from logproof.model.protocol import NO_OFFSET
 from logproof.model.theory.durability import Failures, Scheme
 
 RECORDS_MAX: Final = 50
@@ -60,7 +61,7 @@ class InstantCluster:
         self.down = set[int]()
         self.wiped = set[int]()
         """The brokers that will have lost their records when they are back."""
-        self.last_offset = -1
+        self.last_offset = NO_OFFSET
         """The offset of the last acknowledged record."""
         self.has_replaced = False
         """Whether an earlier acknowledged record was replaced."""
@@ -89,27 +90,27 @@ class InstantCluster:
                     cluster.perform(event)
         raise AssertionError("the cluster never comes to rest")
 
-    def fail(self, number: int, *, loses_records: bool) -> None:
+    def fail(self, broker: int, *, loses_records: bool) -> None:
         """Let a broker fail, and the controller notice it. The disk of one that is down can still break."""
         if loses_records:
-            self.wiped.add(number)
-            self.partition.replicas[number].log.truncate(0)
-        if number not in self.down:
-            self.down.add(number)
-            self.cluster.fence(number)
+            self.wiped.add(broker)
+            self.partition.replicas[broker].log.truncate(0)
+        if broker not in self.down:
+            self.down.add(broker)
+            self.cluster.fence(broker)
             self.settle()
 
-    def repair(self, number: int) -> None:
+    def repair(self, broker: int) -> None:
         """Restart a broker. It stays away unless it can be elected, or there is a leader to copy from."""
-        if number in self.wiped:
-            self.wiped.remove(number)
-            self.cluster.restart(number, WIPED)
+        if broker in self.wiped:
+            self.wiped.remove(broker)
+            self.cluster.restart(broker, WIPED)
         else:
-            self.cluster.restart(number)
+            self.cluster.restart(broker)
         state = self.partition.state
-        if state.leader is not None or number in candidates(state, state.isr, self.cluster.metadata.fenced - {number}):
-            self.down.remove(number)
-            self.cluster.unfence(number)
+        if state.leader is not None or broker in candidates(state, state.isr, self.cluster.metadata.fenced - {broker}):
+            self.down.remove(broker)
+            self.cluster.unfence(broker)
         self.settle()
 
     def write(self) -> bool:
@@ -132,7 +133,7 @@ class InstantCluster:
         """Whether an acknowledged record was replaced by another one, or the last one is on no replica."""
         offset = self.last_offset
         logs = [replica.log for replica in self.partition.replicas.values()]
-        is_there = (log.end_offset > offset and log.read(offset, 1)[0].data == self.last_batch for log in logs)
+        is_there = (log.end_offset > offset and log.read(offset, count=1)[0].data == self.last_batch for log in logs)
         return self.has_replaced or not any(is_there)
 
 
@@ -142,7 +143,7 @@ def observe(scheme: Scheme, failures: Failures, changes: int, seed: int, switche
     cluster = InstantCluster(scheme, switches)
     is_writable = True
     hours = 0.0
-    unavailable = 0.0
+    hours_unavailable = 0.0
     losses = 0
     failure_rate = 1 / failures.hours_between_failures
     repair_rate = 1 / failures.hours_to_repair
@@ -152,20 +153,20 @@ def observe(scheme: Scheme, failures: Failures, changes: int, seed: int, switche
         elapsed_hours = chance.exponential(1 / sum(rates))
         hours += elapsed_hours
         if not is_writable:
-            unavailable += elapsed_hours
+            hours_unavailable += elapsed_hours
         # Draw one of the failures and repairs, in proportion to their rates.
-        number = bisect_right(list(accumulate(rates))[:-1], chance.random() * sum(rates))
-        if number >= scheme.replicas:
-            cluster.repair(down[number - scheme.replicas])
+        change = bisect_right(list(accumulate(rates))[:-1], chance.random() * sum(rates))
+        if change >= scheme.replicas:
+            cluster.repair(down[change - scheme.replicas])
         else:
-            cluster.fail(number, loses_records=bool(chance.random() < failures.lost_share))
+            cluster.fail(change, loses_records=bool(chance.random() < failures.lost_share))
         is_writable = cluster.write()
         if cluster.has_lost():
             cluster = InstantCluster(scheme, switches)
             is_writable = True
             losses += 1
             hours += failures.hours_to_repair
-            unavailable += failures.hours_to_repair
+            hours_unavailable += failures.hours_to_repair
         elif not cluster.down and cluster.cluster.context.values > RECORDS_MAX:
             cluster = InstantCluster(scheme, switches)
-    return Observed(hours, losses, unavailable)
+    return Observed(hours, losses, hours_unavailable)

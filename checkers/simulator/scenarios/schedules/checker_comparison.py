@@ -7,7 +7,7 @@ a run, and also soon after its first wrong step, when each replica is elected on
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 
 from logproof.checkers.simulator.bugs import Bugs
@@ -34,15 +34,20 @@ class Findings:
 
 def compare_spec_and_clients(switches: Switches, seeds: Sequence[int]) -> Findings:
     """Let both checkers look for the bugs of a cluster."""
-    spec = next(((seed, problem) for seed in seeds if (problem := check_by_spec(seed, switches))), (0, ""))
-    clients = next(((seed, problem) for seed in seeds if (problem := check_by_clients(seed, switches))), (0, ""))
-    return Findings(spec, clients)
+
+    def first_finding(check: Callable[[int, Switches], str]) -> tuple[int, str]:
+        for seed in seeds:
+            if problem := check(seed, switches):
+                return seed, problem
+        return 0, ""
+
+    return Findings(spec=first_finding(check_by_spec), clients=first_finding(check_by_clients))
 
 
 def check_by_spec(seed: int, switches: Switches) -> str:
     """The first step of a run that the spec does not allow, or nothing."""
-    result = simulate(seed, RunOptions("replication", Bugs(switches), EVENTS), SPECS).violations
-    return result[0].property if result else ""
+    violations = simulate(seed, RunOptions("replication", Bugs(switches), EVENTS), SPECS).violations
+    return violations[0].property if violations else ""
 
 
 def check_by_clients(seed: int, switches: Switches) -> str:

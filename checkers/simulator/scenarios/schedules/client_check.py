@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
+from logproof.checkers.refinement.cluster_events import PARTITION
 from logproof.checkers.simulator.checks.clients import Writes
 from logproof.checkers.simulator.checks.convergence import find_pending
 from logproof.checkers.simulator.plan import Plan
@@ -42,13 +43,18 @@ def anomalies_after(plan: Plan, elected: int) -> tuple[str, ...]:
     """What clients see when all brokers but one have failed after a run, and the cluster has healed."""
     simulation = repeat(plan, (Writes,))
     cluster = simulation.cluster
-    end = len(simulation.events) + HEALING_EVENTS
+    events_max = len(simulation.events) + HEALING_EVENTS
     cluster.use_one_controller()
     fences = (events.Fence(number) for number in range(len(cluster.brokers)) if number != elected)
-    for event in (*fences, events.Unfence(elected), events.Elect(0, elected), events.ReadMetadata(elected, ALL)):
+    for event in (
+        *fences,
+        events.Unfence(elected),
+        events.Elect(PARTITION, elected),
+        events.ReadMetadata(elected, ALL),
+    ):
         simulation.scheduler.perform_at(event, simulation.now)  # before it can fetch what it lacks
-    cluster.partitions[0].settings = replace(cluster.settings, one_step_per_event=False)
-    while find_pending(simulation.state) is not None and len(simulation.events) < end:
+    cluster.partitions[PARTITION].settings = replace(cluster.settings, one_step_per_event=False)
+    while find_pending(simulation.state) is not None and len(simulation.events) < events_max:
         simulation.run_events(100)
     violations = simulation.find_in_histories(is_drained=True)
     return tuple(violation.property for violation in violations if violation.property != "log_is_linearizable")

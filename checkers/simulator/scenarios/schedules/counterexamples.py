@@ -32,7 +32,7 @@ class Followed:
 def first_refused_step(instance: Instance, trace: Trace) -> int:
     """The first step that the fixed version of a spec does not take. A counterexample of a variant has one."""
     fixed = at(instance.spec, **instance.bounds)
-    moves = enumerate(zip(pairwise(trace.states), trace.steps, strict=True), 1)
+    moves = enumerate(zip(pairwise(trace.states), trace.steps, strict=True), start=1)
     return next(number for number, ((before, after), entry) in moves if fixed.take(before, entry.step) != after)
 
 
@@ -42,7 +42,7 @@ def follow(instance: Instance, trace: Trace, switches: Switches) -> Followed:
     refused = first_refused_step(instance, trace)
     violation = None
     steps = planned_steps((entry.step for entry in trace.steps), run.spec_checkers[0].oracle)
-    for number, step in enumerate(steps, 1):
+    for number, step in enumerate(steps, start=1):
         if not step.perform(run) and number < refused:
             violation = replace(FOLLOWS.violated("the cluster does not take it"), event=number, step=str(step))
             break

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
-from logproof.checkers.refinement.cluster_events import DELIVERIES, event_of
+from logproof.checkers.refinement.cluster_events import DELIVERIES, PARTITION, event_of
 from logproof.checkers.refinement.cluster_states import oracle_for
 from logproof.checkers.refinement.oracle import Oracle
 from logproof.checkers.results.violation import Property
@@ -40,10 +40,9 @@ class PlannedStep:
         journal = run.spec_checkers[0].states.journal
         before = len(journal)
         if self.is_refusal:
-            partition = 0
             follower = self.arguments[0]
             is_done = any(
-                run.scheduler.perform_at(kind(partition, follower), now=0) for kind in (*DELIVERIES, LoseFetch)
+                run.scheduler.perform_at(kind(PARTITION, follower), now=0) for kind in (*DELIVERIES, LoseFetch)
             )
         else:
             is_done = run.scheduler.perform_at(event_of(run.cluster, self.action, self.arguments), now=0)
