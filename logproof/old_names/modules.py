@@ -93,7 +93,8 @@ class AmendedModule:
         self.create_module = loader.create_module
 
     def exec_module(self, module: Any) -> None:
-        module.__loader__ = module.__spec__.loader = self.loader
+        module.__loader__ = self.loader
+        module.__spec__.loader = self.loader
         self.loader.exec_module(module)
         AMENDMENTS[module.__name__](module)
 
