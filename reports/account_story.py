@@ -17,7 +17,9 @@ from logproof.checkers.history.labels import format_name, format_value
 from logproof.checkers.results.quantity import quantity
 
 OPTION_WORDS_MAX = 12
+"""The number of words of suggested options that are shown."""
 PLACES_MAX = 3
+"""The number of offsets of a repeated payload that are shown."""
 ROWS_MAX = 12
 JUMPS_MAX = 3
 """The numbers of rows and of jumps that are shown without --verbose."""
@@ -52,7 +54,8 @@ def table_of(account: Account, *, everything: bool) -> AccountTable:
     if not everything:
         worst = worst[:ROWS_MAX]
     shown = sorted(worst, key=lambda row: (row.topic, row.group or ""))
-    columns = COLUMNS | {name: text for name, text in RARE_COLUMNS.items() if any(getattr(row, name) for row in shown)}
+    rare_columns = {name: text for name, text in RARE_COLUMNS.items() if any(getattr(row, name) for row in shown)}
+    columns = COLUMNS | rare_columns
     rows = ((row.topic, row.group or "(nobody)", *(f"{getattr(row, name):,}" for name in columns)) for row in shown)
     return AccountTable(("topic", "group", *columns.values()), tuple(rows), len(account.balances) - len(shown))
 
@@ -88,35 +91,37 @@ def explain_table(account: Account, *, everything: bool) -> Iterator[str]:
     yield from map(describe_jump, jumps)
     if not everything and len(account.jumps) > JUMPS_MAX:
         yield f"There {_are(len(account.jumps) - JUMPS_MAX, 'more jump')}, none of them longer (--verbose shows them)."
-    yield from _describe_repeats(account, None if everything else 1)
+    yield from _describe_repeats(account, shown_max=None if everything else 1)
     if account.unknown_sends:
         yield f"There {_are(account.unknown_sends, 'send')} with an unknown outcome."
     yield from _describe_unacknowledged(account.balances)
     yield from account.notes
 
 
-def _describe_repeats(account: Account, shown: int | None) -> Iterator[str]:
+def _describe_repeats(account: Account, shown_max: int | None) -> Iterator[str]:
     """Yield where groups went back, and which payloads are there twice."""
     advice = "To fail on that, use --fail-on"
-    for evidence in account.rewinds[:shown]:
+    for evidence in account.rewinds[:shown_max]:
         where = f"index {evidence['reader']}" if isinstance(evidence["reader"], int) else evidence["reader"]
         name = _describe_group(str(evidence["group"]))
         yield (
             f"The {name} had committed {evidence['committed']} of {format_name(evidence['key'])}, and went on at "
-            f"{evidence['offset']} ({where}){_and_more(len(account.rewinds), shown)}. {advice} order,offset_rewind."
+            f"{evidence['offset']} ({where}){_and_more(len(account.rewinds), shown_max)}. {advice} order,offset_rewind."
         )
-    for evidence in account.repeated_payloads[:shown]:
+    for evidence in account.repeated_payloads[:shown_max]:
         keys = cast("list[Json]", evidence["keys"])[:PLACES_MAX]
         pairs = zip(keys, cast("list[int]", evidence["offsets"]), strict=False)
         places = ", ".join(f"{offset} of {format_name(key)}" for key, offset in pairs)
         yield (
             f"The payload {format_value(evidence['value'])} is at {evidence['count']:,} offsets ({places})"
-            f"{_and_more(len(account.repeated_payloads), shown)}. {advice} order,repeated_payload."
+            f"{_and_more(len(account.repeated_payloads), shown_max)}. {advice} order,repeated_payload."
         )
 
 
-def _and_more(count: int, shown: int | None) -> str:
-    return f"; there {_are(count - shown, 'more such case')}" if shown is not None and count > shown else ""
+def _and_more(count: int, shown_max: int | None) -> str:
+    if shown_max is None or count <= shown_max:
+        return ""
+    return f"; there {_are(count - shown_max, 'more such case')}"
 
 
 def _are(count: int, noun: str) -> str:
@@ -151,8 +156,8 @@ def describe_jump(jump: Evidence) -> str:
         if isinstance(place, int)
         else f"The reader at {place}"
     )
-    known = f", of which {jump['acknowledged']:,} acknowledged" if jump["acknowledged"] else ""
-    size = "" if first == last else f" ({jump['count']:,} offsets{known})"
+    acknowledged = f", of which {jump['acknowledged']:,} acknowledged" if jump["acknowledged"] else ""
+    size = "" if first == last else f" ({jump['count']:,} offsets{acknowledged})"
     return f"{who} jumps over {offsets} of {format_name(jump['key'])}{size}. That could be {jump['could_be']}."
 
 

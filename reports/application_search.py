@@ -13,7 +13,7 @@ from logproof.systems.applications.search import FoundViolation, Search
 from logproof.systems.applications.traffic import Event
 from logproof.systems.applications.trial import TrialResult
 
-SHOWN_MAX: Final = 3
+NAMES_SHOWN: Final = 3
 EVENTS_SHOWN: Final = 16
 EVENTS_BEFORE_FAULT: Final = 4
 EVENTS_AT_END: Final = 4
@@ -22,8 +22,8 @@ NAME_LENGTH_MAX: Final = 60
 
 def first_few(names: Sequence[str]) -> str:
     """The first few names, each shortened, and how many more there are."""
-    more = f" and {len(names) - SHOWN_MAX} more" if len(names) > SHOWN_MAX else ""
-    return ", ".join(name[:NAME_LENGTH_MAX] for name in names[:SHOWN_MAX]) + more
+    more = f" and {len(names) - NAMES_SHOWN} more" if len(names) > NAMES_SHOWN else ""
+    return ", ".join(name[:NAME_LENGTH_MAX] for name in names[:NAMES_SHOWN]) + more
 
 
 def describe(task: Task, outcome: TrialResult) -> str:
@@ -38,18 +38,15 @@ def describe(task: Task, outcome: TrialResult) -> str:
     if kind == "skipped":
         return f"the application commits {detail[0]}; after a restart, the messages in between are lost"
     if kind == "stuck":
-        return (
-            f"the application is stuck, with {count} not done: {first_few(names)}"
-            if names
-            else "the application is stuck"
-        )
+        not_done = f", with {count} not done: {first_few(names)}" if names else ""
+        return f"the application is stuck{not_done}"
     if kind == "unexpected":
         return f"exactly-once is broken by outputs that a run without faults does not have: {first_few(names)}"
     if kind == "wrong":
         return f"the last values should be {first_few(names)}, but are {first_few(detail) or 'missing'}"
-    verb, which = ("is", noun) if len(names) == 1 else ("are", f"{noun}s")
+    verb, nouns = ("is", noun) if len(names) == 1 else ("are", f"{noun}s")
     promises = " and ".join(task.promises)
-    return f"{count} {verb} {kind}, although the application promises {promises}. The {which}: {first_few(names)}"
+    return f"{count} {verb} {kind}, although the application promises {promises}. The {nouns}: {first_few(names)}"
 
 
 def headline(search: Search) -> str:
@@ -78,18 +75,18 @@ def repetition(finding: FoundViolation) -> str:
 
 def marked_in(event: Event, outcome: TrialResult) -> str:
     """The first few messages that both an event and the violation name."""
-    return first_few(
-        [name for name in event.names if outcome.violation is not None and name in outcome.violation.names]
-    )
+    violating = () if outcome.violation is None else outcome.violation.names
+    return first_few([name for name in event.names if name in violating])
 
 
 def shown_events(outcome: TrialResult) -> Iterator[str]:
     """The events around the first fault, and the last ones."""
     events = outcome.events
-    fault = next((number for number, event in enumerate(events) if event.lane == "fault"), 0)
-    first = max(min(fault - EVENTS_BEFORE_FAULT, len(events) - EVENTS_SHOWN), 0)
-    lines = [f"  {event.seconds:5.2f} s  {printable(event.text)}" for event in events[first:]]
-    if (left_out := len(lines) - EVENTS_SHOWN) > 1:
+    first_fault = next((number for number, event in enumerate(events) if event.lane == "fault"), 0)
+    start = max(min(first_fault - EVENTS_BEFORE_FAULT, len(events) - EVENTS_SHOWN), 0)
+    lines = [f"  {event.seconds:5.2f} s  {printable(event.text)}" for event in events[start:]]
+    left_out = len(lines) - EVENTS_SHOWN
+    if left_out > 1:  # the note takes a line, too
         lines[-left_out - EVENTS_AT_END : -EVENTS_AT_END] = [f"           ({left_out} more events)"]
     yield from lines
 

@@ -17,12 +17,13 @@ from logproof.model.group.assignors.assignment import Group, TopicPartition
 
 ROWS_MAX: Final = 20
 ROUNDS_MAX: Final = 4
+VERDICTS_IF_NOT_PROMISED: Final = {"holds": "kept", "violated": "not kept"}
 Row = Sequence[str]
 
 
 @dataclass(frozen=True, slots=True)
 class Exhibit:
-    """A refutation in words."""
+    """A refutation in words. `origin` says how its group comes about, and `test` is source code that repeats it."""
 
     title: str
     statement: str
@@ -56,7 +57,7 @@ class AssignorReport:
         """Everything, also the refutations of what was not promised."""
         result = self.result
         promises = {}
-        for name in self._names():
+        for name in self._promise_names():
             rule = result.rules[result.rule_of(name)]
             promises[name] = {
                 "verdict": rule.verdict,
@@ -86,7 +87,8 @@ class AssignorReport:
             exhibits=list(self._exhibits()),
         )
 
-    def _names(self) -> list[str]:
+    def _promise_names(self) -> list[str]:
+        """The rules that were checked, and "balanced" if all its senses are among them."""
         names = list(self.result.rules)
         if set(BALANCES) <= set(names):
             names.insert(names.index(BALANCES[0]), "balanced")
@@ -99,7 +101,7 @@ class AssignorReport:
 
     def _promises(self) -> list[Row]:
         rows: list[Row] = []
-        for name in self._names():
+        for name in self._promise_names():
             decisive = self.result.rule_of(name)
             rule = self.result.rules[decisive]
             if rule.verdict == "unknown":
@@ -110,8 +112,10 @@ class AssignorReport:
                 detail = shorten(rule.smallest.what, width=90) + ("" if rule.reached else " (no history found)")
             else:
                 detail = f"{', '.join(self._methods(name))} ({quantity(rule.groups, 'group')})"
-            words = {} if name in self.result.required else {"holds": "kept", "violated": "not kept"}
-            rows.append((name, words.get(rule.verdict, rule.verdict), detail))
+            verdict: str = rule.verdict
+            if name not in self.result.required:
+                verdict = VERDICTS_IF_NOT_PROMISED.get(verdict, verdict)
+            rows.append((name, verdict, detail))
         return rows
 
     def _scope(self) -> list[Row]:
@@ -137,29 +141,35 @@ class AssignorReport:
     def _exhibits(self) -> Iterator[Exhibit]:
         """The refutations to show. A group that is unbalanced in several senses is shown once."""
         unbalanced: list[Group] = []
-        for name in self.result.rules if self.verbose else self.result.failed_rules:
+        names = self.result.rules if self.verbose else self.result.failed_rules
+        for name in names:
             rule = self.result.rules[name]
             if rule.smallest is None or (name in BALANCES and rule.smallest.group in unbalanced):
                 continue
             if name in BALANCES:
                 unbalanced.append(rule.smallest.group)
-            yield self._exhibit(rule.smallest, has_sequel=rule.reached is not None)
+            yield self._exhibit(rule.smallest, has_reached_example=rule.reached is not None)
             if rule.reached is not None and not rule.smallest.is_reached:
-                yield self._exhibit(rule.reached, has_sequel=False)
+                yield self._exhibit(rule.reached, has_reached_example=False)
 
-    def _exhibit(self, refutation: Refutation, *, has_sequel: bool) -> Exhibit:
+    def _exhibit(self, refutation: Refutation, *, has_reached_example: bool) -> Exhibit:
         if refutation.story:
             origin = "This history leads to the group:"
         elif refutation.is_reached:
             origin = "The members only have to join."
-        elif has_sequel:
+        elif has_reached_example:
             origin = "No history that was tried produces these claims, but one leads to the larger group below."
         else:
             origin = "No history that was tried produces these claims."
-        title = f"{refutation.rule}: {shorten(refutation.what, width=600)}"
-        statement = statement_of(RULES[refutation.rule])
-        topics = describe_topics(refutation.group)
-        return Exhibit(title, statement, origin, refutation.story, topics, table_of(refutation), self._test(refutation))
+        return Exhibit(
+            title=f"{refutation.rule}: {shorten(refutation.what, width=600)}",
+            statement=statement_of(RULES[refutation.rule]),
+            origin=origin,
+            story=refutation.story,
+            topics=describe_topics(refutation.group),
+            table=table_of(refutation),
+            test=self._test(refutation),
+        )
 
     def _test(self, refutation: Refutation) -> str:
         plain = to_plain(refutation.group)
@@ -219,7 +229,8 @@ def table_of(refutation: Refutation) -> list[Row]:
     filled_columns = [[heading, *cells] for heading, cells in columns.items() if any(cells)]
     rows: list[Row] = list(zip(*filled_columns, strict=True))
     if hidden := len(refutation.group.members) - len(members):
-        rows.append([f"{hidden:,} more", *[""] * (len(rows[0]) - 1)])
+        empty_cells = [""] * (len(rows[0]) - 1)
+        rows.append([f"{hidden:,} more", *empty_cells])
     return rows
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Final
@@ -74,20 +74,19 @@ def protocol_verdict(comparison: Comparison, *, is_strict: bool) -> Verdict:
         reason += f"; {problem}"
     if count:
         return Verdict(PROTOCOL, "violated" if is_strict else "differs", reason, is_skipped=not is_strict)
-    is_whole = comparison.compared and not problem
-    return Verdict(PROTOCOL, "holds" if is_whole else NOT_CHECKED, reason, is_skipped=not (is_whole or is_strict))
+    is_complete = comparison.compared and not problem
+    return Verdict(PROTOCOL, "holds" if is_complete else NOT_CHECKED, reason, is_skipped=not (is_complete or is_strict))
 
 
 def difference_lines(comparison: Comparison, *, everything: bool) -> Iterator[str]:
     """The most frequent differences."""
     differences = sorted(comparison.differences, key=lambda difference: -difference.responses)
     yield "Responses of Apache Kafka 4.4.0 (there) and of this broker (here):"
-    for difference in differences if everything else differences[:DIFFERENCES_SHOWN]:
-        example = (
-            difference.example
-            if everything or len(difference.example) <= EXAMPLE_LENGTH
-            else f"{difference.example[:EXAMPLE_LENGTH]}..."
-        )
+    shown = differences if everything else differences[:DIFFERENCES_SHOWN]
+    for difference in shown:
+        example = difference.example
+        if not everything and len(example) > EXAMPLE_LENGTH:
+            example = f"{example[:EXAMPLE_LENGTH]}..."
         yield f"  {difference.responses:3} x {difference.api} {difference.field}".rstrip() + f": {example}"
     if not everything and len(differences) > DIFFERENCES_SHOWN:
         yield f"  and {len(differences) - DIFFERENCES_SHOWN} more; see --verbose"
@@ -104,9 +103,8 @@ def entries_of(verdict: Verdict) -> Sequence[Entry]:
 
 def unexpected(verdict: Verdict, expected: Expected) -> list[Entry]:
     """The entries that the file lacks. One without steps also accepts the stuck scripts of a violated guarantee."""
-    if verdict.status == "violated" and any(
-        entry.is_vague and entry.guarantee == verdict.guarantee for entry in expected
-    ):
+    has_vague_entry = any(entry.is_vague and entry.guarantee == verdict.guarantee for entry in expected)
+    if verdict.status == "violated" and has_vague_entry:
         expected = [*expected, Entry(verdict.guarantee, NOT_CHECKED)]
     return missing_entries(entries_of(verdict), expected)
 
@@ -138,32 +136,44 @@ def warning_lines(verdicts: Sequence[Verdict], expected: Expected) -> Iterator[s
 
 def outcome_of(verdict: Verdict, expected: Expected) -> CheckOutcome:
     """The outcome of a verdict. It has no problem if the verdict is as expected, or is skipped."""
-    missing = {entry.detail for entry in unexpected(verdict, expected)}
-    stale = outdated(verdict, expected)
-    is_expected = bool(entries_of(verdict)) and not missing
+    unexpected_details = {entry.detail for entry in unexpected(verdict, expected)}
+    is_expected = bool(entries_of(verdict)) and not unexpected_details
     summary = f"{verdict.status}{' (expected)' if is_expected else ''}: {verdict.reason}"
-    new = [failure for failure in verdict.failures if failure.violation.property in missing]
-    new_lines = [line for failure in new for line in failure_lines(failure)]
-    if missing and not new_lines:
-        new_lines.append(summary)
-    problem = "\n".join(new_lines + stale) or None
+
+    # A problem is a failure that the file does not accept, or an entry of the file that no longer applies.
+    unexpected_lines = _lines_of_failures(verdict, unexpected_details)
+    if unexpected_details and not unexpected_lines:
+        unexpected_lines.append(summary)
+    outdated_lines = outdated(verdict, expected)
+    problem = "\n".join(unexpected_lines + outdated_lines) or None
+
     violations = [
         failure.violation.as_json() | {"script": list(map(str, failure.script)), "story": failure.story}
         for failure in verdict.failures
     ]
     is_skipped = problem is None and verdict.status != "holds"
     figures = {"violations": violations, "is_skipped": is_skipped, "is_expected": is_expected}
-    name: VerdictName = "violated" if stale else VERDICTS.get(verdict.status, "unknown")
+    name: VerdictName = "violated" if outdated_lines else VERDICTS.get(verdict.status, "unknown")
     return CheckOutcome(name, summary, problem, figures=figures, breaks=verdict.guarantee if violations else None)
+
+
+def _lines_of_failures(verdict: Verdict, properties: Collection[str]) -> list[str]:
+    """The violations of some properties, with their scripts."""
+    failures = [failure for failure in verdict.failures if failure.violation.property in properties]
+    return [line for failure in failures for line in failure_lines(failure)]
 
 
 def result_of(verdict: Verdict, expected: Expected, command: str) -> Result:
     """A verdict as the result of a check."""
     outcome = outcome_of(verdict, expected)
     name = verdict.guarantee
-    evidence = (Evidence(name, "H", "broker", TITLES[name]),) if name in GUARANTEES else ()
+    evidence = (Evidence(name, kind="H", subject="broker", property=TITLES[name]),) if name in GUARANTEES else ()
     check = GuaranteeCheck(
-        f"{name} {TITLES[name]}", "broker", command, evidence, partial(outcome_of, verdict, expected)
+        name=f"{name} {TITLES[name]}",
+        group="broker",
+        command=command,
+        evidence=evidence,
+        run=partial(outcome_of, verdict, expected),
     )
     return Result(check, outcome)
 
@@ -182,15 +192,20 @@ def verdict_lines(verdicts: Sequence[Verdict], expected: Expected) -> Iterator[s
         note = " (expected)" if entries_of(verdict) and not unexpected(verdict, expected) else ""
         reason = verdict.reason.splitlines()[0]
         yield f"{verdict.guarantee:9}{TITLES[verdict.guarantee]:25}{verdict.status:15}{reason}{note}"
-    for reason in dict.fromkeys(verdict.reason.partition("\n")[2] for verdict in verdicts):
-        yield from reason.splitlines()
+    for rest in dict.fromkeys(_after_first_line(verdict.reason) for verdict in verdicts):
+        yield from rest.splitlines()
+
+
+def _after_first_line(text: str) -> str:
+    _, _, rest = text.partition("\n")
+    return rest
 
 
 def summary_lines(verdicts: Sequence[Verdict], expected: Expected) -> Iterator[str]:
     """What is out of date, what to add to the file, and the counts. A run that broke off suggests no entry."""
     yield from (problem for verdict in verdicts for problem in outdated(verdict, expected))
-    whole = (verdict for verdict in verdicts if not any(text in verdict.reason for text in (TIME_IS_UP, HAS_ENDED)))
-    if missing := [f"  {entry}" for verdict in whole for entry in unexpected(verdict, expected)]:
+    finished = (verdict for verdict in verdicts if not any(text in verdict.reason for text in (TIME_IS_UP, HAS_ENDED)))
+    if missing := [f"  {entry}" for verdict in finished for entry in unexpected(verdict, expected)]:
         yield from ("To accept this for now, put into the file of --expected-failures:", *missing)
     statuses = [verdict.status for verdict in verdicts if verdict.guarantee in GUARANTEES]
     counts = (f"{statuses.count(status)} {status}" for status in ("holds", "violated", "not supported", NOT_CHECKED))

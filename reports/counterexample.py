@@ -58,9 +58,10 @@ def draw(instance: Instance, violated: Violated, look: Look | None = None) -> st
     look = look or Look()
     lines = [line for text in header(instance, violated) for line in _wrap_indented(text, look.width)]
     lines += ["", *_table(instance, violated.trace, look), ""]
-    last = [line for text in ending(instance, violated) for line in _wrap_indented(text, look.width)]
+    ending_lines = [line for text in ending(instance, violated) for line in _wrap_indented(text, look.width)]
+    bold = _style(BOLD, look)
     red = _style(BOLD_RED, look)
-    return "\n".join([_style(BOLD, look)(lines[0]), *lines[1:], *(red(line) for line in last)]) + "\n"
+    return "\n".join([bold(lines[0]), *lines[1:], *map(red, ending_lines)]) + "\n"
 
 
 def _wrap_indented(text: str, width: int) -> list[str]:
@@ -94,8 +95,9 @@ def header(instance: Instance, violated: Violated) -> list[str]:
 
 def _what_and_when(violated: Violated) -> str:
     steps = quantity(violated.trace.depth, "step")
-    problem = {DEADLOCK: "deadlock", ASSERTION: "an assertion fails", RANGE: "a field leaves its range"}
-    return f"{problem.get(violated.broken, f'{violated.broken} is violated')} after {steps}"
+    problems = {DEADLOCK: "deadlock", ASSERTION: "an assertion fails", RANGE: "a field leaves its range"}
+    problem = problems.get(violated.broken, f"{violated.broken} is violated")
+    return f"{problem} after {steps}"
 
 
 def promise_of(instance: Instance, broken: str) -> str:
@@ -115,8 +117,8 @@ def ending(instance: Instance, violated: Violated) -> list[str]:
     if violated.broken in FAULTS:
         problem = "fails an assertion" if violated.broken == ASSERTION else "leaves a range"
         who = f"a property of the state after step {trace.depth}" if trace.fault is None else f"step {trace.depth}"
-        words = trace.fault or violated.detail
-        return [f"{who} {problem}" + (f": {words}" if words else "")]
+        detail = trace.fault or violated.detail
+        return [f"{who} {problem}" + (f": {detail}" if detail else "")]
     if promise is not None and promise.kind == "refinement":
         return [
             *_describe_abstract_states(instance, promise, trace),
@@ -175,26 +177,33 @@ def _format_mapped_state(check: RefinementCheck, state: Record) -> str:
 
 
 def _table(instance: Instance, trace: Trace, look: Look) -> list[str]:
-    columns = columns_of(instance)
     margin = 0 if trace.loop is None else len(LOOP_MARGIN)
+    columns = columns_of(instance)
     if narrowest_table(SHARED_COLUMN + len(columns.titles), margin + STEP_WIDTH) > look.width:
         columns = one_column(instance)
-    cells = CellRenderer(instance, columns)
-    head = ("step", "action", "state" if not columns.titles else "shared", *columns.titles)
-    rows = [("0", "initially", *_cells(cells, None, trace.initial, look))]
+    head, *steps = _table_texts(CellRenderer(instance, columns), trace, look)
+
+    rows = [Row(head, margin=" " * margin)]
+    rows += [_mark_loop(texts, index, trace.loop) for index, texts in enumerate(steps)]
+    styles = [_style(DIM, look), _style(CYAN, look), *(_style("", look) for _ in head[SHARED_COLUMN:])]
+    lines = lines_of(rows, widths_of(rows, look.width), styles)
+    return lines if trace.loop is None else [*lines, _loop_end(trace)]
+
+
+def _table_texts(cells: CellRenderer, trace: Trace, look: Look) -> list[tuple[str, ...]]:
+    """The headings, the initial state, and a row for each step. The shared column is left out if it is empty."""
+    titles = cells.columns.titles
+    head = ("step", "action", "shared" if titles else "state", *titles)
+    rows = [("0", "initially", *_cells(cells, before=None, after=trace.initial, look=look))]
     before = trace.initial
     for number, entry in enumerate(trace.steps, 1):
         rows.append((str(number), str(entry.step), *_cells(cells, before, entry.state, look)))
         before = entry.state
-    head = tuple(map(printable, head))
-    rows = [tuple(map(printable, row)) for row in rows]
-    if columns.titles and not any(row[SHARED_COLUMN] for row in rows):
-        head = _without_shared(head)
-        rows = [_without_shared(row) for row in rows]
-    marked = [Row(head, " " * margin, ""), *(_mark_loop(row, index, trace.loop) for index, row in enumerate(rows))]
-    styles = [_style(DIM, look), _style(CYAN, look), *(_style("", look) for _ in head[SHARED_COLUMN:])]
-    lines = lines_of(marked, widths_of(marked, look.width), styles)
-    return lines if trace.loop is None else [*lines, _loop_end(trace)]
+
+    texts = [tuple(map(printable, row)) for row in (head, *rows)]
+    if titles and not any(row[SHARED_COLUMN] for row in texts[1:]):
+        return [_without_shared(row) for row in texts]
+    return texts
 
 
 def _without_shared(row: tuple[str, ...]) -> tuple[str, ...]:
@@ -212,8 +221,8 @@ def _mark_loop(row: tuple[str, ...], index: int, loop: int | None) -> Row:
     if loop is None:
         return Row(row)
     if index < loop:
-        return Row(row, "  ", "  ")
-    return Row(row, "┌ " if index == loop else LOOP_MARGIN, LOOP_MARGIN)
+        return Row(row, margin="  ", continuation_margin="  ")
+    return Row(row, margin="┌ " if index == loop else LOOP_MARGIN, continuation_margin=LOOP_MARGIN)
 
 
 def _loop_end(trace: Trace) -> str:

@@ -35,13 +35,9 @@ def lines_of(result: DiskAudit) -> Iterator[str]:
         yield from ("", printable(f"{partition.partition.directory}: {describe_whole(partition)}"))
         for audit in partition.audits:
             yield from describe_findings(audit.findings)
-    notes = [
-        finding
-        for partition in result.partitions
-        if partition.verdict == "holds"
-        for audit in partition.audits
-        for finding in audit.findings.shown
-    ]
+    intact = [partition for partition in result.partitions if partition.verdict == "holds"]
+    audits_of_intact = [audit for partition in intact for audit in partition.audits]
+    notes = [finding for audit in audits_of_intact for finding in audit.findings.shown]
     if notes:
         yield from ("", "harmless:")
         for kind, count in Counter(note.kind for note in notes).items():
@@ -60,7 +56,8 @@ def describe_findings(findings: Findings) -> Iterator[str]:
     for finding in findings.shown:
         yield printable(f"  {finding.kind}{' (harmless)' if finding.severity == 'note' else ''}: {finding.place}")
         yield printable(f"    {finding.text}")
-    for kind, count in (findings.counts - Counter(finding.kind for finding in findings.shown)).items():
+    only_counted = findings.counts - Counter(finding.kind for finding in findings.shown)
+    for kind, count in only_counted.items():
         yield f"  {kind}: {count:,} more"
 
 
@@ -103,14 +100,14 @@ def as_page(result: DiskAudit) -> str:
     """A page with all findings, the most severe first, and a row for each copy."""
     from logproof.reports.pages.page import render_page  # noqa: PLC0415 - few need pages
 
-    audits = [(partition, audit) for partition in result.partitions for audit in partition.audits]
+    audits = [audit for partition in result.partitions for audit in partition.audits]
     all_findings = [
         finding
-        for findings in (*result.directories, *(audit.findings for _, audit in audits))
+        for findings in (*result.directories, *(audit.findings for audit in audits))
         for finding in findings.shown
     ]
     all_findings.sort(key=lambda finding: list(KINDS).index(finding.kind))
-    problems_first = sorted(audits, key=lambda pair: pair[0].verdict == "holds")
+    problems_first = sorted(result.partitions, key=lambda partition: partition.verdict == "holds")
     copies = [
         (
             partition.partition.directory,
@@ -119,7 +116,8 @@ def as_page(result: DiskAudit) -> str:
             "" if audit.high_watermark is None else f"{audit.high_watermark:,}",
             "whole" if audit.copy.path in partition.whole else ", ".join(audit.findings.counts),
         )
-        for partition, audit in problems_first
+        for partition in problems_first
+        for audit in partition.audits
     ]
     findings = [
         (finding.kind + (" (no fault)" if finding.severity == "note" else ""), finding.place, finding.text)

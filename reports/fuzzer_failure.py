@@ -25,6 +25,7 @@ from logproof.checkers.simulator.story import build_story
 from logproof.reports.run_story import describe_violation, story_lines
 
 SHRINK_EVENTS: Final = 150_000
+"""The budget for shrinking: how many events of the cluster all attempts together may take."""
 EVENTS_OF_A_STEP: Final = 3
 """A step of a component takes about as long as this many events of the cluster."""
 RUN_STEPS_MIN: Final = 50
@@ -55,9 +56,10 @@ def report_failure(fuzzer: Fuzzer, run: FailingRun, budget: int = SHRINK_EVENTS)
     """Shrink the events of a run if they alone show its violation, and otherwise its choices."""
     if (failure := run.outcome.failure) is not None:
         has_outside_client = CoordinatorSpecs in failure.simulation.scenario.checks
-        small = shrink_events(failure.plan, run.violation, budget, checks=BROKER_CHECKS if has_outside_client else ())
-        if small is not None:
-            return report_events(small)
+        checks = BROKER_CHECKS if has_outside_client else ()
+        shrunk = shrink_events(failure.plan, run.violation, budget, checks=checks)
+        if shrunk is not None:
+            return report_events(shrunk)
     events_per_run = EVENTS_OF_A_STEP * max(run.outcome.size, RUN_STEPS_MIN)
     run = shrink_choices(fuzzer, run, budget // events_per_run)
     return FailureReport(run.violation, end_of_story(run.outcome), saved_choices.to_json(fuzzer, run))

@@ -33,9 +33,9 @@ class Clock:
 
 def clock_of(history: History) -> Clock:
     """The clock of a history. Short histories are shown in milliseconds."""
-    known = history.time[history.time != NIL]
-    if len(known) == 0:
+    times = history.time[history.time != NIL]
+    if len(times) == 0:
         return Clock(history, NIL, decimals=0)
-    start = int(np.min(known))
-    span_seconds = (int(np.max(known)) - start) / SECOND
+    start = int(np.min(times))
+    span_seconds = (int(np.max(times)) - start) / SECOND
     return Clock(history, start, decimals=1 if span_seconds >= 10 else 3)

@@ -65,11 +65,12 @@ def neighbours(history: History, operations: Sequence[int]) -> set[int]:
     Operations are named by their invocations.
     """
     invokes = np.flatnonzero(history.type == EventType.INVOKE)
-    ends = np.where(history.partner[invokes] == NONE, len(history), history.partner[invokes])
+    # An operation without a completion lasts to the end of the history.
+    completions = np.where(history.partner[invokes] == NONE, len(history), history.partner[invokes])
     nearby: set[int] = set()
     for operation in operations:
-        end = int(history.partner[operation]) if history.partner[operation] != NONE else operation
-        overlapping = invokes[(invokes <= end) & (ends >= operation) & (invokes != operation)]
+        completion = int(history.partner[operation]) if history.partner[operation] != NONE else operation
+        overlapping = invokes[(invokes <= completion) & (completions >= operation) & (invokes != operation)]
         nearest = overlapping[np.argsort(np.abs(overlapping - operation), kind="stable")]
         keys = set(_keys(history, operation).tolist())
         sharing_a_key = (int(other) for other in nearest if not keys.isdisjoint(_keys(history, int(other)).tolist()))
@@ -84,5 +85,5 @@ def _keys(history: History, invoke: int) -> Ints:
     if completion != NONE:
         rows.extend(history.rows_of(completion))
     keys = history.key[rows].astype(np.int64)
-    known: Ints = keys[keys != NONE]
-    return known
+    named_keys: Ints = keys[keys != NONE]
+    return named_keys

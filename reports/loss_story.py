@@ -56,6 +56,7 @@ def describe_groups(losses: Losses, clock: Clock) -> Iterator[str]:
     by_fault: dict[Fault | None, list[LossGroup]] = {}
     for group in losses.groups:
         by_fault.setdefault(group.fault, []).append(group)
+    # The faults in the order of their beginnings, and last what was lost outside any.
     for fault in sorted(by_fault, key=lambda fault: (fault is None, 0 if fault is None else fault.begin)):
         groups = by_fault[fault]
         parts = [f"{group.count:,} of {format_name(group.key)}" for group in groups[:KEYS_MAX]]
@@ -79,7 +80,8 @@ def follow(history: History, lost: LostMessage) -> list[StoryStep]:
     """Follow a lost message from its acknowledgement to what consumers find at its offset, with the faults between."""
     key = format_name(lost.key)
     value = format_value(lost.value)
-    last = max(lost.acknowledged, lost.later_polled if lost.successor_polled is None else lost.successor_polled)
+    loss_seen = lost.later_polled if lost.successor_polled is None else lost.successor_polled
+    last_event = max(lost.acknowledged, loss_seen)
     steps = [
         StoryStep(
             lost.acknowledged,
@@ -95,14 +97,14 @@ def follow(history: History, lost: LostMessage) -> list[StoryStep]:
         steps.append(StoryStep(lost.later_polled, sentence))
     else:
         steps += _successor(history, lost)
-    faults = [fault for fault in faults_of(history) if _concerns(fault, lost.acknowledged, last)]
+    faults = [fault for fault in faults_of(history) if _concerns(fault, lost.acknowledged, last_event)]
     for fault in faults:
         steps.append(StoryStep(fault.begin, f"fault: {fault.text}"))
-        if fault.end is not None and fault.end <= last:
+        if fault.end is not None and fault.end <= last_event:
             steps.append(StoryStep(fault.end, "the fault has ended"))
     steps.sort(key=lambda step: step.event)
-    end = f"nobody has ever polled {value}" if lost.polled is None else f"consumers don't find {value} any more"
-    return [*steps, StoryStep(len(history) - 1, f"the history ends, and {end}")]
+    fate = f"nobody has ever polled {value}" if lost.polled is None else f"consumers don't find {value} any more"
+    return [*steps, StoryStep(len(history) - 1, f"the history ends, and {fate}")]
 
 
 def _concerns(fault: Fault, first: int, last: int) -> bool:

@@ -18,6 +18,7 @@ if TYPE_CHECKING:  # a search needs no checks
 
 SECONDS_BETWEEN_LINES = 10.0
 SECONDS_BETWEEN_REDRAWS = 0.2
+MIB = 2**20
 SILENCE_MAX = 6
 """How many lines are left out at most while nothing has changed."""
 
@@ -45,17 +46,18 @@ class PlainSearchProgress:
     """Prints a line on a search now and then. A short search prints none."""
 
     def __init__(self) -> None:
-        self._first: float | None = None
-        self._last = 0.0
+        self._started: float | None = None
+        self._printed_at = 0.0
 
     def show(self, progress: Progress) -> None:
         """Print a line if the last one was printed a while ago."""
-        if self._first is None:
-            self._first = self._last = progress.seconds
-        if progress.seconds - self._last >= SECONDS_BETWEEN_LINES:
-            self._last = progress.seconds
-            seconds = progress.seconds - self._first
-            print(f"{seconds:6.0f} s  {describe_progress(progress, self._first)}", file=sys.stderr, flush=True)
+        if self._started is None:
+            self._started = progress.seconds
+            self._printed_at = progress.seconds
+        if progress.seconds - self._printed_at >= SECONDS_BETWEEN_LINES:
+            self._printed_at = progress.seconds
+            seconds = progress.seconds - self._started
+            print(f"{seconds:6.0f} s  {describe_progress(progress, self._started)}", file=sys.stderr, flush=True)
 
 
 def describe_progress(progress: Progress, started: float) -> str:
@@ -63,7 +65,7 @@ def describe_progress(progress: Progress, started: float) -> str:
     rate = progress.states / max(progress.seconds - started, 1e-9)
     return (
         f"{progress.states:,} states, {rate:,.0f}/s, depth {progress.depth}, "
-        f"queue {progress.queue:,}, {progress.memory_bytes >> 20:,} MiB"
+        f"queue {progress.queue:,}, {progress.memory_bytes // MIB:,} MiB"
     )
 
 
@@ -77,17 +79,17 @@ class CheckProgress:
         self._done = 0
         self._failed = 0
         self._unknown = 0
-        self._kept = 0
+        self._unchanged = 0
         self._last_check = ""
         self._printed = ""
-        self._silence = 0
+        self._lines_left_out = 0
         self._violated = set[str]()
 
     def add(self, result: Result) -> None:
         """Count a result."""
         self._done += 1
         if result.is_kept:
-            self._kept += 1
+            self._unchanged += 1
         self._last_check = result.check.name
         if result.outcome.problem is not None:
             if result.outcome.has_failed:
@@ -101,18 +103,18 @@ class CheckProgress:
                 self._violated.add(result.outcome.breaks)
 
     def __str__(self) -> str:
-        kept = f", {self._kept} unchanged" if self._kept else ""
+        unchanged = f", {self._unchanged} unchanged" if self._unchanged else ""
         last = f"; last {self._last_check}" if self._last_check else ""
         unknown = f", {self._unknown} unknown" if self._unknown else ""
-        return f"{self._done} of {self._total} checks done{kept}, {self._failed} failed{unknown}{last}"
+        return f"{self._done} of {self._total} checks done{unchanged}, {self._failed} failed{unknown}{last}"
 
     def print_counts(self) -> None:
         """Print a line with the counts if they have changed, or after a long silence."""
         text = str(self)
-        self._silence += 1
-        if text != self._printed or self._silence >= SILENCE_MAX:
+        self._lines_left_out += 1
+        if text != self._printed or self._lines_left_out >= SILENCE_MAX:
             self._printed = text
-            self._silence = 0
+            self._lines_left_out = 0
             self.print_line(text)
 
     def print_line(self, text: str) -> None:
@@ -170,7 +172,7 @@ def text_progress() -> Iterator[tuple[Callable[[str], None], Callable[[], str]]]
 def byte_progress() -> Iterator[Callable[[int, int], None]]:
     """A function that is called with how many bytes of how many were read."""
     with text_progress() as (report, _):
-        yield lambda done, total: report(f"{done >> 20:,} of {total >> 20:,} MiB read")
+        yield lambda done, total: report(f"{done // MIB:,} of {total // MIB:,} MiB read")
 
 
 @contextmanager

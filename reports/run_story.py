@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from itertools import dropwhile, groupby, pairwise
 from textwrap import wrap
 
@@ -10,7 +10,7 @@ from logproof.checkers.results.printable import printable
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.results.violation import Violation
 from logproof.checkers.simulator.story import Line, Story
-from logproof.reports.pages.space_time import Row, SpaceTime, place_of
+from logproof.reports.pages.space_time import INITIALLY, Row, SpaceTime, place_of
 from logproof.specs.guarantees import GUARANTEES
 
 WIDTH = 120
@@ -35,10 +35,10 @@ def describe_violation(violation: Violation, *, is_brief: bool = False) -> Itera
 
 def changes_of(story: Story, line: Line) -> Iterator[tuple[str, str]]:
     """What has changed. Brokers that have changed in the same way are named together."""
-    nodes: dict[str, list[int]] = {}
+    nodes_by_change: dict[str, list[int]] = {}
     for node, text in line.changes:
-        nodes.setdefault(text, []).append(node)
-    for text, numbers in nodes.items():
+        nodes_by_change.setdefault(text, []).append(node)
+    for text, numbers in nodes_by_change.items():
         # The name of a node is its kind and its number, such as "broker 1".
         for kind, same in groupby(numbers, lambda number: story.nodes[number].rpartition(" ")[0]):
             named = list(map(str, same))
@@ -55,7 +55,7 @@ def story_lines(story: Story, last: int | None = None) -> Iterator[str]:
     lines = iter(story.lines)
     if skipped:
         yield f"     (--verbose shows the first {skipped:,}, too)"
-        lines = dropwhile(lambda line: (line.number or 0) <= skipped, lines)
+        lines = dropwhile(lambda line: line.number is None or line.number <= skipped, lines)
     for line in lines:
         start = "" if line.number is None else f"{line.number:>4} {line.at:>6} ms"
         yield from wrap(
@@ -92,17 +92,26 @@ def lay_out_story(story: Story) -> SpaceTime:
     A node that changes gets a disc, and one that only sends or receives gets a ring.
     """
     places = {node: place_of(index) for index, node in enumerate(story.nodes)}
-    rows = [Row("initially", (), (), None, has_arrow=False, changes=(), states=("",) * len(places))]
-    for line in story.lines:
-        discs = {places[node] for node, _ in line.changes}
-        ends = [places[node] for node in (line.sender, line.node) if node is not None]
-        arrow = (ends[0], ends[1]) if len(set(ends)) == 2 else None
-        states = (describe_state(line, node) for node in places)
-        text = story.headline_of(line)
-        if line.number is not None:
-            text = f"{line.at} ms: {text}"
-        rings = tuple(sorted(set(ends) - discs))
-        rows.append(
-            Row(text, tuple(sorted(discs)), rings, arrow, bool(arrow), tuple(changes_of(story, line)), tuple(states))
-        )
-    return SpaceTime(tuple(story.nodes.values()), tuple(rows), loop=None)
+    no_states = ("",) * len(places)
+    initial = Row(INITIALLY, discs=(), rings=(), line=None, has_arrow=False, changes=(), states=no_states)
+    rows = [_row_of(story, line, places) for line in story.lines]
+    return SpaceTime(tuple(story.nodes.values()), (initial, *rows), loop=None)
+
+
+def _row_of(story: Story, line: Line, places: Mapping[int, int]) -> Row:
+    """The row for a line of a story. `places` says where each node is drawn."""
+    discs = {places[node] for node, _ in line.changes}
+    ends = [places[node] for node in (line.sender, line.node) if node is not None]
+    has_arrow = len(set(ends)) == 2  # from the sender to another node
+    action = story.headline_of(line)
+    if line.number is not None:
+        action = f"{line.at} ms: {action}"
+    return Row(
+        action=action,
+        discs=tuple(sorted(discs)),
+        rings=tuple(sorted(set(ends) - discs)),
+        line=(ends[0], ends[1]) if has_arrow else None,
+        has_arrow=has_arrow,
+        changes=tuple(changes_of(story, line)),
+        states=tuple(describe_state(line, node) for node in places),
+    )

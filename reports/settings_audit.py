@@ -18,7 +18,7 @@ from logproof.specs.findings import FINDINGS
 VERBS: Final = dict(zip(HARMS, ("lose", "repeat", "reorder"), strict=True))
 HEADINGS: Final = ("topics", "replicas", "min ISR", *HARMS, "writes survive the failure of")
 NAMES_IN_TABLE: Final = 3
-BY_NAME: Final = {finding.name: finding for finding in FINDINGS}
+FINDINGS_BY_NAME: Final = {finding.name: finding for finding in FINDINGS}
 
 
 class Risk(NamedTuple):
@@ -203,7 +203,7 @@ def lines_of(result: SettingsAudit, width: int) -> Iterator[str]:
     verdict, cluster = summary(result)
     yield from (f"{result.verdict}: {verdict}", cluster)
     for text in (*result.cluster.commits_beyond_end, *fixes_of(result), *assumptions_of(result)):
-        yield from indented(printable(text), 0, width)
+        yield from indented(printable(text), indent=0, width=width)
     for section in result.sections:
         body = [row_of(assessment, topics, result) for assessment, topics in section.topics.items()]
         rows = [text_table.Row(cells) for cells in (HEADINGS, *body)]
@@ -214,8 +214,10 @@ def lines_of(result: SettingsAudit, width: int) -> Iterator[str]:
     if result.findings:
         yield from ("", "Known bugs that can invalidate these results or affect consumers: logproof findings NAME")
         for feature, names in result.findings.items():
-            yield from indented(f"{feature}: {', '.join(names)}", 2, width)
-    yield from ("", *(line for text in result.scope.lines() for line in indented(text, 0, width)))
+            yield from indented(f"{feature}: {', '.join(names)}", indent=2, width=width)
+    yield ""
+    for text in result.scope.lines():
+        yield from indented(text, indent=0, width=width)
 
 
 def details_of(assessment: Assessment, topics: Sequence[str], client: Client | None, width: int) -> Iterator[str]:
@@ -223,10 +225,10 @@ def details_of(assessment: Assessment, topics: Sequence[str], client: Client | N
     risks = risks_of(assessment)
     notes = list(notes_on(assessment, client))
     if risks or notes:
-        yield from ("", *indented(printable(", ".join(topics)), 2, width))
+        yield from ("", *indented(printable(", ".join(topics)), indent=2, width=width))
     for risk in risks:
-        yield from (*indented(f"{risk.harm} if {risk.story}", 4, width), f"      {risk.command}")
-    yield from (line for note in notes for line in indented(note, 4, width))
+        yield from (*indented(f"{risk.harm} if {risk.story}", indent=4, width=width), f"      {risk.command}")
+    yield from (line for note in notes for line in indented(note, indent=4, width=width))
 
 
 def as_json(result: SettingsAudit) -> dict[str, Any]:
@@ -252,7 +254,12 @@ def as_json(result: SettingsAudit) -> dict[str, Any]:
             *({"topics": [], "reason": why} for why in unread),
         ],
         "findings": [
-            {"name": name, "title": BY_NAME[name].title, "feature": feature, "seen_in": list(BY_NAME[name].versions)}
+            {
+                "name": name,
+                "title": FINDINGS_BY_NAME[name].title,
+                "feature": feature,
+                "seen_in": list(FINDINGS_BY_NAME[name].versions),
+            }
             for feature, names in result.findings.items()
             for name in names
         ],
@@ -295,7 +302,13 @@ def as_page(result: SettingsAudit) -> str:
         for section in result.sections
     ]
     findings = [
-        (name, feature, BY_NAME[name].title, ", ".join(BY_NAME[name].versions), BY_NAME[name].advice)
+        (
+            name,
+            feature,
+            FINDINGS_BY_NAME[name].title,
+            ", ".join(FINDINGS_BY_NAME[name].versions),
+            FINDINGS_BY_NAME[name].advice,
+        )
         for feature, names in result.findings.items()
         for name in names
     ]

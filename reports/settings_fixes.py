@@ -47,22 +47,29 @@ def fixes_of(result: SettingsAudit) -> list[str]:
     """What to set, once for each producer and for the topics that need the same. What needs an upgrade comes last."""
     if result.cluster.is_declared:
         changes = [f"{change.file}:{change.line}: {change.text}" for change in changes_of(result)]
-        return changes + _fixes_by_owner(
-            [section for section in result.sections if section.client and not section.client.file], ["producer"]
-        )
+        without_file = [section for section in result.sections if section.client and not section.client.file]
+        return changes + _fixes_by_owner(without_file, owners=["producer"])
     return _fixes_by_owner(result.sections, OWNERS)
 
 
+class _Fix(NamedTuple):
+    """Settings, and which of `OWNERS` has them."""
+
+    owner: str
+    settings: str
+
+
 def _fixes_by_owner(sections: Sequence[Section], owners: Sequence[str]) -> list[str]:
-    names_by_fix: dict[tuple[str, str], dict[str, None]] = {}
+    names_by_fix: dict[_Fix, dict[str, None]] = {}  # the inner dicts are ordered sets
     for section in sections:
         for assessment, topics in section.topics.items():
             for owner, settings in advice_for(assessment, section.client).items():
                 names = [section.client.name] if section.client and owner == "producer" else topics
-                names_by_fix.setdefault((owner, ", ".join(settings)), {}).update(dict.fromkeys(names))
-    by_owner = sorted(names_by_fix, key=lambda fix: OWNERS.index(fix[0]))
+                fix = _Fix(owner, ", ".join(settings))
+                names_by_fix.setdefault(fix, {}).update(dict.fromkeys(names))
+    fixes = sorted(names_by_fix, key=lambda fix: OWNERS.index(fix.owner))
     return [
-        _describe_fix(owner, ", ".join(names_by_fix[owner, text]), text) for owner, text in by_owner if owner in owners
+        _describe_fix(fix.owner, ", ".join(names_by_fix[fix]), fix.settings) for fix in fixes if fix.owner in owners
     ]
 
 
@@ -122,7 +129,8 @@ def annotations_of(result: SettingsAudit) -> Iterator[str]:
     level = "error" if result.verdict == "violated" else "notice"
     yield from (_annotation(level, change) for change in changes_of(result))
     for gap in result.scope.gaps:
-        for file, line in map(split_place, (gap.what, gap.reason.partition(": ")[0])):
+        start_of_reason = gap.reason.partition(": ")[0]
+        for file, line in map(split_place, (gap.what, start_of_reason)):  # either may be FILE:LINE
             if line:
                 yield _annotation("warning", Change(file, line, gap.reason))
 

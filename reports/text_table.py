@@ -5,8 +5,9 @@ Columns get their widths from their contents, and long cells are wrapped.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
+from itertools import zip_longest
 
 SEPARATOR = " │ "
 RULE = "─┼─"
@@ -43,15 +44,16 @@ def widths_of(rows: Sequence[Row], width: int) -> list[int]:
     Columns are widened one by one, always the one that saves the most lines.
     """
     columns = list(zip(*(row.cells for row in rows), strict=True))
-    needs = [max(1, *map(len, column)) for column in columns]
+    full_widths = [max(1, *map(len, column)) for column in columns]
     available = width - max(len(row.margin) for row in rows) - len(SEPARATOR) * (len(columns) - 1)
-    if sum(needs) <= available:
-        return needs
-    widths = [min(need, max(_longest_word(column), 1)) for need, column in zip(needs, columns, strict=True)]
+    if sum(full_widths) <= available:
+        return full_widths
+    widths = [min(full, max(_longest_word(column), 1)) for full, column in zip(full_widths, columns, strict=True)]
     while sum(widths) > available and max(widths) > NARROWEST:
-        widths[widths.index(max(widths))] -= 1
+        widest = widths.index(max(widths))
+        widths[widest] -= 1
     sample = _Heights([column[:SAMPLE] for column in columns])
-    while (wider := sample.widen(widths, needs, available - sum(widths))) is not None:
+    while (wider := sample.widen(widths, full_widths, available - sum(widths))) is not None:
         widths = wider
     return widths
 
@@ -73,13 +75,13 @@ class _Heights:
         heights = [self.line_counts(column, width) for column, width in enumerate(widths)]
         return sum(LINE_COST * max(row) + sum(row) for row in zip(*heights, strict=True))
 
-    def widen(self, widths: Sequence[int], needs: Sequence[int], spare: int) -> list[int] | None:
+    def widen(self, widths: Sequence[int], full_widths: Sequence[int], spare: int) -> list[int] | None:
         """Widen the column that saves the most lines per character. None if no column saves any."""
         cost = self.cost(widths)
         best: list[int] | None = None
         most_saved = 0.0
         for column, width in enumerate(widths):
-            for more in range(1, min(spare, needs[column] - width) + 1):
+            for more in range(1, min(spare, full_widths[column] - width) + 1):
                 wider = [*widths[:column], width + more, *widths[column + 1 :]]
                 saved = (cost - self.cost(wider)) / more
                 if saved > most_saved:
@@ -97,16 +99,20 @@ def lines_of(rows: Sequence[Row], widths: Sequence[int], styles: Sequence[Style]
     margin = max(len(row.margin) for row in rows)
     lines: list[str] = []
     for number, row in enumerate(rows):
-        wrapped = [wrap(cell, width) for cell, width in zip(row.cells, widths, strict=True)]
-        for index in range(max(len(cell) for cell in wrapped)):
-            texts = [cell[index] if index < len(cell) else "" for cell in wrapped]
-            padded = [text.ljust(width) for text, width in zip(texts, widths, strict=True)]
-            coloured = [style(text) if text.strip() else text for style, text in zip(styles, padded, strict=True)]
-            left = (row.margin if index == 0 else row.continuation_margin).ljust(margin)
-            lines.append((left + SEPARATOR.join(coloured)).rstrip())
+        lines += _lines_of_row(row, widths, styles, margin)
         if number == 0:
             lines.append(" " * margin + RULE.join("─" * width for width in widths))
     return lines
+
+
+def _lines_of_row(row: Row, widths: Sequence[int], styles: Sequence[Style], margin: int) -> Iterator[str]:
+    """Yield as many lines as the highest cell of a row has."""
+    wrapped = [wrap(cell, width) for cell, width in zip(row.cells, widths, strict=True)]
+    for index, texts in enumerate(zip_longest(*wrapped, fillvalue="")):
+        padded = [text.ljust(width) for text, width in zip(texts, widths, strict=True)]
+        coloured = [style(text) if text.strip() else text for style, text in zip(styles, padded, strict=True)]
+        left = row.margin if index == 0 else row.continuation_margin
+        yield (left.ljust(margin) + SEPARATOR.join(coloured)).rstrip()
 
 
 def wrap(text: str, width: int) -> list[str]:

@@ -58,11 +58,16 @@ class Timeline:
             text = printable(label(self.history, invoke))
             numbered = f"#{rank_of[invoke]} {text}" if invoke in rank_of else text
             end = None if completion == NONE else instant_of[completion]
-            returned = completion != NONE and self.history.type[completion] != EventType.INFO
-            lane = int(self.history.process[invoke])
-            bars.append(
-                Bar(invoke, lane, instant_of[invoke], end, numbered, has_response=returned, is_core=invoke in self.core)
+            bar = Bar(
+                invoke=invoke,
+                lane=int(self.history.process[invoke]),
+                start=instant_of[invoke],
+                end=end,
+                label=numbered,
+                has_response=completion != NONE and self.history.type[completion] != EventType.INFO,
+                is_core=invoke in self.core,
             )
+            bars.append(bar)
         return bars
 
     def instants(self) -> list[int]:
@@ -151,8 +156,8 @@ def _notes(timeline: Timeline, bars: Sequence[Bar], look: Look) -> Iterator[str]
 def columns_of(bars: Sequence[Bar], indexes: Sequence[str]) -> tuple[Sequence[int], int]:
     """The column of each instant if everything fits on one line with its whole label, and the width of this line."""
     room = sum(len(bar.label) + LABEL_ROOM for bar in bars) + sum(len(index) + 1 for index in indexes)
-    band = _Drawing(bars, indexes, room, colour=False).band(bars, 0, len(indexes))
-    return band.columns, band.needed
+    band = _Drawing(bars, indexes, room, colour=False).band(bars, first=0, end=len(indexes))
+    return band.columns, band.needed_width
 
 
 # ------------------------------------------------------------------------------------------------------------ the bands
@@ -176,7 +181,7 @@ class _Drawing:
             band = self.band(bars, first, first + 1)
             while band.end < len(self.indexes):
                 longer = self.band(bars, first, band.end + 1)
-                if longer.needed > self.width:
+                if longer.needed_width > self.width:
                     break
                 band = longer
             yield band
@@ -187,16 +192,19 @@ class _Drawing:
         bars = list(takewhile(lambda bar: bar.start < end, bars))
         columns: list[int] = []
         for instant in range(first, end):
+            # An instant is to the right of the previous index, and of the label of each bar that ends at it.
             column = columns[-1] + len(self.indexes[instant - 1]) + 1 if columns else 0
             for bar in bars:
                 if bar.end == instant:
                     column = max(column, _begin(bar, first, columns) + self.room(bar) - 1)
             columns.append(column)
-        needed = columns[-1] + len(self.indexes[end - 1])
+
+        # The band also has room for the labels of the bars that go on beyond it.
+        needed_width = columns[-1] + len(self.indexes[end - 1])
         for bar in bars:
             if bar.end is None or bar.end >= end:
-                needed = max(needed, _begin(bar, first, columns) + self.room(bar))
-        return _Band(self, bars, first, end, columns, needed)
+                needed_width = max(needed_width, _begin(bar, first, columns) + self.room(bar))
+        return _Band(self, bars, first, end, columns, needed_width)
 
     def room(self, bar: Bar) -> int:
         """The number of columns that a bar needs."""
@@ -217,7 +225,7 @@ class _Band:
     first: int
     end: int
     columns: Sequence[int]
-    needed: int
+    needed_width: int
 
     def ruler(self) -> str:
         """The index of each event, above its column."""
@@ -229,7 +237,7 @@ class _Band:
     def lane(self, lane: int) -> str:
         """The bars of one process."""
         line = ""
-        length = 0
+        length = 0  # of the line without the codes for colours
         for bar in self.bars:
             if bar.lane != lane:
                 continue
@@ -244,15 +252,15 @@ class _Band:
         """The last column of a bar."""
         if bar.end is not None and bar.end < self.end:
             return self.columns[bar.end - self.first]
-        return min(self.needed, self.drawing.width) - 1
+        return min(self.needed_width, self.drawing.width) - 1
 
     def _bar(self, bar: Bar, width: int) -> str:
         """A bar with its label in the middle, truncated to the width."""
         line = "=" if bar.is_core else "-"
         ends_here = bar.end is not None and bar.end < self.end
         left = "|" if bar.start >= self.first else line
-        goes_on = ">" if bar.end is None or not bar.has_response else line
-        right = "|" if ends_here and bar.has_response else goes_on
+        open_end = ">" if bar.end is None or not bar.has_response else line
+        right = "|" if ends_here and bar.has_response else open_end
         room = width - len("| ") - len(" |")
         text = f" {_truncate(bar.label, room)} " if room >= min(LABEL_MIN, len(bar.label)) else ""
         return f"{left}{text.center(max(width - 2, 0), line)}{right}"[:width]

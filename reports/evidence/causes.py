@@ -12,8 +12,8 @@ from logproof.specs.catalogue import NAMES, find_spec, properties
 from logproof.specs.language import Eventually, Refinement
 
 Place = tuple[Path, int]
-RAISED_AT = re.compile(r"\(([^()]+), line (\d+)\)$")
-"""How the problem about an internal error ends."""
+RAISED_AT = re.compile(r"\((?P<file>[^()]+), line (?P<line>\d+)\)$")
+"""The end of the text of an internal error, which says where it was raised."""
 
 
 def cause_of(result: Result) -> str:
@@ -30,7 +30,7 @@ def place_of(result: Result) -> Place:
     """Where an error was raised, or else the property that is concerned, or else the function of the check."""
     raised = RAISED_AT.search(result.outcome.problem or "")
     if raised:
-        return Path(raised[1]), int(raised[2])
+        return Path(raised["file"]), int(raised["line"])
     for candidate in (property_of(result), *functions_of(result.check.run)):
         if inspect.isfunction(candidate):
             return Path(candidate.__code__.co_filename), candidate.__code__.co_firstlineno
@@ -54,7 +54,6 @@ def functions_of(run: object) -> list[object]:
     """What a check calls, the most specific first: a trial or a proof is an argument of the function that runs it."""
     if not isinstance(run, partial):
         return [run]
-    return [
-        *(function for argument in run.args for function in functions_of(getattr(argument, "run", argument))),
-        run.func,
-    ]
+    arguments = [getattr(argument, "run", argument) for argument in run.args]
+    inner_functions = [function for argument in arguments for function in functions_of(argument)]
+    return [*inner_functions, run.func]

@@ -35,13 +35,18 @@ def annotate(results: Sequence[Result]) -> Iterator[str]:
             if result.outcome.exit_code == exit_code:
                 causes.setdefault(cause_of(result), []).append(result)
         for first, *others in causes.values():
-            file, line = place_of(first)
-            lines = [str(first.outcome.problem), f"to reproduce: {first.check.command}"]
-            if others:
-                lines.append(f"likewise: {', '.join(other.check.name for other in others)}")
-            named = {"file": in_workspace(file), "line": str(line), "title": first.check.name}
-            properties = ",".join(f"{name}={escape(text, ESCAPED_IN_TITLES)}" for name, text in named.items())
-            yield f"::{level} {properties}::" + escape("\n".join(lines), ESCAPED_IN_MESSAGES)
+            yield _annotation(level, first, others)
+
+
+def _annotation(level: str, first: Result, others: Sequence[Result]) -> str:
+    """The workflow command for one cause. It describes the first check, and only names the others."""
+    file, line = place_of(first)
+    message = [str(first.outcome.problem), f"to reproduce: {first.check.command}"]
+    if others:
+        message.append(f"likewise: {', '.join(other.check.name for other in others)}")
+    parameters = {"file": in_workspace(file), "line": str(line), "title": first.check.name}
+    assignments = ",".join(f"{name}={escape(text, ESCAPED_IN_TITLES)}" for name, text in parameters.items())
+    return f"::{level} {assignments}::" + escape("\n".join(message), ESCAPED_IN_MESSAGES)
 
 
 def in_workspace(file: Path) -> str:

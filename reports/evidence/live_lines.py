@@ -23,7 +23,9 @@ class LiveLines:
         cover: Callable[[Sequence[Result]], Sequence[Coverage]],
     ) -> None:
         """Only the guarantees with these ids get lines. `cover` says what evidence some results give."""
-        self._waiting = {name: {check.name for check in checks if name in check.guarantees} for name in ids}
+        self._pending_checks = {
+            guarantee: {check.name for check in checks if guarantee in check.guarantees} for guarantee in ids
+        }
         self._cover = cover
         self._results = list[Result]()
         self._failed = set[str]()
@@ -33,14 +35,14 @@ class LiveLines:
         """Print the lines that a result decides."""
         self._results.append(result)
         decided = set()
-        for name, waiting in self._waiting.items():
-            waiting.discard(result.check.name)
-            if name in result.check.guarantees or result.concerns(name):
-                has_failed = result.outcome.exit_code_for(name) == FAILED and name not in self._failed
-                if has_failed:
-                    self._failed.add(name)
-                if has_failed or not waiting:
-                    decided.add(name)
+        for guarantee, pending in self._pending_checks.items():
+            pending.discard(result.check.name)
+            if guarantee in result.check.guarantees or result.concerns(guarantee):
+                is_first_failure = result.outcome.exit_code_for(guarantee) == FAILED and guarantee not in self._failed
+                if is_first_failure:
+                    self._failed.add(guarantee)
+                if is_first_failure or not pending:
+                    decided.add(guarantee)
         if not decided:
             return
         for coverage in self._cover(self._results):

@@ -14,6 +14,9 @@ from logproof.reports.paragraphs import indented, text_width
 from logproof.specs.guarantees import AREAS, KINDS, Guarantee
 
 NAMED_MAX = 3
+"""How many further checks that fail for the same cause are named."""
+CONSEQUENCE = ""
+"""The cause of all checks of injected bugs that fail beside a violation in a run."""
 VERDICTS = {"holds": "holds", "violated": "FAILED", "unknown": "unknown"}
 
 
@@ -42,7 +45,7 @@ def report(
     yield from describe_failures(results, width)
     yield from describe_lacks(covered, results)
     yield ""
-    yield from indented(summary(covered, results), 0, width)
+    yield from indented(summary(covered, results), indent=0, width=width)
 
 
 def describe_failures(results: Sequence[Result], width: int) -> Iterator[str]:
@@ -58,17 +61,18 @@ def describe_failures(results: Sequence[Result], width: int) -> Iterator[str]:
         elif (problem := result.outcome.problem) is not None:
             is_consequence = has_story and result.outcome.caught is not None
             cause = result.outcome.breaks or problem
-            causes.setdefault("" if is_consequence else cause, []).append(result)
-    for first, *others in sorted(causes.values(), key=lambda same: bool(same[0].outcome.story)):
+            causes.setdefault(CONSEQUENCE if is_consequence else cause, []).append(result)
+    stories_last = sorted(causes.values(), key=lambda same_cause: bool(same_cause[0].outcome.story))
+    for first, *others in stories_last:
         yield ""
         if first.outcome.story:
             yield from (f"{verdict_on(first)}:", *first.outcome.story)
         else:
-            yield from indented(f"{verdict_on(first)}: {first.outcome.problem}", 0, width)
+            yield from indented(f"{verdict_on(first)}: {first.outcome.problem}", indent=0, width=width)
         if others:
             names = ", ".join(other.check.name for other in others[:NAMED_MAX])
             more = f" and {len(others) - NAMED_MAX} more" if len(others) > NAMED_MAX else ""
-            yield from indented(f"likewise: {names}{more}", 4, width)
+            yield from indented(f"likewise: {names}{more}", indent=4, width=width)
         yield f"    to reproduce: {first.check.command}"  # on one line, so that it can be copied
 
 
@@ -86,13 +90,13 @@ def list_statements(guarantees: Sequence[Guarantee]) -> Iterator[str]:
     for area, members in groupby(guarantees, lambda guarantee: guarantee.area):
         yield f"{area}: {AREAS[area]}"
         for guarantee in members:
-            yield from indented(f"{guarantee.id} {guarantee.statement}", 2, text_width())
+            yield from indented(f"{guarantee.id} {guarantee.statement}", indent=2, width=text_width())
 
 
 def legend() -> Iterator[str]:
     """What the letters in the lines of guarantees mean."""
     for kind, meaning in KINDS.items():
-        yield from indented(f"{kind}  {meaning}", 0, text_width())
+        yield from indented(f"{kind}  {meaning}", indent=0, width=text_width())
 
 
 def line_of(coverage: Coverage, results: Sequence[Result]) -> str:
@@ -119,11 +123,14 @@ def paragraphs(coverage: Coverage, results: Sequence[Result]) -> Iterator[tuple[
 def summarise(evidence: Evidence, results: Sequence[Result]) -> str:
     """The results of the checks that provide a piece of evidence."""
     providers = [result for result in results if evidence in result.evidence]
-    summaries = [
-        result.outcome.summary if result.outcome.problem is None else verdict_on(result)
-        for result in providers
-        if evidence not in result.cases and (result.outcome.caught is None or result.outcome.problem is not None)
-    ]
+    summaries = []
+    for result in providers:
+        if evidence in result.cases:
+            continue  # its cases are summed up below
+        if result.outcome.problem is not None:
+            summaries.append(verdict_on(result))
+        elif result.outcome.caught is None:
+            summaries.append(result.outcome.summary)
     if cases := sum(result.cases.get(evidence, 0) for result in providers):
         summaries.insert(0, f"examined {quantity(cases, 'time')}")
     caught = [
@@ -171,10 +178,10 @@ def summary(covered: Sequence[Coverage], results: Sequence[Result]) -> str:
     """The counts of checks and guarantees."""
     with_evidence = sum(1 for coverage in covered if coverage.evidence)
     complete = sum(1 for coverage in covered if not coverage.missing)
-    kept = sum(result.is_kept for result in results)
+    unchanged = sum(result.is_kept for result in results)
     checks = quantity(len(results), "check")
-    if kept:
-        checks += f" ({kept:,} unchanged since an earlier run)"
+    if unchanged:
+        checks += f" ({unchanged:,} unchanged since an earlier run)"
     return (
         f"{checks}, {count_problems(results)}; "
         f"{quantity(len(covered), 'guarantee')}: {complete} with all the evidence they need, "

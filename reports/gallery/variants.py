@@ -12,7 +12,8 @@ from logproof.specs.catalogue import find_spec
 
 def counterexample_of(spec: str, variant: str) -> Replayed:
     """The first committed counterexample of a variant. Raises UserError if it no longer applies."""
-    path = path_of(next(expected for expected in expected_violations(find_spec(spec)) if expected.variant == variant))
+    of_variant = (expected for expected in expected_violations(find_spec(spec)) if expected.variant == variant)
+    path = path_of(next(of_variant))
     result = replay(load(path))
     if not isinstance(result, Replayed):
         raise UserError(f"{path} no longer applies: {result}")

@@ -32,7 +32,7 @@ def as_json(
     history: History | None, result: CheckResult, assessment: Assessment, losses: Losses | None, arguments: Namespace
 ) -> dict[str, Any]:
     """What --json prints. There is no history for several files, or for the output of tools."""
-    shown = None if arguments.verbose else SHOWN_JSON
+    shown_max = None if arguments.verbose else SHOWN_JSON
     output: dict[str, Any] = {
         "verdict": assessment.verdict,
         **assessment.scope(result).as_json(),
@@ -40,11 +40,11 @@ def as_json(
         "failures": [asdict(finding) for finding in assessment.failures],
         "tolerated": [asdict(finding) for finding in assessment.tolerated],
         "acknowledged": losses_as_json(history, losses),
-        "account": account_as_json(result.account, shown),
+        "account": account_as_json(result.account, shown_max),
         "partial": result.settings.partial,
         "model": result.model,
         "operations": result.operations,
-        "anomalies": {name: list(evidence[:shown]) for name, evidence in result.anomalies.items()},
+        "anomalies": {name: list(evidence[:shown_max]) for name, evidence in result.anomalies.items()},
         "counts": {name: len(evidence) for name, evidence in result.anomalies.items()},
         "allowed": dict(result.allowed),
         "linearizability": None if history is None else linearizability(history, result, result.linearizability),
@@ -61,13 +61,13 @@ def as_json(
     if result.others:
         output["others"] = {other.model: linearizability(history, result, other) for other in result.others}
     if result.level is not None:
-        output["consistency"] = consistency(history, result, shown)
+        output["consistency"] = consistency(history, result, shown_max)
     if arguments.verbose:
         output["figures"] = figures(result.analysis or analyse(history, result.settings))
     return output
 
 
-def consistency(history: History, result: CheckResult, shown: int | None) -> dict[str, Any]:
+def consistency(history: History, result: CheckResult, shown_max: int | None) -> dict[str, Any]:
     """The JSON object for the consistency level."""
     violations = [
         {
@@ -77,7 +77,7 @@ def consistency(history: History, result: CheckResult, shown: int | None) -> dic
             "events": indexes(history, violation.events),
             "sentence": violation.sentence,
         }
-        for violation in result.violations[:shown]
+        for violation in result.violations[:shown_max]
     ]
     return {"level": result.level, "violations": violations}
 
@@ -90,18 +90,18 @@ def losses_in(result: CheckResult) -> Losses | None:
     return losses_of(account, result.analysis.history if result.analysis else None)
 
 
-def account_as_json(account: Account | None, shown: int | None) -> dict[str, Any] | None:
+def account_as_json(account: Account | None, shown_max: int | None) -> dict[str, Any] | None:
     """The JSON object for the table of an account, and for what stands below it."""
     if account is None:
         return None
     return {
         "table": [asdict(row) for row in account.balances],
         "pipelines": [asdict(pipeline) for pipeline in account.pipelines],
-        "jumps": list(account.jumps[:shown]),
+        "jumps": list(account.jumps[:shown_max]),
         "jump_count": len(account.jumps),
-        "rewinds": list(account.rewinds[:shown]),
+        "rewinds": list(account.rewinds[:shown_max]),
         "rewind_count": len(account.rewinds),
-        "repeated_payloads": list(account.repeated_payloads[:shown]),
+        "repeated_payloads": list(account.repeated_payloads[:shown_max]),
         "repeated_payload_count": len(account.repeated_payloads),
         "unknown_sends": account.unknown_sends,
         "files": [
@@ -151,16 +151,16 @@ def figures(analysis: Analysis) -> dict[str, Any]:
     }
 
 
-def linearizability(history: History, outcome: CheckResult, result: Linearizability) -> dict[str, Any]:
+def linearizability(history: History, result: CheckResult, of_model: Linearizability) -> dict[str, Any]:
     """The JSON object for the linearizability of one model."""
-    cores = outcome.cores.get(result.model, Cores((), without_ends=False))
+    cores = result.cores.get(of_model.model, Cores((), without_ends=False))
     failure = next(iter(cores.violations), None)
     return {
-        "verdict": result.verdict,
-        "reason": result.reason,
-        "objects": len(result.partitions),
-        "steps": result.steps,
-        "unplaced_sends": result.sends_without_offset,
+        "verdict": of_model.verdict,
+        "reason": of_model.reason,
+        "objects": len(of_model.partitions),
+        "steps": of_model.steps,
+        "unplaced_sends": of_model.sends_without_offset,
         "failure": failure and _failure_as_json(history, failure, cores),
     }
 

@@ -10,7 +10,8 @@ from logproof.checkers.history.detect import Progress
 from logproof.checkers.host.clock import now
 from logproof.checkers.results.printable import printable
 
-SECONDS_ON_TERMINAL, SECONDS_ELSEWHERE = 0.5, 5.0
+SECONDS_ON_TERMINAL = 0.5
+SECONDS_ELSEWHERE = 5.0
 """The time before the first line, and between two."""
 CLEAR_LINE = "\r\x1b[K"
 NAME_MAX = 50
@@ -21,7 +22,8 @@ def read_progress() -> Iterator[Progress]:
     """A function that is called with how far a file is read. A short read prints nothing."""
     is_terminal = sys.stderr.isatty()
     interval = SECONDS_ON_TERMINAL if is_terminal else SECONDS_ELSEWHERE
-    started = shown_at = now()
+    started = now()
+    shown_at = started
 
     def show(name: str, share: float | None) -> None:
         nonlocal shown_at

@@ -67,7 +67,7 @@ def report(history: History | None, result: CheckResult, assessment: Assessment,
             anomalies={name: evidence for name, evidence in result.anomalies.items() if name not in names},
             cores={model: cores for model, cores in result.cores.items() if model != LOG},
         )
-    yield from map(printable, findings(result, assessment, None if everything else SHOWN))
+    yield from map(printable, findings(result, assessment, shown_max=None if everything else SHOWN))
     if history is not None:
         yield from explain_cores(history, result, everything=everything)
     yield from ("", *assessment.scope(result).lines(everything=everything))
@@ -89,9 +89,11 @@ def summary(history: History | None, result: CheckResult, assessment: Assessment
     yield from suggestions(result)
     if account is not None:
         yield from describe_account(account, everything=everything)
-    is_in_doubt = result.shortened_logs or (account is not None and account.doubts)
-    if losses is not None and (losses.gone or losses.never_polled or not is_in_doubt):
-        yield from describe_losses(history, losses, is_headline=not reports_losses(assessment, losses))
+    if losses is not None:
+        # The report says that nothing is gone only if there is no doubt about it.
+        is_in_doubt = result.shortened_logs or (account is not None and account.doubts)
+        if losses.gone or losses.never_polled or not is_in_doubt:
+            yield from describe_losses(history, losses, is_headline=not reports_losses(assessment, losses))
     yield from remarks(history, result)
 
 
@@ -131,12 +133,13 @@ def reports_losses(assessment: Assessment, losses: Losses | None) -> bool:
     """Whether the acknowledged messages that are gone are the reason for the verdict."""
     if losses is None or losses.gone + losses.never_polled == 0:
         return False
-    return any(finding.name in (LOST if losses.gone else {"unseen"}) for finding in assessment.failures)
+    about_losses = LOST if losses.gone else {"unseen"}
+    return any(finding.name in about_losses for finding in assessment.failures)
 
 
-def reasons_of(outcome: CheckResult, assessment: Assessment) -> Iterator[str]:
+def reasons_of(result: CheckResult, assessment: Assessment) -> Iterator[str]:
     """Yield what decided the verdict, in a few words each."""
-    account = outcome.account
+    account = result.account
     if account is not None and assessment.failures and assessment.failures[0].name == "missed_by_group":
         yield worst_group(account)
     yield from dict.fromkeys(
@@ -145,21 +148,22 @@ def reasons_of(outcome: CheckResult, assessment: Assessment) -> Iterator[str]:
         if finding.name != "missed_by_group" or finding is not assessment.failures[0]
     )
     if assessment.verdict == "unknown":
-        yield from (result.reason for result in outcome.linearizabilities if result.reason)
-        if outcome.uncovered.counts:
-            yield "operations that no model covers"
-        if outcome.silent_models:
-            yield "no operation succeeded that could show a violation"
-        is_reported = (
-            outcome.uncovered.counts
-            or outcome.silent_models
-            or any(result.reason for result in outcome.linearizabilities)
-        )
-        if (account is not None and account.doubts) or not is_reported:
-            yield "the recording does not show enough"
-        if account is not None and not outcome.has_one_order and account.never_read != account.removable:
-            unread = account.never_read - account.removable
-            yield f"and nobody has read {quantity(unread, 'acknowledged message')}"
+        yield from _reasons_for_unknown(result)
+
+
+def _reasons_for_unknown(result: CheckResult) -> list[str]:
+    account = result.account
+    reasons = [of_model.reason for of_model in result.linearizabilities if of_model.reason]
+    if result.uncovered.counts:
+        reasons.append("operations that no model covers")
+    if result.silent_models:
+        reasons.append("no operation succeeded that could show a violation")
+    if (account is not None and account.doubts) or not reasons:
+        reasons.append("the recording does not show enough")
+    if account is not None and not result.has_one_order and account.never_read != account.removable:
+        unread = account.never_read - account.removable
+        reasons.append(f"and nobody has read {quantity(unread, 'acknowledged message')}")
+    return reasons
 
 
 def page_headline(result: CheckResult, assessment: Assessment, losses: Losses | None) -> str:
@@ -213,7 +217,7 @@ def indent(text: str, width: int, further: int = 2) -> Iterator[str]:
     yield from (f"  {' ' * further}{line}" for line in rest)
 
 
-def findings(result: CheckResult, assessment: Assessment, shown: int | None) -> Iterator[str]:
+def findings(result: CheckResult, assessment: Assessment, shown_max: int | None) -> Iterator[str]:
     """Yield the findings by severity, with evidence, and at the end the anomalies that the settings allow."""
     width = terminal_look().width
     problems = [
@@ -229,15 +233,16 @@ def findings(result: CheckResult, assessment: Assessment, shown: int | None) -> 
             evidence = result.anomalies.get(finding.name, ())
             tolerated = ", tolerated" if finding in assessment.tolerated else ""
             yield from indent(f"{title(finding)} ({finding.count:,}){tolerated}: {finding.explanation}", width)
-            yield from (f"    {format_evidence(piece)}" for piece in evidence[:shown])
-            if shown is not None and len(evidence) > shown:
-                yield f"    and {len(evidence) - shown:,} more (--verbose shows them)"
-    allowed = [name for name in result.anomalies if name not in {finding.name for finding in problems}]
+            yield from (f"    {format_evidence(piece)}" for piece in evidence[:shown_max])
+            if shown_max is not None and len(evidence) > shown_max:
+                yield f"    and {len(evidence) - shown_max:,} more (--verbose shows them)"
+    problem_names = {finding.name for finding in problems}
+    allowed = [name for name in result.anomalies if name not in problem_names]
     if allowed:
         yield from ("", "allowed by the settings")
     for name in allowed:
         yield from indent(f"{name} ({len(result.anomalies[name]):,}), {result.allowed[name]}", width)
-    for violation in result.violations[:shown]:
+    for violation in result.violations[:shown_max]:
         yield from ("", f"{violation.level}: {violation.sentence}")
 
 
@@ -262,7 +267,7 @@ def remarks(history: History | None, result: CheckResult) -> Iterator[str]:
 
 def describe_final_reads(final: FinalReads) -> str:
     """Whether the final reads are right, in a sentence."""
-    sums = " to ".join(map(str, dict.fromkeys(final.sums)))
+    sums = " to ".join(map(str, dict.fromkeys(final.sums)))  # "3 to 5", or "3" if both ends are the same
     reads = quantity(len(final.values), "final read")
     if final.wrong:
         return f"The final reads are wrong: {len(final.wrong)} of {reads}, such as {final.wrong[0]} for {sums}."

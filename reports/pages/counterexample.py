@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import NamedTuple
 
 from logproof.checkers.host.load_spec import describe_ablations
 from logproof.checkers.results.quantity import quantity
@@ -14,6 +15,23 @@ from logproof.reports.pages.space_time import SCRIPT, SHARED, STYLES, data_of, l
 from logproof.specs.language.instance import FIXED, Instance
 from logproof.specs.language.rendering import drawings_of
 from logproof.specs.language.schema import Struct
+
+
+class NodeChange(NamedTuple):
+    """What a step changes in a node."""
+
+    node: str
+    before: str
+    after: str
+
+
+class GalleryRow(NamedTuple):
+    """A counterexample in the list of all."""
+
+    name: str
+    variant_doc: str
+    broken: str
+    steps: int
 
 
 def counterexample_page(instance: Instance, violated: Violated, command: str) -> str:
@@ -39,7 +57,7 @@ def counterexample_page(instance: Instance, violated: Violated, command: str) ->
     )
 
 
-def last_changes(cells: CellRenderer, trace: Trace) -> list[tuple[str, str, str]]:
+def last_changes(cells: CellRenderer, trace: Trace) -> list[NodeChange]:
     """Each node that the last step changes, with its old and new values. No single step is to blame for a loop."""
     if not trace.steps or trace.loop is not None or trace.fault is not None:
         return []
@@ -48,7 +66,7 @@ def last_changes(cells: CellRenderer, trace: Trace) -> list[tuple[str, str, str]
     old_values = cells.changes(after, before)  # the step backwards
     new_values = cells.changes(before, after)
     rows = zip(nodes, old_values, new_values, strict=True)
-    return [(node, old, new) for node, old, new in rows if new]
+    return [NodeChange(node, old, new) for node, old, new in rows if new]
 
 
 def notation_of(cells: CellRenderer) -> list[str]:
@@ -71,16 +89,16 @@ def title_of(instance: Instance, violated: Violated) -> str:
 def story_of(instance: Instance, violated: Violated) -> tuple[str, ...]:
     """What the spec is about, what is wrong in this variant, and what should hold: a sentence or two each."""
     doc = " ".join(instance.spec.doc.split())
-    wrong = [instance.variant.doc] if instance.variant.name != FIXED else []
-    wrong += describe_ablations(instance)
-    return tuple(text for text in (doc, *wrong, promise_of(instance, violated.broken)) if text)
+    bugs = [instance.variant.doc] if instance.variant.name != FIXED else []
+    bugs += describe_ablations(instance)
+    return tuple(text for text in (doc, *bugs, promise_of(instance, violated.broken)) if text)
 
 
 def index_page(entries: Sequence[tuple[str, Instance, Violated]]) -> str:
     """Render the list of counterexamples. Each has a name, and its page is the file of this name."""
-    specs: dict[str, list[tuple[str, str, str, int]]] = {}
+    specs: dict[str, list[GalleryRow]] = {}
     for name, instance, violated in entries:
         rows = specs.setdefault(instance.spec.name, [])
-        rows.append((name, instance.variant.doc, violated.broken, violated.trace.depth))
+        rows.append(GalleryRow(name, instance.variant.doc, violated.broken, violated.trace.depth))
     docs = {instance.spec.name: " ".join(instance.spec.doc.split()) for _, instance, _ in entries}
     return render_page("gallery.html", "What goes wrong without each rule", specs=specs, docs=docs)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass
+from typing import NamedTuple
 
 import numpy as np
 from markdown_it import MarkdownIt
@@ -28,13 +29,22 @@ SHOWN_MAX = 45
 """The largest number of operations that are shown."""
 
 
+class OperationRow(NamedTuple):
+    """An operation of a recording, or a step of a script, which has its number as `time`."""
+
+    time: str
+    client: str
+    text: str
+    """What the client did and saw."""
+    shows_bug: bool
+
+
 @dataclass(frozen=True, slots=True)
 class Recorded:
     """What clients of the unmodified system saw."""
 
     about: str
-    operations: tuple[tuple[str, str, str, bool], ...]
-    """When each began, which client it was, what it did and saw, and whether it shows the bug."""
+    operations: tuple[OperationRow, ...]
     more: int
     """The number of other operations."""
     seen: tuple[str, ...]
@@ -68,48 +78,52 @@ def finding_page(finding: BugReport, facts: Mapping[str, str]) -> str:
 def recording_of(finding: BugReport) -> Recorded | None:
     """The recording of a finding, if it has one, with what the checkers find. For another broker, it is its script."""
     if finding.scripts:
-        steps = [step.split() for step in finding.scripts["bug"].split(";")]
-        rows = (
-            (str(number), client, " ".join(words), number == len(steps))
-            for number, (client, *words) in enumerate(steps, 1)
-        )
-        return Recorded(
-            "The script that shows it, step by step.", tuple(rows), more=0, seen=(f"This violates {finding.violates}.",)
-        )
+        return _script_of(finding)
     name = finding.name.replace("-", "_")
     index = json.loads((RECORDED / "index.json").read_text(encoding="utf-8"))
     if (entry := index.get(f"finding_{name}")) is None:
         return None
     history = read_history(RECORDED / entry["file"])
     result = check_history(history, CheckOptions(model_in(entry["settings"])))
+    return _recorded_history(entry["about"], history, result)
+
+
+def _script_of(finding: BugReport) -> Recorded:
+    """The script that shows a bug in another broker. Its last step shows it."""
+    steps = [step.split() for step in finding.scripts["bug"].split(";")]
+    rows = (
+        OperationRow(str(number), client, " ".join(words), shows_bug=number == len(steps))
+        for number, (client, *words) in enumerate(steps, 1)
+    )
+    about = "The script that shows it, step by step."
+    return Recorded(about, tuple(rows), more=0, seen=(f"This violates {finding.violates}.",))
+
+
+def _recorded_history(about: str, history: History, result: CheckResult) -> Recorded:
+    """The operations of a history. Of a long one, only those that show what is wrong."""
     evidence = evidence_operations(history, result)
     operations = np.flatnonzero(history.type == EventType.INVOKE).tolist()
     is_too_long = len(operations) > SHOWN_MAX
     candidates = sorted(evidence) if is_too_long and evidence else operations
     shown = candidates[:SHOWN_MAX]
     clock = clock_of(history)
-    return Recorded(
-        entry["about"],
-        tuple(
-            (
-                clock.format_time(event),
-                format_name(history.processes.names[int(history.process[event])]),
-                label(history, event),
-                event in evidence,
-            )
-            for event in shown
-        ),
-        len(operations) - len(shown),
-        tuple(EXPLANATIONS[name] for name in result.forbidden),
+    rows = (
+        OperationRow(
+            time=clock.format_time(event),
+            client=format_name(history.processes.names[int(history.process[event])]),
+            text=label(history, event),
+            shows_bug=event in evidence,
+        )
+        for event in shown
     )
+    explanations = tuple(EXPLANATIONS[name] for name in result.forbidden)
+    return Recorded(about, tuple(rows), more=len(operations) - len(shown), seen=explanations)
 
 
 def evidence_operations(history: History, result: CheckResult) -> set[int]:
-    """The operations that show what is wrong."""
-    places = {
-        place for name in result.forbidden for evidence in result.anomalies[name][:1] for place in references(evidence)
-    }
-    contradictions = {
-        event for cores in result.cores.values() for violation in cores.violations for event in violation.core
-    }
-    return contradictions | ({operation_at(history, place) for place in places} - {NONE})
+    """The operations that show what is wrong: those of each contradiction, and of the first case of each anomaly."""
+    first_cases = [evidence for name in result.forbidden for evidence in result.anomalies[name][:1]]
+    in_anomalies = {operation_at(history, index) for evidence in first_cases for index in references(evidence)}
+    contradictions = [violation for cores in result.cores.values() for violation in cores.violations]
+    in_contradictions = {event for violation in contradictions for event in violation.core}
+    return in_contradictions | (in_anomalies - {NONE})

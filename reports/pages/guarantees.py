@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from typing import NamedTuple
 
 from logproof.checkers.evidence.check import FAILED
 from logproof.checkers.evidence.results.coverage import Coverage, verdict_of
@@ -30,6 +31,22 @@ class Cell:
     caught: int = 0
     """How many injected bugs were found."""
     problems: tuple[str, ...] = ()
+
+
+class CheckRow(NamedTuple):
+    """A check, its result, and the command that runs it again."""
+
+    name: str
+    result: str
+    command: str
+
+
+class BugRow(NamedTuple):
+    """A known bug, and what has found it."""
+
+    id: str
+    title: str
+    found_by: str
 
 
 def guarantees_page(verdict: VerdictName, covered: Sequence[Coverage], results: Sequence[Result]) -> str:
@@ -60,7 +77,7 @@ def guarantees_page(verdict: VerdictName, covered: Sequence[Coverage], results: 
             for kind in KINDS
         },
         checks={name: [row_of(result) for result in supporting] for name, supporting in results_by_guarantee.items()},
-        ladder=list(ladder(results)),
+        ladder=list(replication_versions(results)),
         proofs=results_of("P", results),
         simulations=results_of("S", results),
         bugs=list(bugs_found(results)),
@@ -112,7 +129,8 @@ def cell_of(coverage: Coverage, kind: Kind, results: Sequence[Result]) -> Cell:
         state = "left-out" if kind in coverage.untried else "missing"
     else:
         state = "there" if of_kind else "not-needed"
-    return Cell(state, holds, sum(outcome.caught is not None for outcome in passed), problems)
+    caught = sum(outcome.caught is not None for outcome in passed)
+    return Cell(state, holds, caught, problems)
 
 
 def kinds_for(guarantee: str, result: Result) -> set[Kind]:
@@ -122,9 +140,8 @@ def kinds_for(guarantee: str, result: Result) -> set[Kind]:
     return {evidence.kind for evidence in result.evidence if guarantee in (evidence.guarantee, result.outcome.breaks)}
 
 
-def row_of(result: Result) -> tuple[str, str, str]:
-    """A check, its result, and the command that runs it again."""
-    return result.check.name, describe(result.check, result.outcome), result.check.command
+def row_of(result: Result) -> CheckRow:
+    return CheckRow(result.check.name, describe(result.check, result.outcome), result.check.command)
 
 
 def results_of(kind: Kind, results: Sequence[Result]) -> list[tuple[str, str]]:
@@ -133,7 +150,7 @@ def results_of(kind: Kind, results: Sequence[Result]) -> list[tuple[str, str]]:
     return [(result.check.name, describe(result.check, result.outcome)) for result in of_kind]
 
 
-def ladder(results: Sequence[Result]) -> Iterator[tuple[str, str]]:
+def replication_versions(results: Sequence[Result]) -> Iterator[tuple[str, str]]:
     """The versions of Kafka's replication from the oldest to the current one, with what came of each."""
     outcomes = {result.check.name: result.outcome for result in results}
     for variant in REPLICATION.variants:
@@ -145,11 +162,11 @@ def ladder(results: Sequence[Result]) -> Iterator[tuple[str, str]]:
         yield REPLICATION.doc, outcomes[REPLICATION.name].summary
 
 
-def bugs_found(results: Sequence[Result]) -> Iterator[tuple[str, str, str]]:
-    """The known bugs that were injected in these checks: the id, the title, and what has found each."""
+def bugs_found(results: Sequence[Result]) -> Iterator[BugRow]:
+    """The known bugs that were injected in these checks, and found."""
     caught = {result.outcome.caught for result in results if result.outcome.problem is None}
     for bug in KNOWN_BUGS:
         shown_by = (*bug.demonstrated_by, *bug.simulated_by)
         labels = [f"{subject} ({name})" for subject, name in shown_by if name in caught]
         if labels:
-            yield bug.id, bug.title, ", ".join(labels)
+            yield BugRow(bug.id, bug.title, found_by=", ".join(labels))

@@ -23,13 +23,15 @@ from logproof.reports.pages.lanes import SCRIPT as LANES_SCRIPT
 from logproof.reports.pages.lanes import Lanes, lanes_of
 from logproof.reports.pages.page import render_page
 from logproof.reports.pages.run_charts import SCRIPT as CHARTS_SCRIPT
-from logproof.reports.pages.run_charts import charts_of
+from logproof.reports.pages.run_charts import RunCharts, charts_of
 from logproof.reports.timeline import Timeline, timeline_of_core
 
-EVIDENCE_MAX, EVIDENCE_ALL = 10, 500
-"""The number of pieces of evidence that are listed for each finding, and the largest one with --verbose."""
-DRAWN_MAX, DRAWN_ALL = 2, 25
-"""The number of pieces of evidence of each finding whose operations are drawn, and the largest one with --verbose."""
+LISTED_MAX = 10
+LISTED_MAX_VERBOSE = 500
+"""The number of pieces of evidence that are listed for each finding."""
+DRAWN_MAX = 2
+DRAWN_MAX_VERBOSE = 25
+"""The number of pieces of evidence of each finding whose operations are drawn."""
 LOST = frozenset({"lost_write", "unseen"})
 """The findings of which the story shows an example."""
 VALUES_MAX = 8
@@ -60,6 +62,26 @@ class CoreView:
 
 
 @dataclass(frozen=True, slots=True)
+class StoryView:
+    """What became of a lost message, as times and sentences, and the operations around it."""
+
+    steps: Sequence[tuple[str, str]] = ()
+    drawing: Lanes | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class RunView:
+    """The parts of the page that need a history. Without one, only the names of the files are known."""
+
+    source: str
+    about: str
+    charts: RunCharts | None = None
+    story: StoryView = StoryView()
+    loss_groups: Sequence[str] = ()
+    cores: Sequence[CoreView] = ()
+
+
+@dataclass(frozen=True, slots=True)
 class Verdict:
     """The verdict with a sentence that states it, and remarks that say what it doesn't cover."""
 
@@ -78,45 +100,49 @@ def history_page(history: History | None, result: CheckResult, verdict: Verdict,
     account = result.account
     everything = verdict.with_all_evidence
     has_losses = losses is not None and losses.gone > 0
-    story: tuple[list[tuple[str, str]], Lanes | None] = ([], None)
-    cores: tuple[CoreView, ...] = ()
-    findings = tuple(_findings(history, result, verdict, LOST if has_losses else frozenset()))
+    in_story = LOST if has_losses else frozenset()
+    findings = tuple(_findings(history, result, verdict, in_story))
     if history is None:
-        source = ", ".join(file.name for file in account.sources) if account else ""
-        run = None
-        about = source
-        groups = []
+        files = ", ".join(file.name for file in account.sources) if account else ""
+        run = RunView(source=files, about=files)
     else:
-        clock = clock_of(history)
-        source = history.source
-        lost = lost_acknowledgements(result.analysis.fates) if has_losses and result.analysis else np.empty(0, np.int64)
-        run = charts_of(history, lost)
-        about = _about(history, result, clock)
-        story = _story(history, losses, clock)
-        groups = [] if losses is None else list(describe_groups(losses, clock))
-        cores = tuple(_cores(history, result, clock))
+        run = _run_view(history, result, losses)
     return render_page(
         "history.html",
-        f"{assessment.verdict}: {source}",
-        scripts=[LANES_SCRIPT, CHARTS_SCRIPT] if run else [LANES_SCRIPT],
-        data=run and run.data,
+        f"{assessment.verdict}: {run.source}",
+        scripts=[LANES_SCRIPT, CHARTS_SCRIPT] if run.charts else [LANES_SCRIPT],
+        data=run.charts and run.charts.data,
         assessment=assessment,
         headline=verdict.headline,
-        about=about,
+        about=run.about,
         partial=result.settings.partial,
         suggestions=list(suggestions(result)),
         table=account and table_of(account, everything=everything),
         below_table=list(explain_table(account, everything=everything)) if account else [],
-        groups=groups,
-        story=story,
-        run=run,
+        groups=run.loss_groups,
+        story=run.story,
+        run=run.charts,
         findings=findings,
-        cores=cores,
+        cores=run.cores,
         remarks=verdict.remarks,
         scope=assessment.scope(result),
         allowed=[
             (name, len(result.anomalies[name]), why) for name, why in result.allowed.items() if name in result.anomalies
         ],
+    )
+
+
+def _run_view(history: History, result: CheckResult, losses: Losses | None) -> RunView:
+    clock = clock_of(history)
+    has_losses = losses is not None and losses.gone > 0
+    lost = lost_acknowledgements(result.analysis.fates) if has_losses and result.analysis else np.empty(0, np.int64)
+    return RunView(
+        source=history.source,
+        charts=charts_of(history, lost),
+        about=_about(history, result, clock),
+        story=_story(history, losses, clock),
+        loss_groups=[] if losses is None else list(describe_groups(losses, clock)),
+        cores=tuple(_cores(history, result, clock)),
     )
 
 
@@ -129,15 +155,14 @@ def _about(history: History, result: CheckResult, clock: Clock) -> str:
     return f"{operations} of {processes}{duration}, checked as {models}"
 
 
-def _story(history: History, losses: Losses | None, clock: Clock) -> tuple[list[tuple[str, str]], Lanes | None]:
-    """What became of a lost message, as times and sentences, and the operations around it."""
+def _story(history: History, losses: Losses | None, clock: Clock) -> StoryView:
     if losses is None or losses.example is None:
-        return [], None
+        return StoryView()
     lost = losses.example
     events = [lost.acknowledged, lost.successor_sent, lost.successor_polled]
     involved = [_invocation(history, event) for event in events if event is not None]
     steps = [(clock.format_time(step.event), step.sentence) for step in follow(history, lost)]
-    return steps, _draw(history, involved, "the operations on this message")
+    return StoryView(steps, _draw(history, involved, "the operations on this message"))
 
 
 def _invocation(history: History, event: int) -> int:
@@ -153,18 +178,19 @@ def _draw(history: History, involved: Sequence[int], meaning: str) -> Lanes | No
 
 
 def _findings(
-    history: History | None, result: CheckResult, verdict: Verdict, reported: frozenset[str]
+    history: History | None, result: CheckResult, verdict: Verdict, in_story: frozenset[str]
 ) -> Iterator[FindingView]:
-    """Yield the findings, the most severe first. Nothing is drawn for those that the story has `reported`."""
+    """Yield the findings, the most severe first. Nothing is drawn for those `in_story`."""
     drawn: set[frozenset[int]] = set()
-    listed_max, drawn_max = (EVIDENCE_ALL, DRAWN_ALL) if verdict.with_all_evidence else (EVIDENCE_MAX, DRAWN_MAX)
+    listed_max = LISTED_MAX_VERBOSE if verdict.with_all_evidence else LISTED_MAX
+    drawn_max = DRAWN_MAX_VERBOSE if verdict.with_all_evidence else DRAWN_MAX
     assessment = verdict.assessment
     for finding in (*assessment.failures, *assessment.tolerated):
         evidence = result.anomalies.get(finding.name, ())
         listed = list(evidence[:listed_max])
         headings = tuple(dict.fromkeys(name for piece in listed for name in piece))
         drawings: tuple[Lanes, ...] = ()
-        if history is not None and finding.name not in reported:
+        if history is not None and finding.name not in in_story:
             drawings = tuple(_draw_evidence(history, listed[:drawn_max], drawn))
         yield FindingView(
             finding=finding,

@@ -6,8 +6,9 @@ Columns are events in their order, not times. They are as wide as the labels nee
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
+from typing import NamedTuple
 
 from logproof.checkers.history.history import NONE, EventType
 from logproof.checkers.history.labels import format_name, format_value, label
@@ -32,20 +33,35 @@ class Box:
     kind: str
 
 
+class Tick(NamedTuple):
+    """A mark on the ruler above lanes. `left` is its place and `room` the distance to the next, both in percent."""
+
+    left: float
+    room: float
+    text: str
+
+
+class Reason(NamedTuple):
+    """The explanation of an operation."""
+
+    where: str
+    operation: str
+    sentence: str
+
+
 @dataclass(frozen=True, slots=True)
 class Lanes:
     """What the template draws. `columns` is the width of the lanes in characters."""
 
     columns: int
-    ruler: tuple[tuple[float, float, str], ...]
-    """The place of each event, the room until the next one, both in percent, and its index."""
+    ruler: tuple[Tick, ...]
+    """The index of each event."""
     lanes: tuple[tuple[str, tuple[Box, ...]], ...]
     core: str
     """What the highlighted operations have in common; empty if none is highlighted."""
     has_maybe: bool
     has_order: bool
-    reasons: tuple[tuple[str, str, str], ...]
-    """For each operation that has an explanation: where it is, its label, and the explanation."""
+    reasons: tuple[Reason, ...]
 
     def highlighted(self) -> list[Box]:
         """The highlighted operations in the order of their invocations. On paper, their details are listed."""
@@ -62,31 +78,43 @@ def lanes_of(timeline: Timeline, core: str = "these contradict each other") -> L
     columns, width = columns_of(bars, indexes)
     clock = clock_of(timeline.history)
 
-    def box(bar: Bar) -> Box:
-        left = columns[bar.start]
-        right = width if bar.end is None else columns[bar.end] + 1
-        kinds = ["core"] if bar.is_core else []
-        if not bar.has_response:
-            kinds.append("maybe")
-        text = bar.label if bar.has_response else f"{bar.label} →"
+    boxes_by_lane: dict[int, list[Box]] = {}
+    for bar in bars:
         details = "\n".join(_details(timeline, clock, bar.invoke))
-        return Box(_percent(left, width), _percent(right - left, width), bar.start, text, details, " ".join(kinds))
+        boxes_by_lane.setdefault(bar.lane, []).append(_box(bar, details, columns, width))
 
     return Lanes(
         columns=width,
-        ruler=tuple(
-            (_percent(column, width), _percent(end - column, width), index)
-            for column, end, index in zip(columns, [*columns[1:], width], indexes, strict=True)
-        ),
-        lanes=tuple(
-            (timeline.process(lane), tuple(box(bar) for bar in bars if bar.lane == lane))
-            for lane in dict.fromkeys(bar.lane for bar in bars)
-        ),
+        ruler=tuple(_ruler(indexes, columns, width)),
+        lanes=tuple((timeline.process(lane), tuple(boxes)) for lane, boxes in boxes_by_lane.items()),
         core=core if any(bar.is_core for bar in bars) else "",
         has_maybe=any(not bar.has_response for bar in bars),
         has_order=bool(timeline.order),
         reasons=tuple(_reasons(timeline)),
     )
+
+
+def _box(bar: Bar, details: str, columns: Sequence[int], width: int) -> Box:
+    """The box of an operation, in lanes of `width` characters in which the events are at `columns`."""
+    left = columns[bar.start]
+    right = width if bar.end is None else columns[bar.end] + 1
+    kinds = ["core"] if bar.is_core else []
+    if not bar.has_response:
+        kinds.append("maybe")
+    return Box(
+        left=_percent(left, width),
+        width=_percent(right - left, width),
+        start=bar.start,
+        label=bar.label if bar.has_response else f"{bar.label} →",
+        details=details,
+        kind=" ".join(kinds),
+    )
+
+
+def _ruler(indexes: Sequence[str], columns: Sequence[int], width: int) -> Iterator[Tick]:
+    next_columns = [*columns[1:], width]
+    for index, column, next_column in zip(indexes, columns, next_columns, strict=True):
+        yield Tick(left=_percent(column, width), room=_percent(next_column - column, width), text=index)
 
 
 def _shorten(text: str) -> str:
@@ -120,10 +148,10 @@ def _format_time(clock: Clock, event: int) -> str:
     return "" if seconds is None else f", at {seconds:,.4f} s"
 
 
-def _reasons(timeline: Timeline) -> Iterator[tuple[str, str, str]]:
+def _reasons(timeline: Timeline) -> Iterator[Reason]:
     """Yield the explanations, in the order of the history."""
     history = timeline.history
     for invoke, sentence in sorted(timeline.why.items()):
         if sentence:
             where = f"index {history.index[invoke]}, process {timeline.process(int(history.process[invoke]))}"
-            yield where, label(history, invoke), sentence
+            yield Reason(where, label(history, invoke), sentence)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from typing import NamedTuple
 
 from logproof.checkers.results.quantity import quantity
 from logproof.checkers.simulator.scenarios.course import RebalanceResult, Window, cost_of, window_of
@@ -49,11 +50,20 @@ class Figure:
     """Each partition with the time for which nobody read it, and its boxes."""
 
 
+class Tick(NamedTuple):
+    """A mark on the time axis. `left` is its place and `room` the distance to the next, both in percent."""
+
+    left: float
+    room: float
+    text: str
+
+
 def rebalance_page(
     scenario: GroupRecipe, courses: Sequence[RebalanceResult], command: str, costs: Sequence[Sequence[str]]
 ) -> str:
     """Render the page of a recipe. `costs` is a table of texts, and `command` makes the page again."""
     window = window_of(courses)
+    clients = range(CLIENT, CLIENT + courses[0].settings.members)
     return render_page(
         "rebalance.html",
         scenario.question,
@@ -62,7 +72,7 @@ def rebalance_page(
         explanation=scenario.explanation,
         figures=[figure_of(course, window) for course in courses],
         ticks=list(ticks(window)),
-        consumers=[(name_of(CLIENT + k), hue_of(CLIENT + k)) for k in range(courses[0].settings.members)],
+        consumers=[(name_of(client), hue_of(client)) for client in clients],
         costs=costs,
         command=command,
     )
@@ -83,10 +93,10 @@ def figure_of(course: RebalanceResult, window: Window) -> Figure:
     ]
     partitions = []
     for partition in range(course.settings.partitions):
-        still_ms = cost_of(course, (partition,)).still_ms
+        unread_ms = cost_of(course, (partition,)).still_ms
         stretches = course.stretches(partition, window.start, window.end)
         boxes = (box_of(course, window, partition, stretch) for stretch in stretches)
-        partitions.append((f"{partition}: {seconds(still_ms)}" if still_ms else str(partition), tuple(boxes)))
+        partitions.append((f"{partition}: {seconds(unread_ms)}" if unread_ms else str(partition), tuple(boxes)))
     return Figure(course.protocol, course.assignor, seconds(course.uncommitted_ms()), tuple(events), tuple(partitions))
 
 
@@ -97,9 +107,10 @@ def box_of(course: RebalanceResult, window: Window, partition: int, stretch: Str
     details = "\n".join(describe(course, window, partition, stretch))
     if stretch.client is None:
         return Box(left, width, "nobody", hue=0, label="", details=details)
-    again = repeated_in(course, partition, stretch)
-    label = f"{name_of(stretch.client)} ↺{again}" if again else name_of(stretch.client)
-    return Box(left, width, "read" if stretch.is_read else "idle", hue_of(stretch.client), label, details)
+    repeated = repeated_in(course, partition, stretch)
+    label = f"{name_of(stretch.client)} ↺{repeated}" if repeated else name_of(stretch.client)
+    kind = "read" if stretch.is_read else "idle"
+    return Box(left, width, kind, hue_of(stretch.client), label, details)
 
 
 def describe(course: RebalanceResult, window: Window, partition: int, stretch: Stretch) -> Iterator[str]:
@@ -111,9 +122,9 @@ def describe(course: RebalanceResult, window: Window, partition: int, stretch: S
         yield f"partition {partition}: {owner} owns it{', but does not read it' if stretch.client else ''}"
     since, until = (at_ms - window.zero for at_ms in (stretch.start, stretch.end))
     yield f"from {seconds(since)} to {seconds(until)}: {seconds(stretch.duration_ms)}"
-    again = repeated_in(course, partition, stretch)
-    if again:
-        yield f"{quantity(again, 'record')} had been read before"
+    repeated = repeated_in(course, partition, stretch)
+    if repeated:
+        yield f"{quantity(repeated, 'record')} had been read before"
 
 
 def repeated_in(course: RebalanceResult, partition: int, stretch: Stretch) -> int:
@@ -126,12 +137,11 @@ def repeated_in(course: RebalanceResult, partition: int, stretch: Stretch) -> in
     )
 
 
-def ticks(window: Window) -> Iterator[tuple[float, float, str]]:
-    """Places on the time axis, how much room each has, and its text."""
+def ticks(window: Window) -> Iterator[Tick]:
     times = window.ticks(TICKS_MAX)
     for at_ms in times:
         room = width_of(window, at_ms, at_ms + times.step)
-        yield place_of(window, at_ms), room, f"{(at_ms - window.zero) // SECOND} s"
+        yield Tick(place_of(window, at_ms), room, f"{(at_ms - window.zero) // SECOND} s")
 
 
 def place_of(window: Window, at_ms: int) -> float:

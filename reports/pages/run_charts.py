@@ -2,8 +2,8 @@
 
 Each function of the clients (send, poll, read) is a series. Times are those of invocations. A latency is the time until
 a response; operations that failed or got no response count as errors instead. The axis is divided into at most
-`BUCKETS_MAX` parts, so a page is as small for a million operations as for a thousand. The template is
-`templates/charts.html`; `assets/charts.js` shows the numbers of each part.
+`BUCKETS_MAX` buckets, so a page is as small for a million operations as for a thousand. The template is
+`templates/charts.html`; `assets/charts.js` shows the numbers of each bucket.
 
 Source: latency percentiles by nearest rank.
 """
@@ -27,7 +27,8 @@ SCRIPT = "charts.js"
 OPERATIONS_MIN = 20
 """Shorter histories have no charts."""
 BUCKETS_MAX = 240
-FUNCTIONS_MAX = 3
+SERIES_STYLES = ("first", "second", "third")
+FUNCTIONS_MAX = len(SERIES_STYLES)
 LABELS_MAX = 3
 """The largest number of labels on a logarithmic axis."""
 TICKS = 8
@@ -45,7 +46,7 @@ Ints = NDArray[np.int64]
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """A line or an area of a chart, as an SVG path in a box of as many units as there are parts, and 100 high."""
+    """A line or an area of a chart, as an SVG path in a box that is a unit wide for each bucket, and 100 high."""
 
     name: str
     style: str
@@ -75,7 +76,7 @@ class FaultBand:
 class RunCharts:
     """All charts of a run. `ticks` are places on the axis in percent; `data` is what the script shows."""
 
-    parts: int
+    buckets: int
     charts: tuple[Chart, ...]
     ticks: tuple[tuple[float, str], ...]
     faults: tuple[FaultBand, ...]
@@ -84,31 +85,30 @@ class RunCharts:
 
 @dataclass(frozen=True, eq=False)
 class Axis:
-    """The time axis: `count` parts of `seconds` each."""
+    """The time axis: `buckets` intervals of `bucket_seconds` each."""
 
     clock: Clock
-    seconds: float
-    count: int
+    bucket_seconds: float
+    buckets: int
 
-    def part_of(self, events: Ints) -> Ints:
-        """The part in which each event happened."""
+    def bucket_of(self, events: Ints) -> Ints:
+        """The bucket in which each event happened."""
         time = (self.clock.history.time[events] - self.clock.start) / SECOND
-        return np.clip(time / self.seconds, 0, self.count - 1).astype(np.int64)
+        return np.clip(time / self.bucket_seconds, 0, self.buckets - 1).astype(np.int64)
 
     def place(self, event: int) -> float:
-        """The place of an event, in percent."""
-        return round(100 * (self.clock.seconds(event) or 0) / (self.seconds * self.count), 3)
+        """The place of an event, in percent. One without a time is at the start."""
+        return round(100 * (self.clock.seconds(event) or 0) / (self.bucket_seconds * self.buckets), 3)
 
 
 @dataclass(frozen=True, eq=False)
 class FunctionSeries:
-    """What happened to the operations of one function, by part of the axis. Latencies are in ms, NaN without any."""
+    """What happened to the operations of one function, by bucket. Latencies are in ms, and NaN without any."""
 
     name: str
     rate: Floats
     median: Floats
-    slowest: Floats
-    """The 99th percentile."""
+    p99: Floats
     errors: Ints
 
 
@@ -124,16 +124,17 @@ def charts_of(history: History, lost: Ints) -> RunCharts | None:
     span = (int(history.time.max()) - clock.start) / SECOND
     if span <= 0:
         return None
-    seconds = _round_up(span / BUCKETS_MAX)
-    axis = Axis(clock, seconds, ceil(span / seconds))
-    series = [_measure(axis, name, events) for name, events in _functions(history, invokes)]
-    gone = np.bincount(axis.part_of(lost), minlength=axis.count)
+    bucket_seconds = _round_up(span / BUCKETS_MAX)
+    axis = Axis(clock, bucket_seconds, buckets=ceil(span / bucket_seconds))
+    all_series = [_measure(axis, name, events) for name, events in _functions(history, invokes)]
+    gone = np.bincount(axis.bucket_of(lost), minlength=axis.buckets)
     data = {
-        "seconds": seconds,
-        "series": [_numbers(line) for line in series],
+        "seconds": bucket_seconds,
+        "series": [_numbers(series) for series in all_series],
         "gone": gone.tolist() if len(lost) else [],
     }
-    return RunCharts(axis.count, tuple(_charts(series, gone, seconds)), _ticks(axis), _faults(axis), data)
+    charts = _charts(all_series, gone, bucket_seconds)
+    return RunCharts(axis.buckets, tuple(charts), _ticks(axis), _faults(axis), data)
 
 
 def _round_up(value: float, factors: Sequence[float] = (1, 2, 5, 10)) -> float:
@@ -156,19 +157,19 @@ def _functions(history: History, invokes: Ints) -> list[tuple[str, Ints]]:
 def _measure(axis: Axis, name: str, events: Ints) -> FunctionSeries:
     """Measure the operations that some events invoke."""
     history = axis.clock.history
-    part = axis.part_of(events)
+    bucket = axis.bucket_of(events)
     partner = history.partner[events]
     completed = (partner != NONE) & (history.type[partner] == EventType.OK) & (history.time[partner] != NIL)
     latency = (history.time[partner[completed]] - history.time[events[completed]]) / MILLISECOND
-    by_part_then_latency = np.lexsort((latency, part[completed]))
-    latency = latency[by_part_then_latency]
-    sizes = np.bincount(part[completed], minlength=axis.count)
+    by_bucket_then_latency = np.lexsort((latency, bucket[completed]))
+    latency = latency[by_bucket_then_latency]
+    sizes = np.bincount(bucket[completed], minlength=axis.buckets)
     return FunctionSeries(
         name=name,
-        rate=np.bincount(part, minlength=axis.count) / axis.seconds,
+        rate=np.bincount(bucket, minlength=axis.buckets) / axis.bucket_seconds,
         median=_percentile(latency, sizes, share=0.5),
-        slowest=_percentile(latency, sizes, share=0.99),
-        errors=np.bincount(part[~completed], minlength=axis.count),
+        p99=_percentile(latency, sizes, share=0.99),
+        errors=np.bincount(bucket[~completed], minlength=axis.buckets),
     )
 
 
@@ -192,7 +193,7 @@ def _numbers(series: FunctionSeries) -> dict[str, object]:
         "name": series.name,
         "rate": [round(value, 1) for value in series.rate.tolist()],
         "median": latencies(series.median),
-        "slowest": latencies(series.slowest),
+        "slowest": latencies(series.p99),
         "errors": series.errors.tolist(),
     }
 
@@ -200,16 +201,23 @@ def _numbers(series: FunctionSeries) -> dict[str, object]:
 # ----------------------------------------------------------------------------------------------------------- the charts
 
 
-def _charts(series: Sequence[FunctionSeries], gone: Ints, seconds: float) -> list[Chart]:
-    styles = ("first", "second", "third")[: len(series)]
-    charts = [_linear("operations per second", [(line.name, line.rate) for line in series], styles)]
+def _charts(all_series: Sequence[FunctionSeries], gone: Ints, bucket_seconds: float) -> list[Chart]:
+    """The charts from top to bottom: losses, rates, latencies and errors. Those with nothing to show are left out."""
+    styles = SERIES_STYLES[: len(all_series)]
+    charts = []
     if gone.any():
-        charts.insert(0, _bars("acknowledged messages that are gone, per second", [("gone", gone / seconds)], ["lost"]))
-    all_latencies = [column for line in series for column in (line.median, line.slowest)]
+        losses = [("gone", gone / bucket_seconds)]
+        charts.append(_bars("acknowledged messages that are gone, per second", losses, styles=["lost"]))
+
+    rates = [(series.name, series.rate) for series in all_series]
+    charts.append(_linear("operations per second", rates, styles))
+
+    all_latencies = [column for series in all_series for column in (series.median, series.p99)]
     if any(not np.isnan(column).all() for column in all_latencies):
-        charts += [_latencies(line, style, all_latencies) for line, style in zip(series, styles, strict=True)]
-    if any(line.errors.any() for line in series):
-        errors = [(line.name, line.errors / seconds) for line in series]
+        charts += [_latencies(series, style, all_latencies) for series, style in zip(all_series, styles, strict=True)]
+
+    if any(series.errors.any() for series in all_series):
+        errors = [(series.name, series.errors / bucket_seconds) for series in all_series]
         charts.append(_bars("failed or without a response, per second", errors, styles))
     return charts
 
@@ -221,12 +229,13 @@ def _y_of(values: Floats, top: float) -> Floats:
 
 def _linear(title: str, columns: Sequence[tuple[str, Floats]], styles: Sequence[str]) -> Chart:
     """A chart of lines whose vertical axis begins at 0."""
-    top = _round_up(max(float(column.max()) for _, column in columns) or 1, SCALES)
+    highest = max(float(column.max()) for _, column in columns)
+    top = _round_up(highest or 1, SCALES)  # an axis needs a height, even if all values are 0
     lines = (
         Line(name, f"line {style}", _line(_y_of(column, top)))
         for (name, column), style in zip(columns, styles, strict=True)
     )
-    return Chart(title, tuple(lines), ((100, f"{top:,g}"),))
+    return Chart(title, tuple(lines), labels=((100, f"{top:,g}"),))
 
 
 def _bars(title: str, columns: Sequence[tuple[str, Floats]], styles: Sequence[str]) -> Chart:
@@ -238,13 +247,14 @@ def _bars(title: str, columns: Sequence[tuple[str, Floats]], styles: Sequence[st
     for (name, column), style in zip(columns, styles, strict=True):
         lines.append(Line(name, f"area {style}", _rectangles(_y_of(base, top), _y_of(base + column, top))))
         base = base + column
-    return Chart(title, tuple(line for line in lines if line.path), ((100, f"{top:,g}"),))
+    return Chart(title, tuple(line for line in lines if line.path), labels=((100, f"{top:,g}"),))
 
 
 def _latencies(series: FunctionSeries, style: str, all_latencies: Sequence[Floats]) -> Chart:
     """A chart of the latencies of one function, with a logarithmic axis that all functions share."""
     values = np.concatenate(all_latencies)
     values = values[values > 0]
+    # The axis goes from 10**low to 10**high ms.
     low, high = (floor(log10(values.min())), ceil(log10(values.max()))) if len(values) else (0, 1)
     high = max(high, low + 1)
 
@@ -253,9 +263,9 @@ def _latencies(series: FunctionSeries, style: str, all_latencies: Sequence[Float
         return percent
 
     median = heights(series.median)
-    slowest = heights(series.slowest)
+    p99 = heights(series.p99)
     lines = (
-        Line("up to the 99th percentile", f"area faint {style}", _rectangles(median, slowest)),
+        Line("up to the 99th percentile", f"area faint {style}", _rectangles(median, p99)),
         Line("median", f"line {style}", _line(median)),
     )
     step = ceil((high - low) / LABELS_MAX)
@@ -264,36 +274,36 @@ def _latencies(series: FunctionSeries, style: str, all_latencies: Sequence[Float
 
 
 def _duration(power: int) -> str:
-    """A power of ten of milliseconds."""
+    """10**power milliseconds, in the unit that fits."""
     if power >= 3:
         return f"{10 ** (power - 3):,} s"
     return f"{10**power} ms" if power >= 0 else f"{10 ** (power + 3)} µs"
 
 
 def _line(heights: Floats) -> str:
-    """A path through the middle of each part, with gaps where nothing is known. A part without neighbours is a dash."""
+    """A path through the middle of each bucket, with gaps where nothing is known. A lone value is a dash."""
     commands = []
-    known = np.concatenate(([False], ~np.isnan(heights), [False]))
-    for part, height in enumerate(heights.tolist()):
-        before, is_known, after = known[part : part + 3]
-        if is_known and not before and not after:
-            commands.append(f"M{part} {height:.1f}h1")
+    has_value = np.concatenate(([False], ~np.isnan(heights), [False]))  # with a gap beyond each end
+    for bucket, height in enumerate(heights.tolist()):
+        has_previous, is_known, has_next = has_value[bucket : bucket + 3]
+        if is_known and not has_previous and not has_next:
+            commands.append(f"M{bucket} {height:.1f}h1")
         elif is_known:
-            commands.append(f"{'L' if before else 'M'}{part + 0.5:g} {height:.1f}")
+            commands.append(f"{'L' if has_previous else 'M'}{bucket + 0.5:g} {height:.1f}")
     return "".join(commands)
 
 
 def _rectangles(bottoms: Floats, tops: Floats) -> str:
-    """A path with a rectangle for each part that has a height."""
+    """A path with a rectangle for each bucket that has a height."""
     return "".join(
-        f"M{part} {bottom:.1f}V{top:.1f}h1V{bottom:.1f}z"
-        for part, (bottom, top) in enumerate(zip(bottoms.tolist(), tops.tolist(), strict=True))
+        f"M{bucket} {bottom:.1f}V{top:.1f}h1V{bottom:.1f}z"
+        for bucket, (bottom, top) in enumerate(zip(bottoms.tolist(), tops.tolist(), strict=True))
         if bottom - top > 0
     )
 
 
 def _ticks(axis: Axis) -> tuple[tuple[float, str], ...]:
-    total = axis.seconds * axis.count
+    total = axis.bucket_seconds * axis.buckets
     step = _round_up(total / TICKS)
     places = [(round(100 * number * step / total, 3), f"{number * step:,g} s") for number in range(TICKS + 1)]
     return tuple((place, text) for place, text in places if place <= LAST_TICK)
@@ -305,7 +315,6 @@ def _faults(axis: Axis) -> tuple[FaultBand, ...]:
         left = axis.place(fault.begin)
         right = 100.0 if fault.end is None else axis.place(fault.end)
         end = "the end" if fault.end is None else axis.clock.format_time(fault.end)
-        bands.append(
-            FaultBand(left, round(right - left, 3), fault.text, f"{axis.clock.format_time(fault.begin)} to {end}")
-        )
+        when = f"{axis.clock.format_time(fault.begin)} to {end}"
+        bands.append(FaultBand(left, width=round(right - left, 3), text=fault.text, when=when))
     return tuple(bands)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from itertools import pairwise
 
 from logproof.checkers.results.state_changes import CellRenderer, columns_of
 from logproof.checkers.results.verdict import Trace
@@ -18,6 +19,8 @@ SCRIPT = "steps.js"
 """The script of a page with a diagram. It needs what `data_of` returns as the data of the page."""
 STYLES = ("steps.css",)
 SHARED = "shared"
+INITIALLY = "initially"
+"""The action of the first row, which has the initial state."""
 LANE_WIDTH = 56
 """The distance between two lines, in pixels."""
 
@@ -62,27 +65,22 @@ def lay_out(instance: Instance, trace: Trace) -> SpaceTime:
     """Lay out a trace. A spec without nodes has a single line."""
     columns = columns_of(instance)
     cells = CellRenderer(instance, columns)
-    before = instance.struct.default()
-    changes = list[list[str]]()
-    states = list[list[str]]()
-    for state in trace.states:
-        changes.append(cells.changes(before, state))
-        states.append(cells.whole(state))
-        before = state
-    # Column 0 has the fields that belong to no node, and node n is in column n + 1.
-    has_shared = not columns.titles or any(row[0] for row in changes)
+    states = (instance.struct.default(), *trace.states)  # the initial state is shown as a change of the defaults
+    changes = [cells.changes(before, after) for before, after in pairwise(states)]
+
+    # Column 0 has the fields that belong to no node, and node n is in column n + 1. An unused column 0 is left out.
+    has_shared = not columns.titles or any(changed[0] for changed in changes)
     first_column = 0 if has_shared else 1
     nodes = (SHARED if columns.titles else "state", *columns.titles)[first_column:]
+
     kind = node_kind(instance)
+    steps = [None, *(entry.step for entry in trace.steps)]  # no step leads to the initial state
     rows = []
-    for number, (changed, whole) in enumerate(zip(changes, states, strict=True)):
-        step = trace.steps[number - 1].step if number else None
+    for step, changed, state in zip(steps, changes, trace.states, strict=True):
+        action = str(step) if step else INITIALLY
         involved = [node + 1 - first_column for node in nodes_in(instance, step, kind)] if step else []
-        rows.append(
-            row_of(str(step) if step else "initially", nodes, involved, changed[first_column:], whole[first_column:])
-        )
-    loop = None if trace.loop is None else trace.loop + 1
-    return SpaceTime(nodes, tuple(rows), loop)
+        rows.append(row_of(action, nodes, involved, changed[first_column:], cells.whole(state)[first_column:]))
+    return SpaceTime(nodes, tuple(rows), loop=None if trace.loop is None else trace.loop + 1)
 
 
 def data_of(diagram: SpaceTime) -> dict[str, object]:
@@ -94,7 +92,7 @@ def row_of(
     action: str, nodes: Sequence[str], involved: Sequence[int], changed: Sequence[str], whole: Sequence[str]
 ) -> Row:
     """A row. `involved` are the nodes that the step names; `changed` and `whole` are texts for each node."""
-    discs = [node for node, text in enumerate(changed) if text and action != "initially"]
+    discs = [node for node, text in enumerate(changed) if text and action != INITIALLY]
     rings = [node for node in dict.fromkeys(involved) if node not in discs]
     ends = sorted({*discs, *rings})
     line = None
@@ -103,13 +101,13 @@ def row_of(
         has_arrow = len(discs) == len(rings) == 1 and nodes[discs[0]] != SHARED
         line = (place_of(rings[0]), place_of(discs[0])) if has_arrow else (place_of(ends[0]), place_of(ends[-1]))
     return Row(
-        action,
-        tuple(map(place_of, discs)),
-        tuple(map(place_of, rings)),
-        line,
-        has_arrow,
-        tuple((node, text) for node, text in zip(nodes, changed, strict=True) if text),
-        tuple(whole),
+        action=action,
+        discs=tuple(map(place_of, discs)),
+        rings=tuple(map(place_of, rings)),
+        line=line,
+        has_arrow=has_arrow,
+        changes=tuple((node, text) for node, text in zip(nodes, changed, strict=True) if text),
+        states=tuple(whole),
     )
 
 
@@ -128,5 +126,6 @@ def nodes_in(instance: Instance, step: Step, kind: str | None) -> Iterator[int]:
     """The nodes that the parameters of a step name."""
     action = next(action for action in instance.actions if action.name == step.action)
     for (_, shape), (_, value) in zip(action.parameters, step.parameters, strict=True):
-        if kind is not None and shape.is_id and shape.kind == kind and value >= 0:
+        is_node = kind is not None and shape.is_id and shape.kind == kind
+        if is_node and value >= 0:  # a negative id is NONE
             yield value

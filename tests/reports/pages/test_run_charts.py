@@ -39,9 +39,9 @@ def test_rates_percentiles_and_errors_are_those_of_a_plain_count() -> None:
     found = charts(events)
     seconds: Any = found.data["seconds"]
     (series,) = found.data["series"]  # type: ignore[misc]
-    assert (series["name"], seconds, found.parts) == ("read", 0.5, 121)  # type: ignore[index]
+    assert (series["name"], seconds, found.buckets) == ("read", 0.5, 121)  # type: ignore[index]
     expected: dict[str, list[Any]] = {"rate": [], "median": [], "slowest": [], "errors": []}
-    for part in range(found.parts):
+    for part in range(found.buckets):
         inside = [
             (end["type"], (end["time"] - begin["time"]) / MS)
             for begin, end in zip(events[::2], events[1::2], strict=True)
@@ -57,7 +57,7 @@ def test_rates_percentiles_and_errors_are_those_of_a_plain_count() -> None:
 
 @pytest.mark.slow
 def test_a_long_run_has_no_more_parts_than_a_short_one() -> None:
-    assert [charts(run(seconds, seconds)).parts <= BUCKETS_MAX for seconds in (1, 10, 100, 3000)] == [True] * 4
+    assert [charts(run(seconds, seconds)).buckets <= BUCKETS_MAX for seconds in (1, 10, 100, 3000)] == [True] * 4
 
 
 def test_a_history_without_times_or_with_few_operations_has_no_charts() -> None:
